@@ -10,7 +10,7 @@
         'native/addon.cc',
         'native/address.cc',
         'native/batch.cc',
-        'native/batch_opener.cc',
+        'native/batch_decompressor.cc',
         'native/border.cc',
         'native/crc32c.cc',
         'native/disk_queue.cc',

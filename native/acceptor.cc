@@ -20,7 +20,7 @@ constexpr uint64_t BACKOFF_MS = 100;
 
 Napi::Function Acceptor::define(Napi::Env env) {
   return DefineClass(env, "Acceptor",
-                     {InstanceMethod<&Acceptor::listen>("listen"), InstanceMethod<&Acceptor::rest>("rest"),
+                     {InstanceMethod<&Acceptor::listen>("listen"), InstanceMethod<&Acceptor::pause>("pause"),
                       InstanceMethod<&Acceptor::close>("close")});
 }
 
@@ -142,7 +142,7 @@ void Acceptor::hand_over(int descriptor, int32_t listener, const std::string& ad
   }
 }
 
-void Acceptor::rest(const Napi::CallbackInfo& info) {
+void Acceptor::pause(const Napi::CallbackInfo& info) {
   const int64_t backoff_ms = info[0].ToNumber().Int64Value();
   if (!is_closed_ && backoff_ms > 0) back_off(static_cast<uint64_t>(backoff_ms));
 }

@@ -27,7 +27,7 @@ class Acceptor : public Napi::ObjectWrap<Acceptor> {
   };
 
   Napi::Value listen(const Napi::CallbackInfo& info);
-  void rest(const Napi::CallbackInfo& info);
+  void pause(const Napi::CallbackInfo& info);
   void close(const Napi::CallbackInfo& info);
 
   static void on_poll(uv_poll_t* handle, int status, int events);

@@ -4,7 +4,7 @@
 
 #include "acceptor.h"
 #include "batch.h"
-#include "batch_opener.h"
+#include "batch_decompressor.h"
 #include "crc32c.h"
 #include "disk_queue.h"
 #include "disk_ring.h"
@@ -17,7 +17,7 @@ static Napi::Object init(Napi::Env env, Napi::Object exports) {
   exports.Set("constants", Napi::Object::New(env));
   millrace::register_crc32c(env, exports);
   millrace::register_batch(env, exports);
-  millrace::register_batch_opener(env, exports);
+  millrace::register_batch_decompressor(env, exports);
   millrace::register_disk_queue(env, exports);
   millrace::register_disk_ring(env, exports);
   millrace::register_acceptor(env, exports);

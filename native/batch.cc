@@ -65,8 +65,8 @@ static void use_header_timestamps(const uint8_t* batch, SeenRecords& seen) {
 // Decompresses the batch if need be, walks its records, and puts the findings into its row.
 static int32_t validate_records(const uint8_t* batch, size_t length, int32_t limits, Decompression& decompression, int32_t* row) {
   const int32_t codec = row[BATCH_ATTRIBUTES] & COMPRESSION_MASK;
-  const bool is_trusted = (limits & RUN_TRUSTED) != 0;
-  const bool is_tried = codec != 0 && (limits & RUN_OPENS) != 0 && length <= decompression.packed_bytes_max();
+  const bool is_trusted = (limits & RUN_FROM_LOG) != 0;
+  const bool is_tried = codec != 0 && (limits & RUN_DECOMPRESS) != 0 && length <= decompression.packed_bytes_max();
   Unpacker* const unpacker = is_tried ? decompression.unpackers.find(codec) : nullptr;
   int32_t flags = 0;
   SeenRecords seen;
@@ -79,11 +79,11 @@ static int32_t validate_records(const uint8_t* batch, size_t length, int32_t lim
     const RecordsVerdict verdict = walk_records(batch + HEADER_BYTES, length - HEADER_BYTES, unpacker, rules, seen);
     if (verdict == RecordsVerdict::INVALID) return RUN_INVALID_RECORD;
     if (verdict == RecordsVerdict::TOO_LONG && decompression.rejects_longer) return RUN_TOO_LONG;
-    if (verdict == RecordsVerdict::TOO_LONG) flags |= BATCH_IS_UNOPENED;
+    if (verdict == RecordsVerdict::TOO_LONG) flags |= BATCH_IS_UNCHECKED;
   } else {
-    flags |= BATCH_IS_UNOPENED;
+    flags |= BATCH_IS_UNCHECKED;
   }
-  if ((flags & BATCH_IS_UNOPENED) != 0) {
+  if ((flags & BATCH_IS_UNCHECKED) != 0) {
     seen = {};
     use_header_timestamps(batch, seen);
   }
@@ -116,7 +116,7 @@ static int32_t validate_batch(const uint8_t* batch, size_t left, int32_t limits,
   const int32_t base_sequence = int32(batch + AT_BASE_SEQUENCE);
   const int32_t record_count = int32(batch + AT_RECORD_COUNT);
   if (last_delta < 0 || record_count < 0 || record_count - 1 > last_delta) return RUN_INVALID_RECORD;
-  if ((limits & RUN_TRUSTED) == 0) {
+  if ((limits & RUN_FROM_LOG) == 0) {
     if (record_count - 1 != last_delta || (attributes & CONTROL) != 0) return RUN_INVALID_RECORD;
     if ((attributes & TRANSACTIONAL) != 0 && producer_id < 0) return RUN_INVALID_RECORD;
     if (base_offset != 0 || (producer_id >= 0 && base_sequence < 0)) return RUN_INVALID_RECORD;
@@ -137,7 +137,7 @@ static int32_t validate_batch(const uint8_t* batch, size_t left, int32_t limits,
 
 void validate_run(const uint8_t* arena, size_t from, size_t to, int32_t limits, Decompression& decompression, BatchRows& rows,
                   int32_t* result) {
-  const bool trusted = (limits & RUN_TRUSTED) != 0;
+  const bool trusted = (limits & RUN_FROM_LOG) != 0;
   const int32_t batches_max = limits & RUN_BATCHES_MAX_MASK;
   const size_t first_row = rows.filled;
   int32_t status = from == to && !trusted ? RUN_INVALID_RECORD : RUN_OK;
@@ -170,12 +170,12 @@ void validate_run(const uint8_t* arena, size_t from, size_t to, int32_t limits, 
 class BatchValidator : public Napi::ObjectWrap<BatchValidator> {
  public:
   explicit BatchValidator(const Napi::CallbackInfo& info) : Napi::ObjectWrap<BatchValidator>(info) {
-    uint32_t opened_bytes_max;
-    if (!arenas_.hold(info.Env(), info[0]) || napi_get_value_uint32(info.Env(), info[1], &opened_bytes_max) != napi_ok) {
-      Napi::TypeError::New(info.Env(), "new BatchValidator(arenas: Uint8Array[], openedBytesMax)").ThrowAsJavaScriptException();
+    uint32_t decompressed_bytes_max;
+    if (!arenas_.hold(info.Env(), info[0]) || napi_get_value_uint32(info.Env(), info[1], &decompressed_bytes_max) != napi_ok) {
+      Napi::TypeError::New(info.Env(), "new BatchValidator(arenas: Uint8Array[], decompressedBytesMax)").ThrowAsJavaScriptException();
       return;
     }
-    decompression_.bytes_max = opened_bytes_max;
+    decompression_.bytes_max = decompressed_bytes_max;
   }
 
   static void define(Napi::Env env, Napi::Object exports) {
@@ -225,8 +225,8 @@ void register_batch(Napi::Env env, Napi::Object exports) {
   export_constants(exports, {
     {"RUN_WORDS", RUN_WORDS},
     {"RUN_BATCHES_MAX_MASK", RUN_BATCHES_MAX_MASK},
-    {"RUN_TRUSTED", RUN_TRUSTED},
-    {"RUN_OPENS", RUN_OPENS},
+    {"RUN_FROM_LOG", RUN_FROM_LOG},
+    {"RUN_DECOMPRESS", RUN_DECOMPRESS},
     {"RUN_RESULT_WORDS", RUN_RESULT_WORDS},
     {"RUN_OK", RUN_OK},
     {"RUN_CORRUPT", RUN_CORRUPT},
@@ -253,7 +253,7 @@ void register_batch(Napi::Env env, Napi::Object exports) {
     {"BATCH_MIN_TIMESTAMP", BATCH_MIN_TIMESTAMP},
     {"BATCH_HAS_NULL_KEY", BATCH_HAS_NULL_KEY},
     {"BATCH_HAS_LATER_RECORD", BATCH_HAS_LATER_RECORD},
-    {"BATCH_IS_UNOPENED", BATCH_IS_UNOPENED},
+    {"BATCH_IS_UNCHECKED", BATCH_IS_UNCHECKED},
   });
 }
 

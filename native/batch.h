@@ -13,8 +13,8 @@ namespace millrace {
 // One row of `runs`: arena, offset, length, how many batches to accept (low 16 bits) and flags.
 inline constexpr int32_t RUN_WORDS = 4;
 inline constexpr int32_t RUN_BATCHES_MAX_MASK = 0xffff;
-inline constexpr int32_t RUN_TRUSTED = 1 << 16;
-inline constexpr int32_t RUN_OPENS = 1 << 17;
+inline constexpr int32_t RUN_FROM_LOG = 1 << 16;
+inline constexpr int32_t RUN_DECOMPRESS = 1 << 17;
 // One row of `runResults`: status, valid batches, first row in `batches`, where validation stopped.
 inline constexpr int32_t RUN_RESULT_WORDS = 4;
 
@@ -45,7 +45,7 @@ inline constexpr int32_t BATCH_MIN_TIMESTAMP = 16;
 
 inline constexpr int32_t BATCH_HAS_NULL_KEY = 1;
 inline constexpr int32_t BATCH_HAS_LATER_RECORD = 2;
-inline constexpr int32_t BATCH_IS_UNOPENED = 4;
+inline constexpr int32_t BATCH_IS_UNCHECKED = 4;
 
 /** One thread's decompressors, and their limit for a batch. */
 struct Decompression {

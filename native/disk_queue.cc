@@ -35,8 +35,8 @@ static constexpr int64_t INLINE_BYTES_MAX = 16 << 10;
  */
 static constexpr uint64_t INLINE_NS_MAX = 500'000;
 static constexpr uint64_t INLINE_BACKOFF = 200;
-/** While more tasks wait, unhurried ones ring the doorbell no more often than this. */
-static constexpr uint64_t UNHURRIED_NS = 1'000'000;
+/** While more tasks wait, background ones ring the doorbell no more often than this. */
+static constexpr uint64_t BACKGROUND_NS = 1'000'000;
 /** Up to this many consecutive fsyncs have their files written back together, so that the disk flushes once for all. */
 static constexpr uint32_t WRITTEN_BACK_MAX = 8;
 
@@ -151,22 +151,22 @@ class DiskThread {
       if (task.ticket == LAST || is_abandoned_.load(std::memory_order_relaxed)) return;
       if (at == written_back_) begin_write_back(at);
       if (!carry_out(task)) return;
-      const bool is_hurried = (task.flags & DISK_UNHURRIED) == 0;
+      const bool is_awaited = (task.flags & DISK_BACKGROUND) == 0;
       completed_.store(at + 1, std::memory_order_release);
-      if (is_hurried || !is_unhurried(at + 1) || now_ns() - rung_ns_ >= UNHURRIED_NS) ring();
+      if (is_awaited || !is_background(at + 1) || now_ns() - rung_ns_ >= BACKGROUND_NS) ring();
     }
   }
 
-  /** Whether the task of this number is submitted, and unhurried. */
-  bool is_unhurried(uint32_t at) const {
+  /** Whether the task of this number is submitted, and in the background. */
+  bool is_background(uint32_t at) const {
     const Task& task = tasks_[at % SLOTS];
-    return submitted_.seen() != at && task.ticket != LAST && (task.flags & DISK_UNHURRIED) != 0;
+    return submitted_.seen() != at && task.ticket != LAST && (task.flags & DISK_BACKGROUND) != 0;
   }
 
   /** Starts writeback for the queued fsyncs. Errors stay with each file, for its fsync to report. */
   void begin_write_back(uint32_t at) {
     uint32_t end = at;
-    while (end - at < WRITTEN_BACK_MAX && is_unhurried(end) && tasks_[end % SLOTS].slices.empty()) end++;
+    while (end - at < WRITTEN_BACK_MAX && is_background(end) && tasks_[end % SLOTS].slices.empty()) end++;
     written_back_ = end == at ? at + 1 : end;
     for (; end - at > 1; end--) sync_file_range(tasks_[(end - 1) % SLOTS].descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
   }
@@ -309,7 +309,7 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       Napi::Error::New(env, "submit: the queue is closed").ThrowAsJavaScriptException();
       return env.Undefined();
     }
-    constexpr int32_t FLAGS = DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_HERE | DISK_UNCACHED | DISK_UNHURRIED;
+    constexpr int32_t FLAGS = DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND;
     if ((request.flags & ~FLAGS) != 0) return throw_range_error(env, "submit: unknown flags");
     if ((request.flags & DISK_ALIGNED) != 0 && (request.flags & DISK_UNCACHED) != 0) {
       return throw_range_error(env, "submit: an aligned write is not uncached too");
@@ -328,7 +328,7 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       if (task->position % BLOCK_BYTES != 0) return throw_range_error(env, "submit: an aligned write needs position % 4096 = 0");
       if (static_cast<size_t>(total) > thread_->aligned_bytes_max()) return throw_range_error(env, "submit: more than alignedBytesMax");
     }
-    if (request.flags == DISK_HERE && total > 0 && total <= INLINE_BYTES_MAX) {
+    if (request.flags == DISK_INLINE && total > 0 && total <= INLINE_BYTES_MAX) {
       const int32_t ticket = thread_->write_inline(*task, total);
       if (ticket != 0) return Napi::Number::New(env, ticket);
     }
@@ -371,8 +371,8 @@ void register_disk_queue(Napi::Env env, Napi::Object exports) {
     {"DISK_ALIGNED", DISK_ALIGNED},
     {"DISK_SYNC", DISK_SYNC},
     {"DISK_RING_WRITTEN", DISK_RING_WRITTEN},
-    {"DISK_HERE", DISK_HERE},
-    {"DISK_UNHURRIED", DISK_UNHURRIED},
+    {"DISK_INLINE", DISK_INLINE},
+    {"DISK_BACKGROUND", DISK_BACKGROUND},
     {"DISK_UNCACHED", DISK_UNCACHED},
   });
 }

@@ -19,9 +19,9 @@ inline constexpr int32_t PROGRESS_WORDS = 6;
 inline constexpr int32_t DISK_ALIGNED = 1;
 inline constexpr int32_t DISK_SYNC = 2;
 inline constexpr int32_t DISK_RING_WRITTEN = 4;
-inline constexpr int32_t DISK_HERE = 8;
+inline constexpr int32_t DISK_INLINE = 8;
 inline constexpr int32_t DISK_UNCACHED = 32;
-inline constexpr int32_t DISK_UNHURRIED = 64;
+inline constexpr int32_t DISK_BACKGROUND = 64;
 
 void register_disk_queue(Napi::Env env, Napi::Object exports);
 

@@ -32,7 +32,7 @@ class SyncedWriter {
   int open(int doorbell) { return buffer_.is_allocated() ? rings_.open(doorbell) : ENOMEM; }
 
   std::vector<iovec>& slices() { return slices_; }
-  bool is_in_flight() const { return status_ == RING_UNDER_WAY || status_ == RING_WRITTEN; }
+  bool is_in_flight() const { return status_ == RING_IN_FLIGHT || status_ == RING_WRITTEN; }
 
   /** Writes `slices()`. */
   void submit(int descriptor, off_t position, int32_t flags) {
@@ -52,7 +52,7 @@ class SyncedWriter {
     if (syncs_itself_) {
       write.rw_flags = RWF_DSYNC;
       if (is_quiet_) rings_.set_quiet(true);
-      status_ = (waits ? rings_.submit_and_wait(1, WAIT_NS_MAX) : rings_.submit(1)) == 1 ? RING_UNDER_WAY : RING_REFUSED;
+      status_ = (waits ? rings_.submit_and_wait(1, WAIT_NS_MAX) : rings_.submit(1)) == 1 ? RING_IN_FLIGHT : RING_REJECTED;
       return;
     }
     write.flags = IOSQE_IO_LINK | (notifies_written ? 0 : SKIP_SUCCESS);
@@ -63,7 +63,7 @@ class SyncedWriter {
     sync.user_data = number_ * 2 + 1;
     const uint32_t taken = waits ? rings_.submit_and_wait(ENTRIES, WAIT_NS_MAX) : rings_.submit(ENTRIES);
     // A kernel that is short of memory takes neither entry. A write without its fsync cannot be recovered from.
-    status_ = taken == ENTRIES ? RING_UNDER_WAY : taken == 0 ? RING_REFUSED : -EIO;
+    status_ = taken == ENTRIES ? RING_IN_FLIGHT : taken == 0 ? RING_REJECTED : -EIO;
   }
 
   int32_t poll() {
@@ -77,7 +77,7 @@ class SyncedWriter {
         status_ = syncs_itself_ ? RING_SYNCED : RING_WRITTEN;
       } else {
         // A disk that fills up may cause a short write.
-        status_ = result >= 0 || result == -ENOSPC || result == -EDQUOT ? RING_REFUSED : result;
+        status_ = result >= 0 || result == -ENOSPC || result == -EDQUOT ? RING_REJECTED : result;
       }
     });
     return status_;
@@ -177,10 +177,10 @@ void register_disk_ring(Napi::Env env, Napi::Object exports) {
   export_constants(exports, {{"RING_BYTES_MAX", RING_BYTES_MAX},
                              {"DISK_WAIT", DISK_WAIT},
                              {"DISK_QUIET", DISK_QUIET},
-                             {"RING_UNDER_WAY", RING_UNDER_WAY},
+                             {"RING_IN_FLIGHT", RING_IN_FLIGHT},
                              {"RING_WRITTEN", RING_WRITTEN},
                              {"RING_SYNCED", RING_SYNCED},
-                             {"RING_REFUSED", RING_REFUSED}});
+                             {"RING_REJECTED", RING_REJECTED}});
 }
 
 }  // namespace millrace

@@ -16,10 +16,10 @@ inline constexpr int32_t DISK_WAIT = 16;
 inline constexpr int32_t DISK_QUIET = 128;
 
 // The states of a write.
-inline constexpr int32_t RING_UNDER_WAY = 0;
+inline constexpr int32_t RING_IN_FLIGHT = 0;
 inline constexpr int32_t RING_WRITTEN = 1;
 inline constexpr int32_t RING_SYNCED = 2;
-inline constexpr int32_t RING_REFUSED = 3;
+inline constexpr int32_t RING_REJECTED = 3;
 
 void register_disk_ring(Napi::Env env, Napi::Object exports);
 

@@ -12,7 +12,7 @@ import { heading, isSmall } from '../micro.mjs'
 import { addon, print, quantile } from './measure.mjs'
 
 const { DISK_ALIGNED, DISK_SYNC, PROGRESS_DONE, PROGRESS_FAILED, PROGRESS_ERRNO, PROGRESS_WORDS } = addon.constants
-const { RING_SYNCED, RING_UNDER_WAY, EVENT_WORDS, SEND_WORDS, COUNTER_WORDS, WAIT_UNCHANGED } = addon.constants
+const { RING_SYNCED, RING_IN_FLIGHT, EVENT_WORDS, SEND_WORDS, COUNTER_WORDS, WAIT_UNCHANGED } = addon.constants
 const folderFlag = process.argv.indexOf('--folder')
 const folder = mkdtempSync(join(resolve(folderFlag === -1 ? '.' : process.argv[folderFlag + 1]), 'millrace-bench-'))
 const fileBytes = isSmall ? 8 << 20 : 256 << 20
@@ -154,7 +154,7 @@ function ringWay(descriptor, { doorbell }) {
     submit: (position) => ring.submit(descriptor, position, smallWrite, 2, 0),
     isDone() {
       const status = ring.poll()
-      if (status !== RING_UNDER_WAY && status !== RING_SYNCED) throw new Error(`status ${status}`)
+      if (status !== RING_IN_FLIGHT && status !== RING_SYNCED) throw new Error(`status ${status}`)
       return status === RING_SYNCED
     },
     close: () => ring.close(),

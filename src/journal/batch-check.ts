@@ -11,8 +11,8 @@ import {
   BATCH_WORDS,
   type BatchValidator,
   type Native,
+  RUN_FROM_LOG,
   RUN_RESULT_WORDS,
-  RUN_TRUSTED,
   RUN_WORDS,
 } from '../native/contract.ts'
 import { batchBaseOffset, batchLeaderEpoch } from '../wire/record-batch.ts'
@@ -64,7 +64,7 @@ export class BatchCheck {
   #validateFrom(offset: number): void {
     this.#run[1] = offset
     this.#run[2] = this.#writeEnd - offset
-    this.#run[3] = BATCHES_PER_CALL | RUN_TRUSTED
+    this.#run[3] = BATCHES_PER_CALL | RUN_FROM_LOG
     this.#validator.validate(this.#run, 1, this.#result, this.#rows)
     this.#rowCount = this.#result[1]!
     this.#rowsTaken = 0

@@ -14,7 +14,7 @@ import {
   PROGRESS_ERRNO,
   PROGRESS_WRITTEN,
   RING_BYTES_MAX,
-  RING_REFUSED,
+  RING_REJECTED,
   RING_SYNCED,
   RING_WRITTEN,
 } from '../native/contract.ts'
@@ -97,7 +97,7 @@ export class JournalWriter {
 
   #pollRing(): void {
     const status = this.#ring!.poll()
-    if (status === RING_REFUSED) this.#enqueue()
+    if (status === RING_REJECTED) this.#enqueue()
     else if (status < 0) this.errno = -status
     this.isSynced = status === RING_SYNCED
     this.isWritten = this.isSynced || status === RING_WRITTEN

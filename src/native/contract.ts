@@ -241,7 +241,7 @@ export interface Acceptor {
   /** Binds a numeric address (IPv4 or IPv6) with SO_REUSEADDR; port 0 picks one. Returns the bound port. Throws `{ code, errno }`. */
   listen(listener: number, address: string, port: number, backlog: number): number
   /** Accepts nothing for `ms`. New connections wait in the backlog meanwhile. */
-  rest(ms: number): void
+  pause(ms: number): void
   close(): void
 }
 export type OnAccepted = (descriptor: number, listener: number, address: string) => void
@@ -280,7 +280,7 @@ export const DISK_RING_WRITTEN = 4
  * queue has nothing in flight, and such writes were quick lately. `progress` shows it then, and no doorbell rings. The
  * stand-in never does this.
  */
-export const DISK_HERE = 8
+export const DISK_INLINE = 8
 /**
  * The write's whole 4 KiB blocks bypass the page cache, where the file system allows it, in pieces of
  * `alignedBytesMax`. The file ends up as after any other write, and still needs its fsync. It excludes DISK_ALIGNED.
@@ -288,10 +288,10 @@ export const DISK_HERE = 8
  */
 export const DISK_UNCACHED = 32
 /**
- * No client waits for this ticket. Its doorbell may be merged with that of the next unhurried one, and its fsync may
- * first start writeback for the files of the unhurried fsyncs queued after it.
+ * No client waits for this ticket. Its doorbell may be merged with that of the next background one, and its fsync may
+ * first start writeback for the files of the background fsyncs queued after it.
  */
-export const DISK_UNHURRIED = 64
+export const DISK_BACKGROUND = 64
 
 /**
  * One thread that carries out writes in the order of submission. The first write starts the thread.
@@ -334,11 +334,11 @@ export const DISK_WAIT = 16
 export const DISK_QUIET = 128
 
 /** The states of the last write that `DiskRing.poll` returns. A negative result is the errno of a failure. */
-export const RING_UNDER_WAY = 0
+export const RING_IN_FLIGHT = 0
 export const RING_WRITTEN = 1
 export const RING_SYNCED = 2
 /** The disk is full or memory is short. The whole write must be repeated by a `DiskQueue`, which can wait. */
-export const RING_REFUSED = 3
+export const RING_REJECTED = 3
 
 /**
  * One aligned write at a time, each with its fsync, carried out by the kernel alone (io_uring). No thread is woken to
@@ -370,9 +370,9 @@ export const RUN_BATCHES_MAX_MASK = 0xffff
  * control batches, a base offset other than 0, gaps in the offset deltas and empty batches (compaction), a producer id
  * without a sequence, a transactional batch without a producer id, an empty run.
  */
-export const RUN_TRUSTED = 1 << 16
+export const RUN_FROM_LOG = 1 << 16
 /** Flag of a run: compressed batches are decompressed, within the validator's limit, and their records validated. */
-export const RUN_OPENS = 1 << 17
+export const RUN_DECOMPRESS = 1 << 17
 /**
  * Words of one row of `runResults`: status, number of valid batches, the first one's row in `batches`, and where
  * validation stopped. That is the arena offset of the invalid or first omitted batch, or the run's end if it is OK.
@@ -400,7 +400,7 @@ export const RUN_INVALID_RECORD = 4
 export const RUN_TOO_MANY = 5
 /** `batches` is full. Validate the rest in another call, from where this one stopped. */
 export const RUN_TABLE_FULL = 6
-/** The decompressed records exceed `openedBytesMax`. A `BatchOpener` rejects such a batch. */
+/** The decompressed records exceed `decompressedBytesMax`. A `BatchDecompressor` rejects such a batch. */
 export const RUN_TOO_LONG = 7
 
 /** Words of one row of `batches`. */
@@ -436,10 +436,10 @@ export const BATCH_HAS_LATER_RECORD = 2
  * Bit of BATCH_FLAGS: the batch is compressed and was not decompressed. Null keys are unknown then, and the timestamps
  * come from the header, taking the base timestamp for the first record's.
  */
-export const BATCH_IS_UNOPENED = 4
+export const BATCH_IS_UNCHECKED = 4
 /**
- * Validates runs of record batches (format v2) in place, record by record. With RUN_OPENS it decompresses compressed
- * ones, up to `openedBytesMax` of records. Words that hold an offset or a length are unsigned (`>>> 0`).
+ * Validates runs of record batches (format v2) in place, record by record. With RUN_DECOMPRESS it decompresses compressed
+ * ones, up to `decompressedBytesMax` of records. Words that hold an offset or a length are unsigned (`>>> 0`).
  *
  * Order:  a batch is checked for 61 bytes, length, magic, CRC, codec, counts and client rules, and records, in this
  *         order. The first error is the run's status. Runs are independent, except for the room in `batches`.
@@ -449,20 +449,20 @@ export interface BatchValidator {
   validate(runs: Int32Array, runCount: number, runResults: Int32Array, batches: Int32Array): void
 }
 
-/** The number of batches that an opener holds at a time. */
-export const OPENER_SLOTS = 256
+/** The number of batches that a decompressor holds at a time. */
+export const DECOMPRESSOR_SLOTS = 256
 /**
- * Words of `OpenerTables.progress`: the number of completed batches, which wraps, and whether the doorbell has rung.
+ * Words of `DecompressorTables.progress`: the number of completed batches, which wraps, and whether the doorbell has rung.
  */
-export const OPENER_DONE = 0
-export const OPENER_RUNG = 1
-export const OPENER_WORDS = 2
+export const DECOMPRESSOR_DONE = 0
+export const DECOMPRESSOR_RUNG = 1
+export const DECOMPRESSOR_WORDS = 2
 
 /**
- * The tables are in shared memory. The n-th batch has row `n % OPENER_SLOTS` of both, as `BatchValidator.validate`
+ * The tables are in shared memory. The n-th batch has row `n % DECOMPRESSOR_SLOTS` of both, as `BatchValidator.validate`
  * fills them.
  */
-export interface OpenerTables {
+export interface DecompressorTables {
   readonly progress: Int32Array
   readonly results: Int32Array
   readonly rows: Int32Array
@@ -471,12 +471,12 @@ export interface OpenerTables {
 /**
  * One thread that decompresses and validates clients' batches, in the order of submission. The first batch starts it.
  *
- * Thread:   submit from the one that created it. Clear OPENER_RUNG before reading OPENER_DONE: the doorbell rings
+ * Thread:   submit from the one that created it. Clear DECOMPRESSOR_RUNG before reading DECOMPRESSOR_DONE: the doorbell rings
  *           once after each clearing.
- * Memory:   from `submit` to OPENER_DONE, the batch's bytes and its rows belong to the thread.
- * Errors:   `submit` throws RangeError for a batch outside of its arena. At most OPENER_SLOTS may be in flight.
+ * Memory:   from `submit` to DECOMPRESSOR_DONE, the batch's bytes and its rows belong to the thread.
+ * Errors:   `submit` throws RangeError for a batch outside of its arena. At most DECOMPRESSOR_SLOTS may be in flight.
  */
-export interface BatchOpener {
+export interface BatchDecompressor {
   submit(arena: number, offset: number, length: number): void
   /** Waits for the batch in progress, and drops the others. Safe to call twice. */
   close(): void
@@ -518,15 +518,15 @@ export interface Native {
     alignedBytesMax: number,
   ): DiskQueue
   createDiskRing(arenas: readonly ArenaBytes[], doorbell: number): DiskRing
-  /** `openedBytesMax` limits the decompressed records of a batch, for RUN_OPENS. */
-  createBatchValidator(arenas: readonly ArenaBytes[], openedBytesMax: number): BatchValidator
+  /** `decompressedBytesMax` limits the decompressed records of a batch, for RUN_DECOMPRESS. */
+  createBatchValidator(arenas: readonly ArenaBytes[], decompressedBytesMax: number): BatchValidator
   /** Returns null if the implementation cannot decompress batches. */
-  createBatchOpener(
+  createBatchDecompressor(
     arenas: readonly ArenaBytes[],
-    tables: OpenerTables,
+    tables: DecompressorTables,
     doorbell: number,
-    openedBytesMax: number,
-  ): BatchOpener | null
+    decompressedBytesMax: number,
+  ): BatchDecompressor | null
   /** The unsigned CRC-32C (Castagnoli) of `bytes[offset, offset + length)`, continuing from `seed` (0 to start). */
   crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number
   /** Makes the doorbell's reactor tick soon. Any thread may call it. */

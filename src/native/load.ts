@@ -9,14 +9,14 @@ import { addonPath } from './addon-path.ts'
 import type {
   Acceptor,
   ArenaBytes,
-  BatchOpener,
+  BatchDecompressor,
   BatchValidator,
+  DecompressorTables,
   DiskQueue,
   DiskRing,
   Native,
   OnAccepted,
   OnTick,
-  OpenerTables,
   Reactor,
   ReactorTables,
 } from './contract.ts'
@@ -36,13 +36,13 @@ export interface Addon
     alignedBytesMax: number,
   ) => DiskQueue
   readonly DiskRing: new (arenas: readonly ArenaBytes[], doorbell: number) => DiskRing
-  readonly BatchValidator: new (arenas: readonly ArenaBytes[], openedBytesMax: number) => BatchValidator
-  readonly BatchOpener: new (
+  readonly BatchValidator: new (arenas: readonly ArenaBytes[], decompressedBytesMax: number) => BatchValidator
+  readonly BatchDecompressor: new (
     arenas: readonly ArenaBytes[],
-    tables: OpenerTables,
+    tables: DecompressorTables,
     doorbell: number,
-    openedBytesMax: number,
-  ) => BatchOpener
+    decompressedBytesMax: number,
+  ) => BatchDecompressor
   /** The table-driven `crc32c`, whatever the CPU. Only tests use it. */
   readonly crc32cSoftware: Native['crc32c']
 }
@@ -84,9 +84,9 @@ function fromAddon(addon: Addon): Native {
     createDiskQueue: (arenas, progress, doorbell, alignedBytesMax) =>
       new addon.DiskQueue(arenas, progress, doorbell, alignedBytesMax),
     createDiskRing: (arenas, doorbell) => new addon.DiskRing(arenas, doorbell),
-    createBatchValidator: (arenas, openedBytesMax) => new addon.BatchValidator(arenas, openedBytesMax),
-    createBatchOpener: (arenas, tables, doorbell, openedBytesMax) =>
-      new addon.BatchOpener(arenas, tables, doorbell, openedBytesMax),
+    createBatchValidator: (arenas, decompressedBytesMax) => new addon.BatchValidator(arenas, decompressedBytesMax),
+    createBatchDecompressor: (arenas, tables, doorbell, decompressedBytesMax) =>
+      new addon.BatchDecompressor(arenas, tables, doorbell, decompressedBytesMax),
     crc32c: addon.crc32c,
     ringDoorbell: addon.ringDoorbell,
     pinThread: addon.pinThread,

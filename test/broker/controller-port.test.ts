@@ -175,7 +175,7 @@ test.each<[string, string, QuorumRequest]>([
   const send = () =>
     connection.request(key, maxVersion, (writer) => messages.writeRequest(writer, maxVersion, sent, cluster))
   expect(messages.readResponse(await send(), maxVersion, cluster).error).toBe(ErrorCode.ClusterAuthorizationFailed)
-  expect([authorizer.pending, pending]).toEqual([[`${operation} Cluster kafka-cluster`], []])
+  expect([authorizer.asked, pending]).toEqual([[`${operation} Cluster kafka-cluster`], []])
   allowed.add('node-2')
   const waiting = send()
   await arrived(1)

@@ -10,9 +10,9 @@ import {
   PROGRESS_WORDS,
   PROGRESS_WRITTEN,
   RING_BYTES_MAX,
-  RING_REFUSED,
+  RING_IN_FLIGHT,
+  RING_REJECTED,
   RING_SYNCED,
-  RING_UNDER_WAY,
   RING_WRITTEN,
 } from '../../src/native/contract.ts'
 
@@ -27,7 +27,7 @@ let writer: JournalWriter
 beforeEach(() => {
   submitted = []
   progress = new Int32Array(PROGRESS_WORDS)
-  status = RING_UNDER_WAY
+  status = RING_IN_FLIGHT
   const note =
     (way: string) => (descriptor: number, position: number, slices: Int32Array, count: number, flags: number) =>
       submitted.push(`${way} ${descriptor} at ${position}: ${slices.subarray(0, count * 3)}, flags ${flags}`)
@@ -49,7 +49,7 @@ test('a small write goes through the ring', () => {
   expect(known()).toEqual([true, false, 0])
   status = RING_SYNCED
   expect(known()).toEqual([true, true, 0])
-  status = RING_UNDER_WAY
+  status = RING_IN_FLIGHT
   writer.submit(FILE, 12_288, SLICES, 1, 100, false)
   expect(submitted.slice(1)).toEqual(['ring 5 at 12288: 0,64,100, flags 0'])
   expect(known()).toEqual([false, false, 0])
@@ -70,7 +70,7 @@ test('a large write goes through the queue', () => {
 
 test('a write that the ring rejects goes to the queue, which can wait for disk space', () => {
   writer.submit(FILE, 4096, SLICES, 1, 100, true)
-  status = RING_REFUSED
+  status = RING_REJECTED
   expect(known()).toEqual([false, false, 0])
   expect(submitted.slice(1)).toEqual([
     `queue 5 at 4096: 0,64,100, flags ${DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN}`,

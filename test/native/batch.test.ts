@@ -15,10 +15,10 @@ import {
 import { idempotentBatch, plainBatch } from './golden-batches.ts'
 
 const { RUN_BAD_CRC, RUN_BAD_MAGIC, RUN_CORRUPT, RUN_INVALID_RECORD, RUN_OK, RUN_TABLE_FULL, RUN_TOO_MANY } = contract
-const { RUN_TRUSTED, BATCH_WORDS, RUN_RESULT_WORDS } = contract
+const { RUN_FROM_LOG, BATCH_WORDS, RUN_RESULT_WORDS } = contract
 const addon = loadAddon()
 
-type Validator = new (arenas: readonly Uint8Array[], openedBytesMax: number) => contract.BatchValidator
+type Validator = new (arenas: readonly Uint8Array[], decompressedBytesMax: number) => contract.BatchValidator
 const implementations: Record<string, Validator> = { addon: addon.BatchValidator, 'stand-in': StandInBatchValidator }
 
 /** Validates one run that ends where its arena ends, so that a sanitizer sees an overread. */
@@ -54,7 +54,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
   /** The status of a batch that has `record` as it is, followed by a valid record. */
   const statusOfRecord = (record: readonly number[], trusted = false) => {
     const body = [...record, ...encodeRecord({ value: 'x'.repeat(50) }, 1)]
-    return statusOf(encodeBatch({ recordCount: 2 }, Uint8Array.from(body)), trusted ? RUN_TRUSTED | 1 : 1)
+    return statusOf(encodeBatch({ recordCount: 2 }, Uint8Array.from(body)), trusted ? RUN_FROM_LOG | 1 : 1)
   }
   const framed = (...body: number[]) => [...varint(body.length), ...body]
 
@@ -75,7 +75,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
   test('reports negative and large header fields as they are', () => {
     const fields = { baseOffset: 0x12345678_9abcdef0n, leaderEpoch: -2, attributes: 0x7f78, maxTimestamp: -1n }
     const batch = recordBatch(two, { ...fields, producerId: 2n ** 62n, producerEpoch: -1, baseSequence: 2 ** 31 - 1 })
-    const [row] = validate(Implementation, batch, RUN_TRUSTED | 1).rows
+    const [row] = validate(Implementation, batch, RUN_FROM_LOG | 1).rows
     expect(row![contract.BATCH_BASE_OFFSET]! >>> 0).toBe(0x9abcdef0)
     expect(row![contract.BATCH_BASE_OFFSET + 1]).toBe(0x12345678)
     expect(row![contract.BATCH_LEADER_EPOCH]).toBe(-2)
@@ -109,7 +109,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     // Records without a key have another flag.
     expect(times({ maxTimestamp: latest })).toEqual([latest, 0])
     for (const maxTimestamp of [-1n, 0n, 1005n, latest + 1n]) expect(times({ maxTimestamp })).toEqual([latest, later])
-    expect(times({ maxTimestamp: -1n }, RUN_TRUSTED | 1)).toEqual([-1n, 0])
+    expect(times({ maxTimestamp: -1n }, RUN_FROM_LOG | 1)).toEqual([-1n, 0])
     // A compressed batch is not decompressed here, so its first record has the base timestamp.
     expect(times({ maxTimestamp: -1n, attributes: 4 })).toEqual([1000n, later])
     expect(times({ maxTimestamp: 1005n, attributes: 4 })).toEqual([1005n, 0])
@@ -151,12 +151,12 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     ]
     for (const fields of rejected) {
       expect(statusWith(fields), 'client').toBe(RUN_INVALID_RECORD)
-      expect(statusWith(fields, RUN_TRUSTED | 1), 'trusted').toBe(RUN_OK)
+      expect(statusWith(fields, RUN_FROM_LOG | 1), 'trusted').toBe(RUN_OK)
     }
     expect(statusWith({ attributes: 0x10, producerId: 0n, baseSequence: 0 }), 'transactional').toBe(RUN_OK)
     for (const fields of [{ lastOffsetDelta: 0 }, { lastOffsetDelta: -1 }, { recordCount: 3 }, { recordCount: -1 }]) {
       expect(statusWith(fields)).toBe(RUN_INVALID_RECORD)
-      expect(statusWith(fields, RUN_TRUSTED | 1)).toBe(RUN_INVALID_RECORD)
+      expect(statusWith(fields, RUN_FROM_LOG | 1)).toBe(RUN_INVALID_RECORD)
     }
     expect(statusWith({ recordCount: 1, lastOffsetDelta: 0 })).toBe(RUN_INVALID_RECORD)
     expect(statusOf(encodeBatch({ recordCount: 0 }, Buffer.of()))).toBe(RUN_INVALID_RECORD)
@@ -167,9 +167,9 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     const deltas = (...wanted: number[]) => wanted.map((offsetDelta) => ({ offsetDelta, value: 'x'.repeat(40) }))
     const status = (records: BatchRecord[], lastOffsetDelta: number, limits: number) =>
       statusOf(recordBatch(records, { lastOffsetDelta }), limits)
-    expect(status(deltas(3, 4, 900, 70_000), 70_001, RUN_TRUSTED | 1)).toBe(RUN_OK)
+    expect(status(deltas(3, 4, 900, 70_000), 70_001, RUN_FROM_LOG | 1)).toBe(RUN_OK)
     expect(status(deltas(3, 4, 900, 70_000), 3, 1)).toBe(RUN_INVALID_RECORD)
-    expect(status(deltas(2 ** 31 - 1), 2 ** 31 - 1, RUN_TRUSTED | 1)).toBe(RUN_OK)
+    expect(status(deltas(2 ** 31 - 1), 2 ** 31 - 1, RUN_FROM_LOG | 1)).toBe(RUN_OK)
     for (const wrong of [
       [0, 0],
       [1, 0],
@@ -178,7 +178,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
       [2, 3],
       [2 ** 31 - 1, -(2 ** 31)],
     ]) {
-      expect(status(deltas(...wrong), 2, RUN_TRUSTED | 1), `${wrong}`).toBe(RUN_INVALID_RECORD)
+      expect(status(deltas(...wrong), 2, RUN_FROM_LOG | 1), `${wrong}`).toBe(RUN_INVALID_RECORD)
     }
     for (const wrong of [
       [1, 2],
@@ -188,7 +188,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     ]) {
       expect(status(deltas(...wrong), 1, 1), `${wrong}`).toBe(RUN_INVALID_RECORD)
     }
-    expect(statusOf(encodeBatch({ recordCount: 0, lastOffsetDelta: 7 }, Buffer.of()), RUN_TRUSTED | 1)).toBe(RUN_OK)
+    expect(statusOf(encodeBatch({ recordCount: 0, lastOffsetDelta: 7 }, Buffer.of()), RUN_FROM_LOG | 1)).toBe(RUN_OK)
   })
 
   test('a record fills its length exactly', () => {
@@ -231,9 +231,9 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
     expect(outcome(2, 3)).toEqual([RUN_TOO_MANY, 2, end * 2])
     expect(outcome(0, 3)).toEqual([RUN_TOO_MANY, 0, 0])
     expect(outcome(3, 1)).toEqual([RUN_TABLE_FULL, 1, end])
-    expect(outcome(RUN_TRUSTED | 0xffff, 8, three.subarray(0, end * 2 + 100))).toEqual([RUN_CORRUPT, 2, end * 2])
+    expect(outcome(RUN_FROM_LOG | 0xffff, 8, three.subarray(0, end * 2 + 100))).toEqual([RUN_CORRUPT, 2, end * 2])
     expect(outcome(1, 8, Buffer.of())).toEqual([RUN_INVALID_RECORD, 0, 0])
-    expect(outcome(RUN_TRUSTED | 1, 8, Buffer.of())).toEqual([RUN_OK, 0, 0])
+    expect(outcome(RUN_FROM_LOG | 1, 8, Buffer.of())).toEqual([RUN_OK, 0, 0])
   })
 
   test('runs of several arenas fill one table, and one bad run spoils no other', () => {
@@ -290,7 +290,7 @@ describe('both validators agree', () => {
         const mutated = Buffer.from(batch)
         mutated[at] = lie
         if (at >= 21) sealBatch(mutated)
-        for (const limits of [1, RUN_TRUSTED | 1]) {
+        for (const limits of [1, RUN_FROM_LOG | 1]) {
           statuses.add(expectAgreement(mutated, limits, `byte ${at} = ${lie}, limits ${limits}`))
         }
       }
@@ -334,7 +334,7 @@ describe('both validators agree', () => {
       if (random(10) !== 0) sealBatch(victim)
       const whole = Buffer.concat(batches)
       const run = random(10) === 0 ? whole.subarray(0, random(whole.length)) : whole
-      const limits = (random(2) === 0 ? RUN_TRUSTED : 0) | (random(4) === 0 ? random(3) : 0xffff)
+      const limits = (random(2) === 0 ? RUN_FROM_LOG : 0) | (random(4) === 0 ? random(3) : 0xffff)
       const status = expectAgreement(run, limits, `seed ${seed}, round ${round}`)
       tally.set(status, (tally.get(status) ?? 0) + 1)
     }

@@ -221,7 +221,7 @@ describe.each([
 
   test("a client that connects during the acceptor's backoff is accepted after it", async () => {
     const shard = open({})
-    shard.acceptor.rest(100)
+    shard.acceptor.pause(100)
     const { socket } = await connected(shard)
     expect(socket.localPort).toBeGreaterThan(0)
   })

@@ -16,11 +16,11 @@ import { afterAll, describe, expect, test } from 'vitest'
 import {
   type ArenaBytes,
   DISK_ALIGNED,
-  DISK_HERE,
+  DISK_BACKGROUND,
+  DISK_INLINE,
   DISK_RING_WRITTEN,
   DISK_SYNC,
   DISK_UNCACHED,
-  DISK_UNHURRIED,
   type DiskQueue,
   PROGRESS_DONE,
   PROGRESS_ERRNO,
@@ -114,7 +114,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     )
     let position = 0
     for (const slices of writes) {
-      disk.submit(position, slices, DISK_UNCACHED | DISK_UNHURRIED)
+      disk.submit(position, slices, DISK_UNCACHED | DISK_BACKGROUND)
       position += disk.bytes(slices).length
     }
     expectSame(await disk.end(writes.length), disk.bytes(writes.flat()))
@@ -149,11 +149,11 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
       const position = random(4000)
       // Now and then a write is too large to be done inline.
       const slices = [[random(2), random(1 << 19), 1 + random(round % 10 === 0 ? 20_000 : 1000)]]
-      const ticket = disk.submit(position, slices, DISK_HERE)
+      const ticket = disk.submit(position, slices, DISK_INLINE)
       if (ticket > 0) last = ticket
       else {
         await disk.reaches(PROGRESS_DONE, last)
-        last = disk.submit(position, slices, DISK_HERE)
+        last = disk.submit(position, slices, DISK_INLINE)
       }
       disk.bytes(slices).copy(expected, position)
     }
@@ -164,10 +164,10 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
 
   test('a failed inline write is reported, and nothing after it is done', async () => {
     const disk = open(1 << 20, constants.O_RDONLY)
-    expect(disk.submit(0, [[0, 0, 100]], DISK_HERE)).toBe(1)
+    expect(disk.submit(0, [[0, 0, 100]], DISK_INLINE)).toBe(1)
     await disk.reaches(PROGRESS_FAILED, 1)
     expect([disk.progress[PROGRESS_ERRNO], disk.progress[PROGRESS_DONE]]).toEqual([osConstants.errno.EBADF, 0])
-    disk.submit(0, [[0, 0, 100]], DISK_HERE)
+    disk.submit(0, [[0, 0, 100]], DISK_INLINE)
     disk.queue.close()
     closeSync(disk.descriptor)
     expect([disk.progress[PROGRESS_FAILED], disk.progress[PROGRESS_DONE]]).toEqual([1, 0])
@@ -369,7 +369,7 @@ test('the doorbell rings when done, when failed, and when written if that is req
   }
   expect(rings(0)).toBe(1)
   expect(rings(DISK_SYNC)).toBe(1)
-  expect(rings(DISK_SYNC | DISK_UNHURRIED)).toBe(1)
+  expect(rings(DISK_SYNC | DISK_BACKGROUND)).toBe(1)
   expect(rings(DISK_SYNC | DISK_RING_WRITTEN)).toBe(2)
   expect(rings(DISK_SYNC, 1_000_000)).toBe(1)
   closeSync(descriptor)

@@ -7,9 +7,9 @@ import {
   DISK_RING_WRITTEN,
   DISK_WAIT,
   RING_BYTES_MAX,
-  RING_REFUSED,
+  RING_IN_FLIGHT,
+  RING_REJECTED,
   RING_SYNCED,
-  RING_UNDER_WAY,
   RING_WRITTEN,
 } from '../../src/native/contract.ts'
 import { loadAddon, loadNative } from '../../src/native/load.ts'
@@ -49,7 +49,7 @@ function open(doorbell = -1) {
     async ended(): Promise<number> {
       for (;;) {
         const status = ring.poll()
-        if (status !== RING_UNDER_WAY && status !== RING_WRITTEN) return status
+        if (status !== RING_IN_FLIGHT && status !== RING_WRITTEN) return status
         await new Promise(setImmediate)
       }
     },
@@ -135,7 +135,7 @@ describe.skipIf(isForbidden())('disk ring', () => {
       disk.submit(0, slices, 0, readOnly)
       expect(await disk.ended()).toBe(-osConstants.errno.EBADF)
       disk.submit(0, slices, DISK_RING_WRITTEN, full)
-      expect(await disk.ended()).toBe(RING_REFUSED)
+      expect(await disk.ended()).toBe(RING_REJECTED)
       // The write succeeds, but /dev/null cannot be fsynced.
       disk.submit(0, slices, round % 2 === 0 ? DISK_RING_WRITTEN : 0, nul)
       expect(await disk.ended()).toBe(-osConstants.errno.EINVAL)

@@ -3,7 +3,7 @@ import { constants } from 'node:os'
 import { DiskError } from '../../src/lib/env.ts'
 import {
   DISK_ALIGNED,
-  DISK_HERE,
+  DISK_INLINE,
   DISK_SYNC,
   DISK_UNCACHED,
   type DiskQueue,
@@ -68,7 +68,7 @@ export class FakeQueue implements DiskQueue {
     const padded = flags & DISK_ALIGNED ? Math.ceil(joined.length / ALIGNMENT) * ALIGNMENT : joined.length
     this.#tasks.push({ descriptor, position, bytes: Buffer.concat([joined], padded), flags })
     const ticket = ++this.#submitted
-    if (flags === DISK_HERE && this.#tasks.length === 1 && this.#isQuick()) this.step()
+    if (flags === DISK_INLINE && this.#tasks.length === 1 && this.#isQuick()) this.step()
     return ticket
   }
 

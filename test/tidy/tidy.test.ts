@@ -45,6 +45,7 @@ describe('the project', () => {
   test('no file is two nouns', () => expect(longFiles(files)).toEqual([]))
   test('no folder is crowded', () => expect(crowdedFolders(files)).toEqual([]))
   test('no trace of a machine, nothing left for later', () => expect(traces(files)).toEqual([]))
+  test('comments name their subject', () => expect(commentsWithoutSubject(files)).toEqual([]))
   test('dependencies are pinned and explained', () => expect(looseDependencies(files)).toEqual([]))
   test('what the pages of the source point to is there', () => expect(deadReferences(files)).toEqual([]))
   test('links of the manual lead somewhere', () => expect(deadLinks(files)).toEqual([]))

@@ -52,7 +52,7 @@ export class Acceptors {
     this.#rate = new AcceptRate(options.perSecond, options.clock.nowMs())
     this.#acceptor = options.native.createAcceptor((descriptor, listener, address) => {
       const throttleMs = this.#rate.take(options.clock.nowMs())
-      if (throttleMs > 0) this.#acceptor.rest(throttleMs)
+      if (throttleMs > 0) this.#acceptor.pause(throttleMs)
       this.#handOver(descriptor, listener, address)
     })
   }
@@ -64,11 +64,11 @@ export class Acceptors {
 
   /** Leaves new connections in the backlog until `resume`, or until the next `listen`. */
   pause(): void {
-    this.#acceptor.rest(PAUSE_MS)
+    this.#acceptor.pause(PAUSE_MS)
   }
 
   resume(): void {
-    this.#acceptor.rest(1)
+    this.#acceptor.pause(1)
   }
 
   /** Sends new connections to this shard from now on. With null, each goes to the shard with the fewest connections. */

@@ -68,7 +68,7 @@ export class StandInAcceptor implements Acceptor {
     return bound.port!
   }
 
-  rest(ms: number): void {
+  pause(ms: number): void {
     clearTimeout(this.#backoffTimer)
     this.#backoffTimer = setTimeout(() => this.#advance(), ms)
   }

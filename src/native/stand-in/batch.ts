@@ -10,7 +10,7 @@ import {
   BATCH_FLAGS,
   BATCH_HAS_LATER_RECORD,
   BATCH_HAS_NULL_KEY,
-  BATCH_IS_UNOPENED,
+  BATCH_IS_UNCHECKED,
   BATCH_LAST_OFFSET_DELTA,
   BATCH_LEADER_EPOCH,
   BATCH_LENGTH,
@@ -26,12 +26,12 @@ import {
   RUN_BAD_MAGIC,
   RUN_BATCHES_MAX_MASK,
   RUN_CORRUPT,
+  RUN_FROM_LOG,
   RUN_INVALID_RECORD,
   RUN_OK,
   RUN_RESULT_WORDS,
   RUN_TABLE_FULL,
   RUN_TOO_MANY,
-  RUN_TRUSTED,
   RUN_WORDS,
 } from '../contract.ts'
 import { crc32c } from './crc32c.ts'
@@ -199,7 +199,7 @@ class ArenaView {
     batches[row + BATCH_FLAGS] =
       (this.#nullKey ? BATCH_HAS_NULL_KEY : 0) |
       (isHeaderRight ? 0 : BATCH_HAS_LATER_RECORD) |
-      (isUncompressed ? 0 : BATCH_IS_UNOPENED)
+      (isUncompressed ? 0 : BATCH_IS_UNCHECKED)
     this.#copy64(batch, batches, row + BATCH_BASE_OFFSET)
     return RUN_OK
   }
@@ -281,7 +281,7 @@ export class StandInBatchValidator implements BatchValidator {
       const from = runs[run + 1]! >>> 0
       const to = from + (runs[run + 2]! >>> 0)
       if (arena === undefined || to > arena.bytes.length) throw new RangeError('validate: a run outside of its arena')
-      const trusted = (runs[run + 3]! & RUN_TRUSTED) !== 0
+      const trusted = (runs[run + 3]! & RUN_FROM_LOG) !== 0
       const batchesMax = runs[run + 3]! & RUN_BATCHES_MAX_MASK
 
       let status = from === to && !trusted ? RUN_INVALID_RECORD : RUN_OK

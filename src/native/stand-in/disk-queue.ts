@@ -9,11 +9,11 @@ import { setTimeout } from '../../lib/timers.ts'
 import {
   type ArenaBytes,
   DISK_ALIGNED,
-  DISK_HERE,
+  DISK_BACKGROUND,
+  DISK_INLINE,
   DISK_RING_WRITTEN,
   DISK_SYNC,
   DISK_UNCACHED,
-  DISK_UNHURRIED,
   type DiskQueue,
   PROGRESS_DONE,
   PROGRESS_ERRNO,
@@ -73,7 +73,7 @@ export class StandInDiskQueue implements DiskQueue {
   submit(descriptor: number, position: number, slices: Int32Array, sliceCount: number, flags: number): number {
     if (this.#isClosed) throw new Error('submit: the queue is closed')
     if (sliceCount * SLICE_WORDS > slices.length) throw new RangeError('submit: more slices than rows')
-    if ((flags & ~(DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_HERE | DISK_UNCACHED | DISK_UNHURRIED)) !== 0)
+    if ((flags & ~(DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND)) !== 0)
       throw new RangeError('submit: unknown flags')
     if ((flags & DISK_ALIGNED) !== 0 && (flags & DISK_UNCACHED) !== 0)
       throw new RangeError('submit: an aligned write is not uncached too')

@@ -22,7 +22,7 @@ export const standIn: Native = {
     throw systemError('io_uring_setup', 'ENOSYS')
   },
   createBatchValidator: (arenas) => new StandInBatchValidator(arenas),
-  createBatchOpener: () => null,
+  createBatchDecompressor: () => null,
   crc32c,
   ringDoorbell: wake,
   resolveName,

@@ -25,7 +25,7 @@ import {
   BATCH_FLAGS,
   BATCH_HAS_LATER_RECORD,
   BATCH_HAS_NULL_KEY,
-  BATCH_IS_UNOPENED,
+  BATCH_IS_UNCHECKED,
   BATCH_LENGTH,
   BATCH_MAX_TIMESTAMP,
   BATCH_MIN_TIMESTAMP,
@@ -39,13 +39,13 @@ import {
   RUN_BAD_CRC,
   RUN_BAD_MAGIC,
   RUN_CORRUPT,
+  RUN_DECOMPRESS,
+  RUN_FROM_LOG,
   RUN_INVALID_RECORD,
   RUN_OK,
-  RUN_OPENS,
   RUN_RESULT_WORDS,
   RUN_TOO_LONG,
   RUN_TOO_MANY,
-  RUN_TRUSTED,
   RUN_WORDS,
 } from '../../native/contract.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
@@ -161,8 +161,8 @@ export class Appends {
       this.#runs[run] = append.arena
       this.#runs[run + 1] = append.offset
       this.#runs[run + 2] = append.length
-      if (append.isInternal) this.#runs[run + 3] = 1 | RUN_TRUSTED
-      else this.#runs[run + 3] = append.log!.config.checksRecords && !append.isRecompressed ? 1 | RUN_OPENS : 1
+      if (append.isInternal) this.#runs[run + 3] = 1 | RUN_FROM_LOG
+      else this.#runs[run + 3] = append.log!.config.checksRecords && !append.isRecompressed ? 1 | RUN_DECOMPRESS : 1
     }
     this.#validator.validate(this.#runs, count, this.#results, this.#rows)
     for (let i = 0; i < count; i++) {
@@ -297,7 +297,7 @@ export class Appends {
     if (append.isRecompressed || append.marker !== null) return false
     const { decompressions, recompressions } = this.#options
     const { codec, checksRecords } = log.config
-    const isUnvalidated = checksRecords && (rows[at + BATCH_FLAGS]! & BATCH_IS_UNOPENED) !== 0
+    const isUnvalidated = checksRecords && (rows[at + BATCH_FLAGS]! & BATCH_IS_UNCHECKED) !== 0
     const needsOtherCodec = codec !== null && codec !== (rows[at + BATCH_ATTRIBUTES]! & COMPRESSION_MASK)
     if (
       !append.isValidated &&

@@ -9,12 +9,12 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import {
   BATCH_WORDS,
-  type BatchOpener,
+  type BatchDecompressor,
+  DECOMPRESSOR_DONE,
+  DECOMPRESSOR_RUNG,
+  DECOMPRESSOR_SLOTS,
+  DECOMPRESSOR_WORDS,
   type Native,
-  OPENER_DONE,
-  OPENER_RUNG,
-  OPENER_SLOTS,
-  OPENER_WORDS,
   RUN_RESULT_WORDS,
 } from '../../native/contract.ts'
 import type { Append } from './append.ts'
@@ -28,12 +28,12 @@ export interface DecompressionsOptions {
 }
 
 export class Decompressions {
-  readonly results = sharedWords(OPENER_SLOTS * RUN_RESULT_WORDS)
-  readonly rows = sharedWords(OPENER_SLOTS * BATCH_WORDS)
-  readonly #progress = sharedWords(OPENER_WORDS)
+  readonly results = sharedWords(DECOMPRESSOR_SLOTS * RUN_RESULT_WORDS)
+  readonly rows = sharedWords(DECOMPRESSOR_SLOTS * BATCH_WORDS)
+  readonly #progress = sharedWords(DECOMPRESSOR_WORDS)
   readonly #options: DecompressionsOptions
   /** Undefined before the first batch. Null if the thread is not available. */
-  #opener: BatchOpener | null | undefined
+  #decompressor: BatchDecompressor | null | undefined
   /** The batches in flight on the thread, oldest first. */
   readonly #inFlight = new Queue<Append>()
   /** The batches for which the thread has no slot yet. */
@@ -57,11 +57,11 @@ export class Decompressions {
 
   /** Returns false if the thread is not available, and the caller has to validate the batch in another way. */
   add(append: Append): boolean {
-    this.#opener ??= this.#createOpener()
-    if (this.#opener === null) return false
+    this.#decompressor ??= this.#createDecompressor()
+    if (this.#decompressor === null) return false
     const log = append.log!
     this.#counts.set(log, (this.#counts.get(log) ?? 0) + 1)
-    if (this.#waiting.length === 0 && this.#inFlight.length < OPENER_SLOTS) this.#submit(append)
+    if (this.#waiting.length === 0 && this.#inFlight.length < DECOMPRESSOR_SLOTS) this.#submit(append)
     else this.#waiting.push(append)
     return true
   }
@@ -71,21 +71,21 @@ export class Decompressions {
     if (this.isIdle) return
     const progress = this.#progress
     // The flag is cleared first, so that the thread rings the doorbell for any batch that the load below misses.
-    Atomics.store(progress, OPENER_RUNG, 0)
-    const done = Atomics.load(progress, OPENER_DONE)
+    Atomics.store(progress, DECOMPRESSOR_RUNG, 0)
+    const done = Atomics.load(progress, DECOMPRESSOR_DONE)
     for (; this.#done !== done; this.#done = (this.#done + 1) | 0) {
       const append = this.#inFlight.shift()!
       this.#leave(append.log!)
       append.isValidated = true
-      this.#options.onDecompressed(append, (this.#done >>> 0) % OPENER_SLOTS)
+      this.#options.onDecompressed(append, (this.#done >>> 0) % DECOMPRESSOR_SLOTS)
     }
-    while (this.#waiting.length > 0 && this.#inFlight.length < OPENER_SLOTS) this.#submit(this.#waiting.shift()!)
+    while (this.#waiting.length > 0 && this.#inFlight.length < DECOMPRESSOR_SLOTS) this.#submit(this.#waiting.shift()!)
   }
 
   /** Waiting appends get no result. */
   close(): void {
-    this.#opener?.close()
-    this.#opener = null
+    this.#decompressor?.close()
+    this.#decompressor = null
   }
 
   #leave(log: PartitionLog): void {
@@ -96,15 +96,15 @@ export class Decompressions {
 
   #submit(append: Append): void {
     this.#inFlight.push(append)
-    this.#opener!.submit(append.arena, append.offset, append.length)
+    this.#decompressor!.submit(append.arena, append.offset, append.length)
   }
 
-  #createOpener(): BatchOpener | null {
+  #createDecompressor(): BatchDecompressor | null {
     const { native, arenas, doorbell } = this.#options
     const { results, rows } = this
     const tables = { progress: this.#progress, results, rows }
     const bytes = arenas.map((arena) => arena.bytes)
-    return native.createBatchOpener(bytes, tables, doorbell, LIMITS.decompressedBatchBytesMax)
+    return native.createBatchDecompressor(bytes, tables, doorbell, LIMITS.decompressedBatchBytesMax)
   }
 }
 

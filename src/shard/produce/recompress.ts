@@ -20,7 +20,7 @@ export interface RecompressionRules {
   /** Whether the records of compressed batches are validated too. */
   readonly checksRecords: boolean
   /** The limit on the uncompressed records of one batch. */
-  readonly openedBytesMax: number
+  readonly decompressedBytesMax: number
 }
 
 export interface RecompressionJob {
@@ -65,7 +65,7 @@ export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c:
   const codec = rules.codec ?? producerCodec
   if (codec === producerCodec && (producerCodec === Codec.None || !rules.checksRecords)) return ErrorCode.None
   try {
-    const decompressed = decompressedBatch(batch, rules.openedBytesMax)
+    const decompressed = decompressedBatch(batch, rules.decompressedBytesMax)
     const summary = readRecords(decompressed)
     if (summary === null) return ErrorCode.InvalidRecord
     return {

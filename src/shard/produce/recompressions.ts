@@ -165,9 +165,9 @@ export class Recompressions {
 function rulesOf({ config }: PartitionLog): RecompressionRules {
   const { codec, compressionLevel, checksRecords, maxMessageBytes } = config
   // A batch that is kept uncompressed must not be longer than the topic allows.
-  const openedBytesMax = Math.min(
+  const decompressedBytesMax = Math.min(
     LIMITS.decompressedBatchBytesMax,
     codec === Codec.None ? maxMessageBytes : Number.POSITIVE_INFINITY,
   )
-  return { codec, level: compressionLevel, checksRecords, openedBytesMax }
+  return { codec, level: compressionLevel, checksRecords, decompressedBytesMax }
 }

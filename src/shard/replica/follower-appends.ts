@@ -24,11 +24,11 @@ import {
   type BatchValidator,
   type Native,
   RUN_BAD_MAGIC,
+  RUN_FROM_LOG,
   RUN_OK,
   RUN_RESULT_WORDS,
   RUN_TABLE_FULL,
   RUN_TOO_MANY,
-  RUN_TRUSTED,
   RUN_WORDS,
 } from '../../native/contract.ts'
 import type { TickClock } from '../../observe/histograms.ts'
@@ -78,7 +78,7 @@ export class FollowerAppends {
       this.#run[0] = 0
       this.#run[1] = from
       this.#run[2] = end - from
-      this.#run[3] = BATCHES_PER_CALL | RUN_TRUSTED
+      this.#run[3] = BATCHES_PER_CALL | RUN_FROM_LOG
       this.#validator.validate(this.#run, 1, this.#result, this.#rows)
       const [status, count, , stoppedAt] = this.#result
       for (let i = 0; i < count!; i++) {

@@ -23,7 +23,7 @@ import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import { SLICES_PER_WRITE } from '../../log/tail.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
-import { DISK_HERE, DISK_SYNC, SLICE_WORDS } from '../../native/contract.ts'
+import { DISK_INLINE, DISK_SYNC, SLICE_WORDS } from '../../native/contract.ts'
 import { HISTOGRAM, type Histograms, type TickClock } from '../../observe/histograms.ts'
 import type { DiskTask, DiskWriter } from '../disk/disk-writer.ts'
 import type { Drainer } from './drainer.ts'
@@ -238,7 +238,7 @@ export class DirectWrites {
     // A durable log's file is nearly always being fsynced, which could block a write on the shard's thread.
     const isInline = !durable && this.#beganCount++ < INLINE_WRITES_MAX
     const bytes = last.endPosition - position
-    const flags = (isJoined ? DISK_SYNC : 0) | (isInline ? DISK_HERE : pageCache.flagsOf(log, bytes))
+    const flags = (isJoined ? DISK_SYNC : 0) | (isInline ? DISK_INLINE : pageCache.flagsOf(log, bytes))
     if (!queue.submit(file.descriptor, position, this.#slices, count, flags, write)) {
       if (isJoined) syncs.endWrite(holder)
       // The queue is full. The next tick retries, with whatever was appended meanwhile.

@@ -26,7 +26,7 @@ import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import { SLICES_PER_WRITE } from '../../log/tail.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
-import { DISK_UNHURRIED, SLICE_WORDS } from '../../native/contract.ts'
+import { DISK_BACKGROUND, SLICE_WORDS } from '../../native/contract.ts'
 import type { DiskWriter } from '../disk/disk-writer.ts'
 import { DirtyLogs } from './dirty-logs.ts'
 import { IndexStores } from './index-stores.ts'
@@ -313,7 +313,7 @@ export class Drainer {
     pageCache.onWrite(log, end - position, flags)
     holds.hold(holder)
     try {
-      await writer.write(file.descriptor, position, this.#slices, count, flags | DISK_UNHURRIED)
+      await writer.write(file.descriptor, position, this.#slices, count, flags | DISK_BACKGROUND)
     } finally {
       holds.release(holder)
     }
@@ -340,7 +340,7 @@ export class Drainer {
     if (segment.isGone) return
     await this.#indexStores.beforeSync(segment)
     await storeSegmentSnapshot(this.#options.disk, segment, this.#options.crc32c)
-    await this.#options.syncs.sync(segment, DISK_UNHURRIED)
+    await this.#options.syncs.sync(segment, DISK_BACKGROUND)
     if (segment.isComplete) this.#options.indexes.add(segment)
   }
 }

@@ -1,4 +1,4 @@
-#include "batch_opener.h"
+#include "batch_decompressor.h"
 
 #include <fcntl.h>
 #include <pthread.h>
@@ -32,17 +32,17 @@ struct BatchPlace {
 
 // The thread, which the first batch starts, and the state that it shares with its owner.
 //
-// Ownership: `places_[n % OPENER_SLOTS]` and the same rows of both tables belong to the thread from when `submitted_`
-//            has passed n until OPENER_DONE has, and otherwise to the owner. At most OPENER_SLOTS are in flight.
-// Doorbell:  it rings at most once for each poll of the owner, which clears OPENER_RUNG before it polls.
-class OpenerThread {
+// Ownership: `places_[n % DECOMPRESSOR_SLOTS]` and the same rows of both tables belong to the thread from when `submitted_`
+//            has passed n until DECOMPRESSOR_DONE has, and otherwise to the owner. At most DECOMPRESSOR_SLOTS are in flight.
+// Doorbell:  it rings at most once for each poll of the owner, which clears DECOMPRESSOR_RUNG before it polls.
+class DecompressorThread {
  public:
-  OpenerThread(int32_t* progress, int32_t* results, int32_t* rows, int doorbell, size_t opened_bytes_max)
+  DecompressorThread(int32_t* progress, int32_t* results, int32_t* rows, int doorbell, size_t decompressed_bytes_max)
       : progress_(progress), results_(results), rows_(rows), doorbell_(doorbell) {
-    decompression_.bytes_max = opened_bytes_max;
+    decompression_.bytes_max = decompressed_bytes_max;
     decompression_.rejects_longer = true;
   }
-  ~OpenerThread() {
+  ~DecompressorThread() {
     if (doorbell_ >= 0) ::close(doorbell_);
   }
 
@@ -53,7 +53,7 @@ class OpenerThread {
       if (error != 0) return error;
       is_running_ = true;
     }
-    places_[submitted_.own() % OPENER_SLOTS] = place;
+    places_[submitted_.own() % DECOMPRESSOR_SLOTS] = place;
     submitted_.raise();
     return 0;
   }
@@ -70,24 +70,24 @@ class OpenerThread {
  private:
   static void* run(void* self) {
     begin_helper_thread("millrace-open");
-    static_cast<OpenerThread*>(self)->open_all();
+    static_cast<DecompressorThread*>(self)->decompress_all();
     return nullptr;
   }
 
-  void open_all() {
+  void decompress_all() {
     uint64_t rung_ns = 0;
     for (uint32_t at = 0;; at++) {
       submitted_.wait_beyond(at);
       if (is_ending_.load(std::memory_order_relaxed)) return;
-      const uint32_t slot = at % OPENER_SLOTS;
+      const uint32_t slot = at % DECOMPRESSOR_SLOTS;
       const BatchPlace& place = places_[slot];
       BatchRows row{rows_ + slot * BATCH_WORDS, 0, 1};
-      validate_run(place.arena, place.from, place.to, 1 | RUN_OPENS, decompression_, row, results_ + slot * RUN_RESULT_WORDS);
-      std::atomic_ref<int32_t>(progress_[OPENER_DONE]).store(static_cast<int32_t>(at + 1));
+      validate_run(place.arena, place.from, place.to, 1 | RUN_DECOMPRESS, decompression_, row, results_ + slot * RUN_RESULT_WORDS);
+      std::atomic_ref<int32_t>(progress_[DECOMPRESSOR_DONE]).store(static_cast<int32_t>(at + 1));
       const uint64_t done_ns = now_ns();
       if (submitted_.seen() != at + 1 && done_ns - rung_ns < RING_EVERY_NS) continue;
       rung_ns = done_ns;
-      if (std::atomic_ref<int32_t>(progress_[OPENER_RUNG]).exchange(1) == 0) ring();
+      if (std::atomic_ref<int32_t>(progress_[DECOMPRESSOR_RUNG]).exchange(1) == 0) ring();
     }
   }
 
@@ -103,20 +103,20 @@ class OpenerThread {
   int32_t* const rows_;
   const int doorbell_;
   Decompression decompression_;
-  std::array<BatchPlace, OPENER_SLOTS> places_{};
+  std::array<BatchPlace, DECOMPRESSOR_SLOTS> places_{};
   pthread_t thread_{};
   bool is_running_ = false;
   std::atomic<bool> is_ending_{false};
   alignas(64) RaisedCount submitted_;
 };
 
-// new BatchOpener(arenas: readonly Uint8Array[], tables: OpenerTables, doorbell: number, openedBytesMax: number)
+// new BatchDecompressor(arenas: readonly Uint8Array[], tables: DecompressorTables, doorbell: number, decompressedBytesMax: number)
 //
 // It holds a reference to itself until it is closed, so that memory that the thread reads is never collected. If the
 // environment ends first (worker.terminate, process.exit), the thread ends after its current batch.
-class BatchOpener : public Napi::ObjectWrap<BatchOpener> {
+class BatchDecompressor : public Napi::ObjectWrap<BatchDecompressor> {
  public:
-  explicit BatchOpener(const Napi::CallbackInfo& info) : Napi::ObjectWrap<BatchOpener>(info) {
+  explicit BatchDecompressor(const Napi::CallbackInfo& info) : Napi::ObjectWrap<BatchDecompressor>(info) {
     const Napi::Env env = info.Env();
     const Napi::Value tables = info[1];
     Words<int32_t> progress, results, rows;
@@ -127,11 +127,11 @@ class BatchOpener : public Napi::ObjectWrap<BatchOpener> {
       rows = int32_words(env, table.Get("rows"));
     }
     int32_t doorbell;
-    uint32_t opened_bytes_max;
-    if (!arenas_.hold(env, info[0]) || progress.length < OPENER_WORDS || results.length < OPENER_SLOTS * RUN_RESULT_WORDS ||
-        rows.length < OPENER_SLOTS * BATCH_WORDS || napi_get_value_int32(env, info[2], &doorbell) != napi_ok ||
-        napi_get_value_uint32(env, info[3], &opened_bytes_max) != napi_ok) {
-      Napi::TypeError::New(env, "new BatchOpener(arenas: Uint8Array[], tables, doorbell, openedBytesMax)")
+    uint32_t decompressed_bytes_max;
+    if (!arenas_.hold(env, info[0]) || progress.length < DECOMPRESSOR_WORDS || results.length < DECOMPRESSOR_SLOTS * RUN_RESULT_WORDS ||
+        rows.length < DECOMPRESSOR_SLOTS * BATCH_WORDS || napi_get_value_int32(env, info[2], &doorbell) != napi_ok ||
+        napi_get_value_uint32(env, info[3], &decompressed_bytes_max) != napi_ok) {
+      Napi::TypeError::New(env, "new BatchDecompressor(arenas: Uint8Array[], tables, doorbell, decompressedBytesMax)")
           .ThrowAsJavaScriptException();
       return;
     }
@@ -141,22 +141,22 @@ class BatchOpener : public Napi::ObjectWrap<BatchOpener> {
       throw_system_error(env, "fcntl", errno);
       return;
     }
-    thread_ = std::make_unique<OpenerThread>(progress.data, results.data, rows.data, own_doorbell, opened_bytes_max);
+    thread_ = std::make_unique<DecompressorThread>(progress.data, results.data, rows.data, own_doorbell, decompressed_bytes_max);
     tables_ = Napi::Persistent(tables.As<Napi::Object>());
     napi_add_env_cleanup_hook(env, end_with_environment, thread_.get());
     Ref();
   }
 
   static void define(Napi::Env env, Napi::Object exports) {
-    exports.Set("BatchOpener", DefineClass(env, "BatchOpener",
+    exports.Set("BatchDecompressor", DefineClass(env, "BatchDecompressor",
                                            {
-                                               InstanceMethod<&BatchOpener::submit>("submit"),
-                                               InstanceMethod<&BatchOpener::close>("close"),
+                                               InstanceMethod<&BatchDecompressor::submit>("submit"),
+                                               InstanceMethod<&BatchDecompressor::close>("close"),
                                            }));
   }
 
  private:
-  static void end_with_environment(void* thread) { static_cast<OpenerThread*>(thread)->finish(); }
+  static void end_with_environment(void* thread) { static_cast<DecompressorThread*>(thread)->finish(); }
 
   // submit(arena: number, offset: number, length: number): void
   Napi::Value submit(const Napi::CallbackInfo& info) {
@@ -187,16 +187,16 @@ class BatchOpener : public Napi::ObjectWrap<BatchOpener> {
 
   ArenaTable arenas_;
   Napi::ObjectReference tables_;
-  std::unique_ptr<OpenerThread> thread_;
+  std::unique_ptr<DecompressorThread> thread_;
 };
 
-void register_batch_opener(Napi::Env env, Napi::Object exports) {
-  BatchOpener::define(env, exports);
+void register_batch_decompressor(Napi::Env env, Napi::Object exports) {
+  BatchDecompressor::define(env, exports);
   export_constants(exports, {
-    {"OPENER_SLOTS", OPENER_SLOTS},
-    {"OPENER_DONE", OPENER_DONE},
-    {"OPENER_RUNG", OPENER_RUNG},
-    {"OPENER_WORDS", OPENER_WORDS},
+    {"DECOMPRESSOR_SLOTS", DECOMPRESSOR_SLOTS},
+    {"DECOMPRESSOR_DONE", DECOMPRESSOR_DONE},
+    {"DECOMPRESSOR_RUNG", DECOMPRESSOR_RUNG},
+    {"DECOMPRESSOR_WORDS", DECOMPRESSOR_WORDS},
   });
 }
 

@@ -12,18 +12,23 @@ import { seededIntegers } from '../kit/random.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { type BatchFields, type BatchRecord, encodeBatch, recordBatch, sealBatch } from './batches.ts'
 
-const { BATCH_FLAGS, BATCH_IS_UNOPENED, BATCH_WORDS, RUN_INVALID_RECORD, RUN_OK, RUN_OPENS, RUN_RESULT_WORDS } =
+const { BATCH_FLAGS, BATCH_IS_UNCHECKED, BATCH_WORDS, RUN_INVALID_RECORD, RUN_OK, RUN_DECOMPRESS, RUN_RESULT_WORDS } =
   contract
 const addon = loadAddon()
 const CODECS = { gzip: Codec.Gzip, snappy: Codec.Snappy, lz4: Codec.Lz4, zstd: Codec.Zstd }
 const MEGABYTE = 1 << 20
 
-function validate(batch: Uint8Array, openedBytesMax = 64 * MEGABYTE, limits = 1 | RUN_OPENS) {
+function validate(batch: Uint8Array, decompressedBytesMax = 64 * MEGABYTE, limits = 1 | RUN_DECOMPRESS) {
   const arena = new Uint8Array(new SharedArrayBuffer(batch.length))
   arena.set(batch)
   const results = new Int32Array(RUN_RESULT_WORDS)
   const row = new Int32Array(BATCH_WORDS)
-  new addon.BatchValidator([arena], openedBytesMax).validate(Int32Array.of(0, 0, batch.length, limits), 1, results, row)
+  new addon.BatchValidator([arena], decompressedBytesMax).validate(
+    Int32Array.of(0, 0, batch.length, limits),
+    1,
+    results,
+    row,
+  )
   return { status: results[0]!, row }
 }
 
@@ -73,7 +78,7 @@ describe.each(Object.entries(CODECS))('%s', (name, codec) => {
 
   test('corrupt batches are rejected, and no others', () => {
     const random = seededIntegers(seed + codec)
-    const rules = { codec: null, level: undefined, checksRecords: true, openedBytesMax: 64 * MEGABYTE }
+    const rules = { codec: null, level: undefined, checksRecords: true, decompressedBytesMax: 64 * MEGABYTE }
     const rounds = Number(process.env.MILLRACE_FUZZ_ROUNDS ?? 600)
     const tally = { taken: 0, rejected: 0, unnoticed: 0 }
     for (let round = 0; round < rounds; round++) {
@@ -100,21 +105,21 @@ describe.each(Object.entries(CODECS))('%s', (name, codec) => {
   test('a batch that exceeds the limit stays compressed', () => {
     const plain = recordBatch([{ value: 'x'.repeat(100_000) }], { baseTimestamp: 5n, maxTimestamp: 3n })
     const { status, row } = validate(packed(plain, codec), 50_000)
-    expect([status, row[BATCH_FLAGS]! & BATCH_IS_UNOPENED]).toEqual([RUN_OK, BATCH_IS_UNOPENED])
+    expect([status, row[BATCH_FLAGS]! & BATCH_IS_UNCHECKED]).toEqual([RUN_OK, BATCH_IS_UNCHECKED])
     // The timestamps come from the header: the first record has the base timestamp.
     expect(seenOf(row)).toEqual({ hasNullKey: false, timestampMax: 5, timestampMin: 5 })
-    expect(validate(packed(plain, codec), 200_000).row[BATCH_FLAGS]! & BATCH_IS_UNOPENED).toBe(0)
-    expect(validate(packed(plain, codec), 200_000, 1).row[BATCH_FLAGS]! & BATCH_IS_UNOPENED).toBe(BATCH_IS_UNOPENED)
+    expect(validate(packed(plain, codec), 200_000).row[BATCH_FLAGS]! & BATCH_IS_UNCHECKED).toBe(0)
+    expect(validate(packed(plain, codec), 200_000, 1).row[BATCH_FLAGS]! & BATCH_IS_UNCHECKED).toBe(BATCH_IS_UNCHECKED)
   })
 })
 
 test('a batch of a log that was compacted may have gaps, also compressed', () => {
   const records = [{ offsetDelta: 3 }, { offsetDelta: 9 }].map((record) => ({ ...record, value: 'x'.repeat(50) }))
   const batch = packed(recordBatch(records, { lastOffsetDelta: 12 }), Codec.Lz4)
-  expect(validate(batch, MEGABYTE, 1 | RUN_OPENS | contract.RUN_TRUSTED).status).toBe(RUN_OK)
+  expect(validate(batch, MEGABYTE, 1 | RUN_DECOMPRESS | contract.RUN_FROM_LOG).status).toBe(RUN_OK)
   expect(validate(batch).status).toBe(RUN_INVALID_RECORD)
   const empty = packed(encodeBatch({ recordCount: 0, lastOffsetDelta: 7 }, Buffer.of()), Codec.Gzip)
-  expect(validate(empty, MEGABYTE, 1 | RUN_OPENS | contract.RUN_TRUSTED).status).toBe(RUN_OK)
+  expect(validate(empty, MEGABYTE, 1 | RUN_DECOMPRESS | contract.RUN_FROM_LOG).status).toBe(RUN_OK)
 })
 
 function corrupted(bytes: Uint8Array, random: (below: number) => number): Uint8Array {
