@@ -69,7 +69,7 @@ await verify('exactly-once', options, async (flags, { directory, check, say }) =
   const recordsMaxOf = ({ transformers }: ClientDriver) =>
     Math.ceil(count / (small || transformers === 1 ? TRANSACTIONS : SHARED_TRANSACTIONS))
   const clients = await Promise.all(flags.clients.split(',').map(installClient))
-  for (const nodes of (flags.nodes ?? (small ? '3' : '1,3')).split(',')) {
+  for (const nodes of (flags.nodes ?? (small ? '1' : '1,3')).split(',')) {
     const home = join(directory, nodes)
     mkdirSync(home)
     const cluster = await startTransactionalCluster(home, { ...flags, nodes }, SETTINGS)
