@@ -73,7 +73,9 @@ export function decompressLz4(bytes: Uint8Array, bytesMax: number): Uint8Array {
       throw corrupt('a corrupt block')
     const bytesIn = input.subarray(at, end)
     const block =
-      head === length ? decompressBlock(bytesIn, Math.min(blockBytesMax, length * RATIO_MAX), left) : bytesIn.subarray(4)
+      head === length
+        ? decompressBlock(bytesIn, Math.min(blockBytesMax, length * RATIO_MAX), left)
+        : bytesIn.subarray(4)
     if (block === null || block.length > left) throw new DecompressedTooLongError(bytesMax)
     left -= block.length
     blocks.push(block)
