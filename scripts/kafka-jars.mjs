@@ -29,6 +29,8 @@ if (!existsSync(folder)) {
     )
     process.exit(1)
   }
-  renameSync(partial, folder)
+  // Another script may have finished first.
+  if (existsSync(folder)) rmSync(partial, { recursive: true })
+  else renameSync(partial, folder)
 }
 process.stdout.write(`${join(folder, '*')}\n`)

@@ -1,9 +1,9 @@
 // The cache outside git into which Apache Kafka, clients, other brokers and earlier releases are installed once.
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { RunOptions } from './run.ts'
 
 const INSTALL_TIMEOUT_SECONDS = 1500
@@ -18,11 +18,20 @@ export function cached(name: string, fill: (folder: string) => void): string {
   const folder = join(CACHE, 'clients', name)
   const stamp = `${folder}.complete`
   if (existsSync(stamp)) return folder
-  rmSync(folder, { recursive: true, force: true })
-  mkdirSync(folder, { recursive: true })
-  fill(folder)
-  writeFileSync(stamp, '')
-  return folder
+  mkdirSync(dirname(folder), { recursive: true })
+  // Another script may need the folder at the same time. The lock belongs to the file descriptor, and outlasts `flock`.
+  const lock = openSync(`${folder}.lock`, 'w')
+  try {
+    execFileSync('flock', ['0'], { stdio: [lock] })
+    if (existsSync(stamp)) return folder
+    rmSync(folder, { recursive: true, force: true })
+    mkdirSync(folder)
+    fill(folder)
+    writeFileSync(stamp, '')
+    return folder
+  } finally {
+    closeSync(lock)
+  }
 }
 
 /** Names what is built from these files. Clones of the repository share the cache, and their sources may differ. */
