@@ -126,7 +126,7 @@ async function createTopic(name: string, assignments: number[][], minIsr = 1, id
 
 /** Waits as the rolling upgrade in the manual does. */
 async function untilHealthy(at: number): Promise<void> {
-  await vi.waitFor(async () => expect(await command('status', at)).toMatch(/^exit 0\n.*: all is healthy\n/), SOON)
+  await vi.waitFor(async () => expect(await command('status', at)).toMatch(/^exit 0\n.*: all is well\n/), SOON)
   Object.assign(lastHealthy, await scrape(at))
 }
 

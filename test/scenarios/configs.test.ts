@@ -92,7 +92,7 @@ inEveryWorld({}, (broker) => {
         [1, 3],
       ])
       expect([errorMessage, recordErrors[1]!.batchIndexErrorMessage]).toEqual([
-        expect.stringContaining('Timestamps'),
+        expect.stringContaining('records with an invalid timestamp'),
         expect.stringContaining('The timestamp 0 is earlier than'),
       ])
     }
