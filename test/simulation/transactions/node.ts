@@ -241,7 +241,7 @@ export class Node {
     this.coordinators = new Coordinators({
       ...common,
       kinds: [groups, transactions],
-      scan: { runs: (log: PartitionLog) => this.#scan(log) },
+      scan: { batches: (log) => this.#scan(log) } satisfies Partial<CoordinatorsOptions['scan']>,
       appendInternal,
       awaitCommitted,
     } as unknown as CoordinatorsOptions)
