@@ -35,7 +35,7 @@ try {
   if (error.code !== 'ENOSPC') throw error
 }
 
-const refusal = await Broker.start({ memory: true }).catch(({ message }) => message)
+const error = await Broker.start({ memory: true }).catch(({ message }) => message)
 const closed = []
 for (const [name, broker] of Object.entries(brokers)) {
   await broker.close()
@@ -45,4 +45,4 @@ rmSync(FILLER)
 const again = await Broker.start(onDisk)
 const records = await withClient(again, (client) => fetchRecords(client, 'letters', 0, 0))
 await again.close()
-process.stdout.write(JSON.stringify({ refusal, closed, recordsAfterwards: records.length }))
+process.stdout.write(JSON.stringify({ error, closed, recordsAfterwards: records.length }))
