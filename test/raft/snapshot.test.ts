@@ -115,9 +115,9 @@ test('a corrupt snapshot, or a log that does not reach it, is an error', async (
     const damaged = bytes.slice()
     damaged[at]! ^= 0x10
     disk.setBytes(path, damaged)
-    await expect(start(disk), `byte ${at}`).rejects.toThrow(`${path} is damaged`)
+    await expect(start(disk), `byte ${at}`).rejects.toThrow(`${path} is corrupt`)
     disk.setBytes(path, bytes.slice(0, at))
-    await expect(start(disk), `length ${at}`).rejects.toThrow(`${path} is damaged`)
+    await expect(start(disk), `length ${at}`).rejects.toThrow(`${path} is corrupt`)
   }
   disk.setBytes(path, bytes)
   await disk.rename(log(id.endOffset), log(1))
