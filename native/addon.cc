@@ -9,6 +9,7 @@
 #include "disk_queue.h"
 #include "disk_ring.h"
 #include "file_lock.h"
+#include "handshaker.h"
 #include "names.h"
 #include "reactor.h"
 #include "thread.h"
@@ -22,6 +23,7 @@ static Napi::Object init(Napi::Env env, Napi::Object exports) {
   millrace::register_disk_ring(env, exports);
   millrace::register_acceptor(env, exports);
   millrace::register_reactor(env, exports);
+  millrace::register_handshaker(env, exports);
   millrace::register_thread(env, exports);
   millrace::register_file_lock(env, exports);
   millrace::register_names(env, exports);

@@ -20,15 +20,15 @@ static Received received_nothing(ssize_t received) {
   return errno == EAGAIN || errno == EINTR ? Received::Nothing : Received::Failed;
 }
 
-Received FrameInput::receive(int descriptor, int32_t connection, Intake& intake) {
+Received FrameInput::receive(int descriptor, TlsStream* tls, int32_t connection, Intake& intake) {
   if (state_ == State::Waiting) return Received::Waiting;
   const int32_t rows_free = intake.events.rows_free();
   if (rows_free < EVENT_ROWS_MIN) return Received::NoRows;
-  // Each row allows for 12 bytes, the smallest frame. One row is reserved for the current partial frame, and one for
-  // the end of the connection.
-  const int64_t row_bytes = int64_t{rows_free - 2} * (FRAME_PREFIX_BYTES + FRAME_BYTES_MIN);
+  // Each row allows for 12 bytes, the smallest frame. One row is reserved for the current partial frame, one for a
+  // shorter SASL token, and one for the end of the connection.
+  const int64_t row_bytes = int64_t{rows_free - (expects_token_ ? 3 : 2)} * (FRAME_PREFIX_BYTES + FRAME_BYTES_MIN);
   const int32_t bytes_max = static_cast<int32_t>(std::min<int64_t>(RECEIVE_BYTES_MAX, row_bytes));
-  if (state_ == State::Placed) return receive_placed(descriptor, connection, intake, bytes_max);
+  if (state_ == State::Placed) return receive_placed(descriptor, tls, connection, intake, bytes_max);
 
   ReceiveWindow& window = window_;
   if (!window.is_open()) return Received::NoWindow;
@@ -36,7 +36,8 @@ Received FrameInput::receive(int descriptor, int32_t connection, Intake& intake)
   if (stashed_ > 0) memcpy(window.at(start), stash_, stashed_);
   const int32_t count = std::min(bytes_max, room_for_next() - stashed_);
   intake.counters.receive_calls++;
-  const ssize_t received = recv(descriptor, window.at(start + stashed_), count, 0);
+  const iovec target{window.at(start + stashed_), static_cast<size_t>(count)};
+  const ssize_t received = tls == nullptr ? recv(descriptor, target.iov_base, count, 0) : tls->read(&target, 1);
   if (received <= 0) return received_nothing(received);
   intake.counters.received_bytes += received;
   const int32_t end = start + stashed_ + static_cast<int32_t>(received);
@@ -46,7 +47,7 @@ Received FrameInput::receive(int descriptor, int32_t connection, Intake& intake)
   return result;
 }
 
-Received FrameInput::receive_placed(int descriptor, int32_t connection, Intake& intake, int32_t bytes_max) {
+Received FrameInput::receive_placed(int descriptor, TlsStream* tls, int32_t connection, Intake& intake, int32_t bytes_max) {
   ReceiveWindow& window = window_;
   // The bytes after the frame go to the window in the same call.
   const int32_t missing = std::min(length_ - filled_, RECEIVE_BYTES_MAX);
@@ -54,7 +55,8 @@ Received FrameInput::receive_placed(int descriptor, int32_t connection, Intake& 
   iovec targets[2] = {{window.at(place_ + filled_), static_cast<size_t>(missing)},
                       {window.at(std::max(window.offset(), 0)), static_cast<size_t>(beyond)}};
   intake.counters.receive_calls++;
-  const ssize_t received = readv(descriptor, targets, beyond > 0 ? 2 : 1);
+  const int target_count = beyond > 0 ? 2 : 1;
+  const ssize_t received = tls == nullptr ? readv(descriptor, targets, target_count) : tls->read(targets, target_count);
   if (received <= 0) return received_nothing(received);
   intake.counters.received_bytes += received;
   const int32_t own = std::min(missing, static_cast<int32_t>(received));
@@ -74,6 +76,7 @@ int32_t FrameInput::room_for_next() const {
 void FrameInput::finish(int32_t place, int32_t length, int32_t connection, Intake& intake) {
   intake.events.put(EVENT_FRAME, connection, place, length);
   last_length_ = length;
+  expects_token_ = false;
   frames_++;
 }
 
@@ -86,7 +89,7 @@ Received FrameInput::split(int32_t start, int32_t end, int32_t connection, Intak
   int32_t length = 0;
   while (end - at >= FRAME_PREFIX_BYTES) {
     length = load_big_endian(window.at(at));
-    if (length < FRAME_BYTES_MIN || length > intake.frame_bytes_max) {
+    if (length < (expects_token_ ? 1 : FRAME_BYTES_MIN) || length > intake.frame_bytes_max) {
       window.advance(at);
       length_ = length;
       return Received::BadLength;

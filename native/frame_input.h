@@ -17,6 +17,7 @@
 #include "counters.h"
 #include "event_table.h"
 #include "receive_window.h"
+#include "tls_stream.h"
 
 namespace millrace {
 
@@ -59,8 +60,8 @@ class FrameInput {
   FrameInput& operator=(const FrameInput&) = delete;
   ~FrameInput() { free(stash_); }
 
-  /** Makes one receive call. */
-  Received receive(int descriptor, int32_t connection, Intake& intake);
+  /** Makes one receive call. `tls` is null on a plaintext connection. */
+  Received receive(int descriptor, TlsStream* tls, int32_t connection, Intake& intake);
 
   bool is_waiting() const { return state_ == State::Waiting; }
   /** Whether it waits for JavaScript to assign a place, or to close the connection. */
@@ -76,6 +77,8 @@ class FrameInput {
   uint32_t frames() const { return frames_; }
   /** From now on frames may have the full length. */
   void trust() { is_trusted_ = true; }
+  /** One frame may be shorter than FRAME_BYTES_MIN: a SASL token without a request header. */
+  void expect_token() { expects_token_ = true; }
   /** Continues the frame at `place`, and takes over one hold on that block. */
   void move_to(int32_t place, Intake& intake);
   /** Drops the partial frame. */
@@ -84,7 +87,7 @@ class FrameInput {
  private:
   enum class State : uint8_t { Between, Placed, Waiting };
 
-  Received receive_placed(int descriptor, int32_t connection, Intake& intake, int32_t bytes_max);
+  Received receive_placed(int descriptor, TlsStream* tls, int32_t connection, Intake& intake, int32_t bytes_max);
   /**
    * How much to receive into the window at once. Frames are mostly as long as the previous one. If such a frame would
    * not fit, only its beginning is received, since that must be moved.
@@ -98,6 +101,7 @@ class FrameInput {
   ReceiveWindow& window_;
   State state_ = State::Between;
   bool is_trusted_ = false;
+  bool expects_token_ = false;
   bool is_need_reported_ = false;  // EVENT_NEED was reported
   uint32_t frames_ = 0;
   int32_t stashed_ = 0;

@@ -9,8 +9,6 @@
 
 namespace millrace {
 
-/** The most that one connection may send in one tick before others have their turn. */
-constexpr uint32_t SHARE_BYTES = 4 * 1024 * 1024;
 /** A file is sent in pieces of this size. A piece must be cached to be sent, and as much again is read ahead. */
 constexpr uint32_t PIECE_BYTES = 1024 * 1024;
 constexpr uint32_t AHEAD_BYTES_MIN = 128 * 1024;
@@ -78,12 +76,24 @@ int OutputQueue::send(int descriptor, int32_t connection, ReadAhead& reads, Even
       if (result == FileSend::Blocked) blocked_ = true;
     }
   }
-  // A queue that is never quite empty must not keep the segments that it has sent.
-  if (head_ > SEGMENTS_KEPT && head_ * 2 > segments_.size()) {
-    segments_.erase(segments_.begin(), segments_.begin() + head_);
-    head_ = 0;
-  }
+  forget_sent_segments();
   return 0;
+}
+
+/** A queue that is never quite empty must not keep the segments that it has sent. */
+void OutputQueue::forget_sent_segments() {
+  if (head_ <= SEGMENTS_KEPT || head_ * 2 <= segments_.size()) return;
+  segments_.erase(segments_.begin(), segments_.begin() + head_);
+  head_ = 0;
+}
+
+/** Takes `count` bytes off the front of a segment. A file's position is left to the caller. */
+void OutputQueue::advance(Segment& segment, uint32_t count) {
+  if (segment.kind != Kind::File) segment.bytes += count;
+  segment.range.length -= count;
+  if (segment.kind != Kind::Copied) return;
+  copied_bytes_ -= count;
+  held_bytes_ -= count;
 }
 
 /**
@@ -154,13 +164,8 @@ int OutputQueue::end_message(const Message& message, ssize_t result, int32_t con
   for (size_t left = result; head_ < message.end;) {
     Segment& segment = segments_[head_];
     const uint32_t count = static_cast<uint32_t>(std::min<size_t>(left, segment.range.length));
-    segment.bytes += count;
-    segment.range.length -= count;
+    advance(segment, count);
     left -= count;
-    if (segment.kind == Kind::Copied) {
-      copied_bytes_ -= count;
-      held_bytes_ -= count;
-    }
     if (segment.range.length > 0) break;
     pop(connection, events);
     if (is_empty()) break;
@@ -206,7 +211,8 @@ bool OutputQueue::keep(uint32_t bytes_max, Counters& counters) {
 }
 
 void OutputQueue::drop(int32_t connection, EventTable& events) {
-  while (!is_empty()) pop(connection, events);
+  while (has_segments()) pop(connection, events);
+  set_encrypted_bytes(0);
   held_bytes_ -= copied_bytes_;
   copied_bytes_ = 0;
   cached_bytes_ = 0;
@@ -220,7 +226,7 @@ void OutputQueue::pop(int32_t connection, EventTable& events) {
   if (is_lease && segment.token >= 0) events.put(EVENT_SENT, connection, segment.token, 0);
   if (segment.kind == Kind::Leased) file_bytes_ -= segment.capacity;
   free(segment.chunk);
-  if (!is_empty()) return;
+  if (has_segments()) return;
   segments_.clear();
   head_ = 0;
   if (segments_.capacity() > SEGMENTS_KEPT) segments_.shrink_to_fit();

@@ -19,8 +19,12 @@
 #include "event_table.h"
 #include "file_sender.h"
 #include "read_ahead.h"
+#include "tls_stream.h"
 
 namespace millrace {
+
+/** The most that one connection may send in one tick before others have their turn. */
+constexpr uint32_t SHARE_BYTES = 4 * 1024 * 1024;
 
 class OutputQueue {
  public:
@@ -46,7 +50,7 @@ class OutputQueue {
   void push_leased(uint8_t* bytes, uint32_t length, int32_t token);
   void push_file(FileRange range, int32_t token);
 
-  bool is_empty() const { return head_ == segments_.size(); }
+  bool is_empty() const { return !has_segments() && encrypted_bytes_ == 0; }
   bool is_blocked() const { return blocked_; }
   void unblock() { blocked_ = false; }
   /**
@@ -61,6 +65,8 @@ class OutputQueue {
    * Sends until the socket is full, or the queue, this tick's share or the cached bytes end. Returns an errno, or 0.
    */
   int send(int descriptor, int32_t connection, ReadAhead& reads, EventTable& events, Counters& counters);
+  /** Works like `send`, on a TLS connection (output_encryption.cc). */
+  int send_encrypted(TlsStream& tls, int32_t connection, ReadAhead& reads, EventTable& events, Counters& counters);
   /** Prepares a message for a caller that makes the system call itself. Returns false if no bytes can be sent now. */
   bool begin_message(Message& message) const;
   /** `result` is the number of bytes that the socket took, or a negative errno. Returns like `send`. */
@@ -70,7 +76,7 @@ class OutputQueue {
   /** Drops everything and returns the tokens. */
   void drop(int32_t connection, EventTable& events);
 
-  uint32_t copied_bytes() const { return copied_bytes_; }
+  uint32_t copied_bytes() const { return copied_bytes_ + encrypted_bytes_; }
 
   /** True from when the copied bytes exceed the high mark until the queue is empty again. */
   bool is_high = false;
@@ -86,6 +92,11 @@ class OutputQueue {
     uint32_t capacity;  // the size of `chunk`
   };
 
+  bool has_segments() const { return head_ < segments_.size(); }
+  int encrypt_next(TlsStream& tls, int32_t connection, ReadAhead& reads, EventTable& events, Counters& counters);
+  void set_encrypted_bytes(uint32_t bytes);
+  void advance(Segment& segment, uint32_t count);
+  void forget_sent_segments();
   int send_bytes(int descriptor, uint32_t& share, int32_t connection, EventTable& events, Counters& counters);
   bool is_ready(const FileRange& range, int32_t connection, ReadAhead& reads, Counters& counters);
   void pop(int32_t connection, EventTable& events);
@@ -94,6 +105,7 @@ class OutputQueue {
   std::vector<Segment> segments_;
   size_t head_ = 0;
   uint32_t copied_bytes_ = 0;
+  uint32_t encrypted_bytes_ = 0;  // bytes that wait in the TLS stream
   uint32_t file_bytes_ = 0;  // bytes that were copied from files
   bool blocked_ = false;
   uint32_t cached_bytes_ = 0;  // bytes of a first File segment that are known to be cached

@@ -29,6 +29,11 @@ constexpr int32_t SEND_PAUSE = 7;
 constexpr int32_t SEND_RESUME = 8;
 constexpr int32_t SEND_TRUST = 9;
 constexpr int32_t SEND_EVICT = 10;
+constexpr int32_t SEND_EXPECT_TOKEN = 11;
+
+constexpr int32_t ADD_TRUSTED = 1;
+constexpr int32_t ADD_TLS = 2;
+constexpr int32_t ADD_OUTBOUND = 4;
 
 constexpr int EPOLL_EVENTS_MAX = 256;
 /** How long bytes that were seen in the page cache are assumed to stay there. */
@@ -125,8 +130,9 @@ Napi::Value Reactor::add(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
   int32_t descriptor = -1;
   napi_get_value_int32(env, info[0], &descriptor);
-  bool is_trusted = false;
-  napi_get_value_bool(env, info[1], &is_trusted);
+  int32_t flags = 0;
+  napi_get_value_int32(env, info[1], &flags);
+  std::unique_ptr<TlsStream> tls = (flags & ADD_TLS) != 0 ? take_tls_stream(descriptor) : nullptr;
   int type;
   socklen_t type_length = sizeof type;
   const bool is_socket = getsockopt(descriptor, SOL_SOCKET, SO_TYPE, &type, &type_length) == 0;
@@ -138,14 +144,18 @@ Napi::Value Reactor::add(const Napi::CallbackInfo& info) {
   if (!is_socket) return fail("getsockopt", errno);
   if (is_closed_) return fail("add", EBADF);
   if (is_full()) return fail("add", ENOBUFS);
+  if ((flags & ADD_TLS) != 0 && tls == nullptr) return fail("add", EPROTO);
   if (type != SOCK_STREAM) return fail("add", ESOCKTNOSUPPORT);
   int yes = 1;
   if (ioctl(descriptor, FIONBIO, &yes) != 0) return fail("ioctl", errno);
   sockaddr_in6 peer{};
   socklen_t peer_length = sizeof peer;
   getpeername(descriptor, reinterpret_cast<sockaddr*>(&peer), &peer_length);
-  const int32_t number = take_in(descriptor, peer, lanes_[0], is_trusted);
-  return number < 0 ? fail("epoll_ctl", errno) : Napi::Number::New(env, number);
+  const int32_t number = take_in(descriptor, peer, lanes_[(flags & ADD_OUTBOUND) != 0], (flags & ADD_TRUSTED) != 0);
+  if (number < 0) return fail("epoll_ctl", errno);
+  connections_[number]->tls = std::move(tls);
+  note_held_input(number, *connections_[number]);
+  return Napi::Number::New(env, number);
 }
 
 Napi::Value Reactor::flush(const Napi::CallbackInfo& info) {
@@ -285,6 +295,7 @@ void Reactor::poll() {
       handle_socket(static_cast<int32_t>(tag), ready[index].events);
     }
   }
+  if (!holding_.empty()) receive_held_input();
   if (is_due) resume_sending();
   sweep();
   if (deadline_ns_ != NEVER && now_ns() >= deadline_ns_) {
@@ -308,7 +319,8 @@ void Reactor::handle_socket(int32_t number, uint32_t events) {
     if (connection.descriptor < 0) return;
   }
   if ((connection.interest & EPOLLIN) != 0) {
-    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0) receive(number, connection);
+    // A connection with held input gets its one receive later in this poll.
+    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0 && !connection.is_holding) receive(number, connection);
   } else if ((events & (EPOLLERR | EPOLLHUP)) != 0) {
     // The socket is not being read, so no receive would report the error.
     int error = 0;
@@ -319,7 +331,9 @@ void Reactor::handle_socket(int32_t number, uint32_t events) {
 }
 
 void Reactor::receive(int32_t number, Connection& connection) {
-  const Received received = connection.input.receive(connection.descriptor, number, intake_);
+  const Received received = connection.input.receive(connection.descriptor, connection.tls.get(), number, intake_);
+  const int error = errno;
+  note_held_input(number, connection);
   if (received == Received::Bytes || received == Received::Waiting) note_begun(number, connection);
   switch (received) {
     case Received::Bytes:
@@ -343,7 +357,7 @@ void Reactor::receive(int32_t number, Connection& connection) {
     case Received::BadLength:
       return shut(number, connection, CLOSED_BAD_FRAME_LENGTH, connection.input.rejected_length());
     case Received::Failed:
-      return shut(number, connection, CLOSED_BY_ERROR, errno);
+      return shut(number, connection, CLOSED_BY_ERROR, error);
   }
 }
 
@@ -385,6 +399,9 @@ bool Reactor::carry_out(const int32_t* row) {
       return true;
     case SEND_TRUST:
       connection->trust();
+      return true;
+    case SEND_EXPECT_TOKEN:
+      connection->input.expect_token();
       return true;
     case SEND_ASSIGN:
       return assign(number, *connection, row[2]);
@@ -513,6 +530,10 @@ void register_reactor(Napi::Env env, Napi::Object exports) {
                              {"SEND_RESUME", SEND_RESUME},
                              {"SEND_TRUST", SEND_TRUST},
                              {"SEND_EVICT", SEND_EVICT},
+                             {"SEND_EXPECT_TOKEN", SEND_EXPECT_TOKEN},
+                             {"ADD_TRUSTED", ADD_TRUSTED},
+                             {"ADD_TLS", ADD_TLS},
+                             {"ADD_OUTBOUND", ADD_OUTBOUND},
                              {"WINDOW_OFFSET", WINDOW_OFFSET},
                              {"WINDOW_END", WINDOW_END},
                              {"WINDOW_SPARE_OFFSET", WINDOW_SPARE_OFFSET},

@@ -73,7 +73,9 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
     bool is_touched = false;  // is in `touched_`
     bool is_sending = false;  // has a message in the send ring
     bool is_timed = false;    // `timeouts_` knows of its partial frame
+    bool is_holding = false;  // is in `holding_`
     Watched watched;
+    std::unique_ptr<TlsStream> tls;  // null on a plaintext connection, and once the socket is closed
     FrameInput input;
     OutputQueue output;
 
@@ -123,6 +125,8 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   bool assign(int32_t number, Connection& connection, int32_t offset);
   bool wants_input(const Connection& connection) const;
   void update_interest(int32_t number, Connection& connection);
+  void note_held_input(int32_t number, Connection& connection);
+  void receive_held_input();
   void end_input(int32_t number, Connection& connection, int32_t reason, int32_t error);
   void close_socket(Connection& connection);
   void shut(int32_t number, Connection& connection, int32_t reason, int32_t error);
@@ -150,6 +154,8 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<int32_t> free_numbers_;
   std::vector<int32_t> touched_;
+  std::vector<int32_t> holding_;    // the TLS connections with input that epoll does not announce
+  std::vector<int32_t> receiving_;  // the same list while a poll works through it
   std::array<Lane, 2> lanes_;  // for accepted and for outbound connections
 
   /** The first flush that needs it opens it. */

@@ -19,21 +19,6 @@ void close_descriptor(int& descriptor) {
   descriptor = -1;
 }
 
-/**
- * Makes a connection to an unreachable broker fail within seconds, so that it is reopened. TCP's own backoff keeps
- * growing: when the path is back after 15 seconds, the connection resumes after 25. The remote kernel acknowledges
- * keepalives however busy its process is.
- */
-static void notice_lost_path(int descriptor) {
-  const int yes = 1;
-  const int quiet_seconds = 1;
-  const int lost_ms = 4000;
-  setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof yes);
-  setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &quiet_seconds, sizeof quiet_seconds);
-  setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, &quiet_seconds, sizeof quiet_seconds);
-  setsockopt(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, &lost_ms, sizeof lost_ms);
-}
-
 /** connect(address: string, port: number): number */
 Napi::Value Reactor::connect(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
@@ -45,23 +30,19 @@ Napi::Value Reactor::connect(const Napi::CallbackInfo& info) {
     return Napi::Value();
   };
   sockaddr_in6 peer{};
-  const bool is_port = port > 0 && port <= UINT16_MAX;
-  const bool is_four = uv_ip4_addr(text.c_str(), port, reinterpret_cast<sockaddr_in*>(&peer)) == 0;
-  if (!is_port || (!is_four && uv_ip6_addr(text.c_str(), port, &peer) != 0)) return fail(EINVAL);
+  if (!parse_address(text, port, peer)) return fail(EINVAL);
   if (is_closed_) return fail(EBADF);
   if (is_full()) return fail(ENOBUFS);
-  const int descriptor = socket(peer.sin6_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const int descriptor = open_outbound_socket(peer);
   if (descriptor < 0) return fail(errno);
-  notice_lost_path(descriptor);
-  const socklen_t peer_length = is_four ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
-  const int connect_error = ::connect(descriptor, reinterpret_cast<const sockaddr*>(&peer), peer_length) == 0 ? 0 : errno;
+  const int connect_error = begin_connecting(descriptor, peer);
   const int32_t number = take_in(descriptor, peer, lanes_[1], true);
   if (number < 0) {
     const int error = errno;
     ::close(descriptor);
     return fail(error);
   }
-  if (connect_error != 0 && connect_error != EINPROGRESS) {
+  if (connect_error != 0) {
     Connection& connection = *connections_[number];
     close_socket(connection);
     connection.is_reported = true;
@@ -148,6 +129,27 @@ void Reactor::update_interest(int32_t number, Connection& connection) {
   event.events = interest;
   event.data.u64 = static_cast<uint64_t>(number);
   epoll_ctl(epoll_, EPOLL_CTL_MOD, connection.descriptor, &event);
+  note_held_input(number, connection);
+}
+
+/** Input that a TLS stream has already taken from the socket raises no event, so the next poll reads it unasked. */
+void Reactor::note_held_input(int32_t number, Connection& connection) {
+  if (connection.tls == nullptr || connection.is_holding || !connection.tls->holds_input()) return;
+  if ((connection.interest & EPOLLIN) == 0) return;
+  connection.is_holding = true;
+  if (holding_.empty()) ring_self();
+  holding_.push_back(number);
+}
+
+void Reactor::receive_held_input() {
+  receiving_.swap(holding_);
+  for (const int32_t number : receiving_) {
+    Connection* connection = find(number);
+    if (connection == nullptr || !connection->is_holding) continue;
+    connection->is_holding = false;
+    if (connection->descriptor >= 0 && (connection->interest & EPOLLIN) != 0) receive(number, *connection);
+  }
+  receiving_.clear();
 }
 
 /** Ends the input: no more frames come. */
@@ -164,6 +166,8 @@ void Reactor::end_input(int32_t number, Connection& connection, int32_t reason, 
  */
 void Reactor::close_socket(Connection& connection) {
   if (connection.descriptor >= 0) epoll_ctl(epoll_, EPOLL_CTL_DEL, connection.descriptor, nullptr);
+  if (connection.tls != nullptr) connection.tls->say_goodbye();
+  connection.tls = nullptr;
   close_descriptor(connection.descriptor);
 }
 
@@ -213,7 +217,9 @@ int Reactor::detach(int32_t number) {
   if (connection == nullptr || connection->descriptor < 0 || connection->is_reported) return -1;
   // Events that are held back would name a number that may be another connection's by then.
   if (connection->input.is_begun() || !connection->output.is_empty() || intake_.events.holds_back()) return -1;
+  if (connection->tls != nullptr && !connection->tls->is_idle()) return -1;
   const int descriptor = connection->descriptor;
+  if (connection->tls != nullptr) park_tls_stream(descriptor, std::move(connection->tls));
   epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr);
   connection->descriptor = -1;
   forget(number, *connection);

@@ -20,7 +20,7 @@ void Reactor::send_together() {
       Connection* connection = find(touched_[next]);
       SendRing::Send& send = send_ring_->sends[count];
       // A connection is listed twice if it was settled and touched again.
-      if (connection == nullptr || connection->descriptor < 0 || connection->is_sending) continue;
+      if (connection == nullptr || connection->descriptor < 0 || connection->is_sending || connection->tls != nullptr) continue;
       if (!connection->output.begin_message(send.message)) continue;
       connection->is_sending = true;
       send.connection = touched_[next];
@@ -48,7 +48,8 @@ void Reactor::settle(int32_t number, Connection& connection) {
   OutputQueue& output = connection.output;
   if (connection.descriptor < 0) return output.drop(number, intake_.events);
   const uint64_t sent_before = intake_.counters.sent_bytes;
-  const int error = output.send(connection.descriptor, number, reads_, intake_.events, intake_.counters);
+  const int error = connection.tls == nullptr ? output.send(connection.descriptor, number, reads_, intake_.events, intake_.counters)
+                                              : output.send_encrypted(*connection.tls, number, reads_, intake_.events, intake_.counters);
   if (intake_.counters.sent_bytes != sent_before) connection.watched.active_ms = connection.watched.sent_ms = now_ms_;
   if (error != 0) return shut(number, connection, CLOSED_BY_ERROR, error);
   if (!output.keep(output_bytes_max_, intake_.counters)) return shut(number, connection, CLOSED_OUTPUT_OVERFLOW, 0);

@@ -1,29 +1,26 @@
-// DescribeUserScramCredentials (key 50), version 0: the users that the cluster was formatted with, or that Apache Kafka
-// stored in it. There is no SASL, so the credentials are only kept. Runs on the control thread, from its image.
+// DescribeUserScramCredentials (key 50), version 0: which users have a SCRAM password, but not the passwords (KIP-554).
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
-import { scramUsers } from '../security/scram-records.ts'
 import {
   type DescribeUserScramCredentialsRequest,
   describeUserScramCredentialsCodec,
 } from '../wire/generated/50-describe-user-scram-credentials.ts'
-import { defineControlApi } from './define-api.ts'
+import { defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 
-export const describeUserScramCredentials = defineControlApi(
+export const describeUserScramCredentials = defineShardApi(
   describeUserScramCredentialsCodec,
-  ({ users }, context) => {
-    const known = scramUsers(context.image.kept)
-    const requested = users === null || users.length === 0 ? known.keys() : new Set(users.map(({ name }) => name))
-    return {
-      ...errorFields(null),
-      results: Array.from(requested, (user) => ({
-        user,
-        ...errorFields(known.has(user) ? null : unknownUser(user)),
-        credentialInfos: Array.from(known.get(user) ?? [], ([mechanism, iterations]) => ({ mechanism, iterations })),
-      })),
-    }
+  ({ users }, { image }) => {
+    const known = image.security.users
+    const isRepeated = new Map<string, boolean>()
+    for (const name of users?.length ? users.map(({ name }) => name) : known.keys()) isRepeated.set(name, isRepeated.has(name))
+    const results = Array.from(isRepeated, ([user, isTwice]) => {
+      const error = isTwice ? repeatedUser(user) : known.has(user) ? null : unknownUser(user)
+      const credentials = error === null ? [...known.get(user)!.values()] : []
+      return { user, ...errorFields(error), credentialInfos: credentials.map(({ mechanism, iterations }) => ({ mechanism, iterations })) }
+    })
+    return { ...errorFields(null), results }
   },
   { clusterOperation: Operation.Describe, errorResponse },
 )
@@ -39,4 +36,9 @@ function errorResponse(error: ApiError, { users }: DescribeUserScramCredentialsR
 function unknownUser(user: string): ApiError {
   const message = `Attempt to describe a user credential that does not exist: ${user}`
   return { code: ErrorCode.ResourceNotFound, message }
+}
+
+function repeatedUser(user: string): ApiError {
+  const message = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`
+  return { code: ErrorCode.DuplicateResource, message }
 }

@@ -14,9 +14,8 @@ import { isUuid, randomUuid } from '../model/uuid.ts'
 import { loadNative } from '../native/load.ts'
 import type { Endpoint, Voter } from '../raft/machine/replicas.ts'
 import { type FormattedDirectory, type Formatting, formatDirectories } from '../raft/store/format-directories.ts'
-import { parseScramCredential } from '../security/scram-credentials.ts'
-import { scramRecord } from '../security/scram-records.ts'
-import type { AnyMetadataRecord, KeptRecord } from '../wire/metadata-record.ts'
+import { parseScramCredential } from '../sasl/scram-credentials.ts'
+import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
 export interface FormattingOptions {
   readonly clusterId: string
@@ -174,10 +173,10 @@ function parseFeature(text: string): readonly [name: string, level: number] {
   return [name, Number(level)]
 }
 
-function scramRecords(random: RandomBytes, texts: readonly string[] = []): readonly KeptRecord[] {
+function scramRecords(random: RandomBytes, texts: readonly string[] = []): readonly AnyMetadataRecord[] {
   return texts.map((text, index) => {
     try {
-      return scramRecord(parseScramCredential(text, random))
+      return parseScramCredential(text, random)
     } catch (error) {
       // The text contains a password, so it stays out of the message.
       throw new Error(`--add-scram, number ${index + 1}: ${(error as Error).message}`)

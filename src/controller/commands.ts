@@ -1,11 +1,14 @@
 // Defines the controller's commands and their results. Plain data.
+import type { Acl, AclFilter } from '../model/acl.ts'
+import type { QuotaEntity } from '../model/quota.ts'
+import type { AlterClientQuotasRequest } from '../wire/generated/49-alter-client-quotas.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AlterPartitionRequest, ResponseTopic } from '../wire/generated/56-alter-partition.ts'
 import type { BrokerHeartbeatRequest } from '../wire/generated/63-broker-heartbeat.ts'
 import type { ControllerRegistrationRequest } from '../wire/generated/70-controller-registration.ts'
 import type { AssignReplicasToDirsRequest, ResponseDirectory } from '../wire/generated/73-assign-replicas-to-dirs.ts'
-import type { BrokerEndpoint, BrokerFeature } from '../wire/generated/metadata-records.ts'
+import type { BrokerEndpoint, BrokerFeature, DelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord } from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
 /** An error is a value: Kafka's error code and a message. In a result, null means success. */
@@ -87,6 +90,8 @@ export interface Registration {
   /** The incarnations since that epoch that have acknowledged nothing. */
   readonly idleRuns?: readonly Uuid[]
 }
+
+export type CredentialChange = UserScramCredentialRecord | RemoveUserScramCredentialRecord
 
 type ResultOrError<Done> = (Done & { readonly error: null }) | { readonly error: ApiError }
 
@@ -205,6 +210,36 @@ export interface Commands {
     }
     result: { readonly error: ApiError | null }
   }
+  'create-acls': {
+    /** The sender draws the ids. Each is used only if its ACL is new. */
+    command: { readonly acls: readonly (Acl & { readonly id: Uuid })[] }
+    result: readonly (ApiError | null)[]
+  }
+  'delete-acls': {
+    command: { readonly filters: readonly AclFilter[] }
+    result: readonly { readonly error: ApiError | null; readonly acls: readonly Acl[] }[]
+  }
+  'alter-scram-credentials': {
+    command: { readonly changes: readonly CredentialChange[] }
+    result: readonly { readonly user: string; readonly error: ApiError | null }[]
+  }
+  'alter-client-quotas': {
+    command: AlterClientQuotasRequest
+    result: readonly { readonly entity: QuotaEntity; readonly error: ApiError | null }[]
+  }
+  'create-token': { command: { readonly token: DelegationTokenRecord }; result: null }
+  'change-token-expiry': {
+    command: {
+      /** It is null if no token has the request's HMAC. */
+      readonly tokenId: string | null
+      readonly principal: string
+      /** The token expires this long after `wallMs`. A negative period removes it. */
+      readonly periodMs: number
+      readonly wallMs: number
+    }
+    result: { readonly errorCode: ErrorCode; readonly expiryTimestampMs: number }
+  }
+  'remove-expired-tokens': { command: { readonly wallMs: number }; result: null }
 }
 
 export interface FeatureUpdate {

@@ -12,6 +12,10 @@
 import { assert } from '../lib/assert.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
+import { createAcls, deleteAcls } from './security/acls.ts'
+import { alterClientQuotas } from './security/client-quotas.ts'
+import { changeTokenExpiry, createToken, removeExpiredTokens } from './security/delegation-tokens.ts'
+import { alterScramCredentials } from './security/scram-credentials.ts'
 import { alterBrokerConfigs } from './alter-broker-configs.ts'
 import { alterPartition } from './alter-partition.ts'
 import { alterTopicConfigs } from './alter-topic-configs.ts'
@@ -68,6 +72,13 @@ const handlers: {
   'elect-leaders': electLeaders,
   'alter-reassignments': alterReassignments,
   'assign-directories': assignDirectories,
+  'create-acls': createAcls,
+  'delete-acls': deleteAcls,
+  'alter-scram-credentials': alterScramCredentials,
+  'alter-client-quotas': alterClientQuotas,
+  'create-token': createToken,
+  'change-token-expiry': changeTokenExpiry,
+  'remove-expired-tokens': removeExpiredTokens,
 }
 
 export class Controller implements ControllerState {

@@ -36,6 +36,7 @@ export function* imageRecords(image: MetadataImage): Generator<AnyMetadataRecord
       }
     }
   }
+  yield* image.security.records()
   yield* image.kept
   if (image.nextProducerId > 0) {
     yield { type: 'ProducerIdsRecord', brokerId: -1, brokerEpoch: -1, nextProducerId: image.nextProducerId }

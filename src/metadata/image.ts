@@ -16,6 +16,7 @@ import { type BrokerImage, BrokersImage } from './brokers.ts'
 import { ConfigsImage, type ConfiguredResource, RESOURCE_TOPIC } from './configs.ts'
 import { type ImageListener, Notices } from './listener.ts'
 import { MetadataError } from './metadata-error.ts'
+import { isSecurityRecord, SecurityImage, type SecurityRecord } from './security.ts'
 import { type TopicImage, TopicsImage } from './topics.ts'
 
 /** Committed records as they pass between threads. This is plain data, fit for postMessage. */
@@ -49,6 +50,7 @@ export interface ImageCopy {
   readonly controllers: ReadonlyMap<number, RegisterControllerRecord>
   readonly configs: readonly ConfiguredResource[]
   readonly topics: readonly TopicImage[]
+  readonly security: readonly SecurityRecord[]
   /** The records of an open transaction so far; null outside of one. */
   readonly transaction: readonly AnyMetadataRecord[] | null
 }
@@ -57,6 +59,7 @@ export class MetadataImage {
   readonly topics = new TopicsImage()
   readonly brokers = new BrokersImage()
   readonly configs = new ConfigsImage()
+  readonly security = new SecurityImage()
   /** The finalized feature levels by name. A level of 0 is not stored. */
   readonly features: ReadonlyMap<string, number>
   /** The latest registration of each controller, by id. */
@@ -129,6 +132,7 @@ export class MetadataImage {
       controllers,
       configs: [...configs.all()],
       topics: [...topics.all()],
+      security: [...this.security.records()],
       transaction,
     }
   }
@@ -141,6 +145,7 @@ export class MetadataImage {
     for (const [id, controller] of copy.controllers) this.registeredControllers.set(id, controller)
     for (const resource of copy.configs) this.configs.add(resource)
     for (const each of copy.topics) this.topics.addCopy(each)
+    for (const record of copy.security) this.security.apply(record)
     this.transaction = copy.transaction === null ? null : [...copy.transaction]
     this.producerIdsFrom = copy.nextProducerId
     this.batchCount = copy.version
@@ -254,7 +259,8 @@ export class MetadataImage {
       case 'NoOpRecord':
         break
       default:
-        throw new MetadataError(`a ${record.type} has no meaning here`)
+        if (!isSecurityRecord(record)) throw new MetadataError(`a ${record.type} has no meaning here`)
+        this.security.apply(record)
     }
   }
 }

@@ -3,7 +3,7 @@
 import { quote } from '../config/given.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
 import type { Settings } from '../config/settings.ts'
-import { type AnyMetadataRecord, aclCount } from '../wire/metadata-record.ts'
+import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 
@@ -18,7 +18,7 @@ const NAMED_MAX = 5
  */
 export function mayProtect(record: AnyMetadataRecord): boolean {
   if (record.type === 'ConfigRecord') return record.resourceType === RESOURCE_BROKER || record.name === TIERED
-  return record.type === 'KeptRecord' || record.type === 'EndTransactionRecord'
+  return record.type === 'KeptRecord' || record.type.endsWith('AccessControlEntryRecord') || record.type === 'EndTransactionRecord'
 }
 
 /** Returns why the node must not run on this metadata, and what to do about it; null if it may run. */
@@ -43,8 +43,8 @@ export function tieredTopics({ configs }: MetadataImage): string[] {
     .map(({ name }) => name)
 }
 
-function aclErrors({ kept }: MetadataImage): string[] {
-  const count = aclCount(kept)
+function aclErrors({ security }: MetadataImage): string[] {
+  const { count } = security.acls
   if (count === 0) return []
   return [
     `the metadata has ACLs (${count}), which millrace cannot enforce: every client could read and write all. Remove them with ` +

@@ -9,6 +9,7 @@ import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataBatch, MetadataImage } from './image.ts'
 import { brokerRecord } from './image-records.ts'
+import { isSecurityRecord } from './security.ts'
 import { isSamePartition, partitionState } from './topics.ts'
 
 /** The whole state as of an offset. */
@@ -40,7 +41,8 @@ export function* loadSnapshot(image: MetadataImage, snapshot: MetadataSnapshot):
     records = []
   }
   image.replaceKept(snapshot.outline.filter((record) => record.type === 'KeptRecord'))
-  const last = { offset, epoch, records }
+  // These changes are one batch, so that no request sees an allow without the deny that came with it.
+  const last = { offset, epoch, records: records.concat(image.security.changesTo(snapshot.outline.filter(isSecurityRecord))) }
   image.apply(last)
   yield last
 }
@@ -66,7 +68,7 @@ function* differences(
     if (++compared % COMPARED_RECORDS === 0) yield null
     // A new topic may have the name of a deleted one, whose configs were deleted with it.
     const isNew = record.type === 'ConfigRecord' && isDeletedTopic(record.resourceType, record.resourceName)
-    if (isNew || !isInImage(image, record)) yield record
+    if (isNew || !(isSecurityRecord(record) || isInImage(image, record))) yield record
   }
 }
 

@@ -3,6 +3,7 @@
 //
 // Nothing here is an object per frame, batch or record. The two sides share typed arrays ("tables") that are created
 // once, and one call per tick crosses between them.
+import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
 /** A shard's SharedArrayBuffer, mapped into every isolate. Only that shard allocates its blocks. */
 export type ArenaBytes = Uint8Array
@@ -91,6 +92,15 @@ export const SEND_TRUST = 9
  * `[EVICT, connection, ms]`: closes it with CLOSED_EVICTED if its output is blocked and has made no progress for `ms`.
  */
 export const SEND_EVICT = 10
+/** `[EXPECT_TOKEN, connection]`: the next frame is a SASL token without a header, and may be as short as one byte. */
+export const SEND_EXPECT_TOKEN = 11
+
+/** Flags of `Reactor.add`. The first has the effect of SEND_TRUST. */
+export const ADD_TRUSTED = 1
+/** The socket has completed a TLS handshake (`Handshaker`). Its frames are decrypted, and its output is encrypted. */
+export const ADD_TLS = 2
+/** This node has opened the connection, so it receives into `openedWindow`. */
+export const ADD_OUTBOUND = 4
 
 /**
  * Words of `ReactorTables.window`: the two blocks that the next receives go to, with an offset of -1 for none. The
@@ -194,9 +204,9 @@ export interface ReactorTables {
 export interface Reactor {
   /**
    * Takes ownership of a connected stream socket's file descriptor, and closes it if it throws. Sets non-blocking mode
-   * and TCP_NODELAY. Returns the connection's number. `isTrusted` has the effect of SEND_TRUST.
+   * and TCP_NODELAY. Returns the connection's number.
    */
-  add(descriptor: number, isTrusted?: boolean): number
+  add(descriptor: number, flags?: number): number
   /**
    * Opens a connection to a numeric address (IPv4 or IPv6), and returns its number at once. Its rows are carried out
    * once it is established; if that fails, EVENT_CLOSED has the errno. Its frames are responses, so the key of
@@ -215,6 +225,7 @@ export interface Reactor {
   /**
    * Detaches a connection between two frames: returns its file descriptor, which the caller then owns, and frees its
    * number. Returns -1 and changes nothing while a frame is partial, a response is unsent, or events wait for room.
+   * So it does while a TLS connection has buffered bytes; otherwise its TLS state goes with the descriptor.
    * Call it after the flush, not within a poll's events. The stand-in has one shard, and always returns -1.
    */
   release(connection: number): number
@@ -541,4 +552,10 @@ export interface Native {
    */
   lockFile(descriptor: number): void
   readonly resolveName: ResolveName
+  /** A handshake that takes longer than `timeoutMs` fails. */
+  createHandshaker(timeoutMs: number, onHandshake: OnHandshake): Handshaker
+  /** Leaves a text for the thread that gets this socket next. It replaces an earlier one. */
+  attachNote(descriptor: number, note: string): void
+  /** Returns and removes the note of a socket; empty if it has none. */
+  takeNote(descriptor: number): string
 }

@@ -22,13 +22,15 @@ import type {
 } from './contract.ts'
 import * as contract from './contract.ts'
 import { standIn } from './stand-in/stand-in.ts'
+import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
 /** The add-on's exports. */
 export interface Addon
-  extends Pick<Native, 'crc32c' | 'ringDoorbell' | 'pinThread' | 'nameThread' | 'lockFile' | 'resolveName'> {
+  extends Pick<Native, 'crc32c' | 'ringDoorbell' | 'pinThread' | 'nameThread' | 'lockFile' | 'resolveName' | 'attachNote' | 'takeNote'> {
   readonly constants: Readonly<Record<string, number>>
   readonly Reactor: new (tables: ReactorTables, onTick: OnTick) => Reactor
   readonly Acceptor: new (onAccepted: OnAccepted) => Acceptor
+  readonly Handshaker: new (timeoutMs: number, onHandshake: OnHandshake) => Handshaker
   readonly DiskQueue: new (
     arenas: readonly ArenaBytes[],
     progress: Int32Array,
@@ -93,5 +95,8 @@ function fromAddon(addon: Addon): Native {
     nameThread: addon.nameThread,
     lockFile: addon.lockFile,
     resolveName: addon.resolveName,
+    createHandshaker: (timeoutMs, onHandshake) => new addon.Handshaker(timeoutMs, onHandshake),
+    attachNote: addon.attachNote,
+    takeNote: addon.takeNote,
   }
 }

@@ -3,7 +3,7 @@
 //
 // Owner: the shard's loop. A number belongs to one connection until the reactor is told to forget it.
 
-import type { Reactor } from '../native/contract.ts'
+import { ADD_TRUSTED, type Reactor } from '../native/contract.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
 import { Connection, type ConnectionLoop } from './connection.ts'
@@ -43,7 +43,7 @@ export class Connections {
     // The other shard has counted it as ended, which it has not.
     if (isKnown) counters.add(COUNTER.connectionsEnded, -1)
     try {
-      const number = reactor.add(descriptor, isKnown)
+      const number = reactor.add(descriptor, isKnown ? ADD_TRUSTED : 0)
       const home = new ConnectionHome(shardIndex, isKnown || !mayMove)
       const connection = new Connection(loop, number, listener, listenerNames[listener]!, addressSlot, home)
       this.#byNumber[number] = connection

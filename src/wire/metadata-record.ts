@@ -11,26 +11,8 @@ import type { Writer } from './writer.ts'
 
 const FRAME_VERSION = 1
 
-const ADD_ACL = 18
-const REMOVE_ACL = 19
-/** Both records of an ACL begin with its id. */
-const ACL_ID_BYTES = 16
-
-/**
- * The records that Apache Kafka acts on and millrace only keeps, by key. Tokens and credentials apply to SASL
- * listeners, which prevent startup. Quotas never deny access to a record. Kafka 4 itself ignores the migration state.
- * ACLs stop the node: see metadata/protections.ts.
- */
-const keptKinds: ReadonlyMap<number, string> = new Map([
-  [10, 'delegation tokens'],
-  [11, 'SCRAM credentials'],
-  [14, 'client quotas'],
-  [ADD_ACL, 'access control entries'],
-  [REMOVE_ACL, 'access control entries'],
-  [21, 'the state of a migration'],
-  [22, 'SCRAM credentials'],
-  [26, 'delegation tokens'],
-])
+/** The records that Apache Kafka may have written and millrace only keeps, by key. Kafka 4 itself ignores the migration state. */
+const keptKinds: ReadonlyMap<number, string> = new Map([[21, 'the state of a migration']])
 
 /** Such a record, undecoded. It is preserved, so that a node which acts on it finds it again. */
 export interface KeptRecord {
@@ -45,16 +27,6 @@ export type AnyMetadataRecord = MetadataRecord | KeptRecord
 /** The record's kind, for a log line. */
 export function kindOfKept({ key }: KeptRecord): string {
   return keptKinds.get(key) ?? `records of key ${key}`
-}
-
-/** Counts the ACLs that these records add and do not remove again. */
-export function aclCount(records: readonly KeptRecord[]): number {
-  const ids = new Set<string>()
-  for (const { key, fields } of records) {
-    if (key === ADD_ACL) ids.add(fields.subarray(0, ACL_ID_BYTES).join())
-    else if (key === REMOVE_ACL) ids.delete(fields.subarray(0, ACL_ID_BYTES).join())
-  }
-  return ids.size
 }
 
 /** Throws a DecodeError for an unknown record, because the state after it would be unknown too. */

@@ -6,9 +6,9 @@ const LAYERS: readonly (readonly string[])[] = [
   ['model', 'lib'],
   ['config', 'replication'],
   ['native', 'ring', 'wire', 'compression', 'memory', 'observe'],
-  ['log'],
+  ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
-  ['metadata', 'raft', 'controller', 'coordinator', 'security'],
+  ['metadata', 'raft', 'controller', 'coordinator', 'security', 'quota'],
   ['storage'],
   ['api'],
   ['upkeep'],
@@ -27,7 +27,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   coordinator: ['groups', 'transactions'],
   storage: ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
   shard: ['cross-shard', 'inter-broker', 'produce', 'replica', 'fetch', 'coordinators', 'transactions', 'reports'],
-  broker: ['directories', 'control', 'threads', 'lifecycle', 'http'],
+  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'http'],
 }
 
 /** These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */

@@ -19,13 +19,20 @@ export type MetadataRecord =
   | FenceBrokerRecord
   | UnfenceBrokerRecord
   | RemoveTopicRecord
+  | DelegationTokenRecord
+  | UserScramCredentialRecord
   | FeatureLevelRecord
+  | ClientQuotaRecord
   | ProducerIdsRecord
   | BrokerRegistrationChangeRecord
+  | AccessControlEntryRecord
+  | RemoveAccessControlEntryRecord
   | NoOpRecord
+  | RemoveUserScramCredentialRecord
   | BeginTransactionRecord
   | EndTransactionRecord
   | AbortTransactionRecord
+  | RemoveDelegationTokenRecord
   | RegisterControllerRecord
   | ClearElrRecord
 
@@ -40,13 +47,20 @@ export const METADATA_RECORD_VERSIONS = {
   FenceBrokerRecord: { key: 7, maxVersion: 0, written: 0 },
   UnfenceBrokerRecord: { key: 8, maxVersion: 0, written: 0 },
   RemoveTopicRecord: { key: 9, maxVersion: 0, written: 0 },
+  DelegationTokenRecord: { key: 10, maxVersion: 0, written: 0 },
+  UserScramCredentialRecord: { key: 11, maxVersion: 0, written: 0 },
   FeatureLevelRecord: { key: 12, maxVersion: 0, written: 0 },
+  ClientQuotaRecord: { key: 14, maxVersion: 0, written: 0 },
   ProducerIdsRecord: { key: 15, maxVersion: 0, written: 0 },
   BrokerRegistrationChangeRecord: { key: 17, maxVersion: 3, written: 2 },
+  AccessControlEntryRecord: { key: 18, maxVersion: 0, written: 0 },
+  RemoveAccessControlEntryRecord: { key: 19, maxVersion: 0, written: 0 },
   NoOpRecord: { key: 20, maxVersion: 0, written: 0 },
+  RemoveUserScramCredentialRecord: { key: 22, maxVersion: 0, written: 0 },
   BeginTransactionRecord: { key: 23, maxVersion: 0, written: 0 },
   EndTransactionRecord: { key: 24, maxVersion: 0, written: 0 },
   AbortTransactionRecord: { key: 25, maxVersion: 0, written: 0 },
+  RemoveDelegationTokenRecord: { key: 26, maxVersion: 0, written: 0 },
   RegisterControllerRecord: { key: 27, maxVersion: 0, written: 0 },
   ClearElrRecord: { key: 28, maxVersion: 0, written: 0 },
 } as const
@@ -72,20 +86,34 @@ export function readMetadataRecordBody(reader: Reader, key: number, version: num
       return version <= 0 ? readUnfenceBrokerRecord(reader, version) : undefined
     case 9:
       return version <= 0 ? readRemoveTopicRecord(reader, version) : undefined
+    case 10:
+      return version <= 0 ? readDelegationTokenRecord(reader, version) : undefined
+    case 11:
+      return version <= 0 ? readUserScramCredentialRecord(reader, version) : undefined
     case 12:
       return version <= 0 ? readFeatureLevelRecord(reader, version) : undefined
+    case 14:
+      return version <= 0 ? readClientQuotaRecord(reader, version) : undefined
     case 15:
       return version <= 0 ? readProducerIdsRecord(reader, version) : undefined
     case 17:
       return version <= 3 ? readBrokerRegistrationChangeRecord(reader, version) : undefined
+    case 18:
+      return version <= 0 ? readAccessControlEntryRecord(reader, version) : undefined
+    case 19:
+      return version <= 0 ? readRemoveAccessControlEntryRecord(reader, version) : undefined
     case 20:
       return version <= 0 ? readNoOpRecord(reader, version) : undefined
+    case 22:
+      return version <= 0 ? readRemoveUserScramCredentialRecord(reader, version) : undefined
     case 23:
       return version <= 0 ? readBeginTransactionRecord(reader, version) : undefined
     case 24:
       return version <= 0 ? readEndTransactionRecord(reader, version) : undefined
     case 25:
       return version <= 0 ? readAbortTransactionRecord(reader, version) : undefined
+    case 26:
+      return version <= 0 ? readRemoveDelegationTokenRecord(reader, version) : undefined
     case 27:
       return version <= 0 ? readRegisterControllerRecord(reader, version) : undefined
     case 28:
@@ -115,20 +143,34 @@ export function writeMetadataRecordBody(writer: Writer, version: number, record:
       return writeUnfenceBrokerRecord(writer, version, record)
     case 'RemoveTopicRecord':
       return writeRemoveTopicRecord(writer, version, record)
+    case 'DelegationTokenRecord':
+      return writeDelegationTokenRecord(writer, version, record)
+    case 'UserScramCredentialRecord':
+      return writeUserScramCredentialRecord(writer, version, record)
     case 'FeatureLevelRecord':
       return writeFeatureLevelRecord(writer, version, record)
+    case 'ClientQuotaRecord':
+      return writeClientQuotaRecord(writer, version, record)
     case 'ProducerIdsRecord':
       return writeProducerIdsRecord(writer, version, record)
     case 'BrokerRegistrationChangeRecord':
       return writeBrokerRegistrationChangeRecord(writer, version, record)
+    case 'AccessControlEntryRecord':
+      return writeAccessControlEntryRecord(writer, version, record)
+    case 'RemoveAccessControlEntryRecord':
+      return writeRemoveAccessControlEntryRecord(writer, version, record)
     case 'NoOpRecord':
       return writeNoOpRecord(writer, version, record)
+    case 'RemoveUserScramCredentialRecord':
+      return writeRemoveUserScramCredentialRecord(writer, version, record)
     case 'BeginTransactionRecord':
       return writeBeginTransactionRecord(writer, version, record)
     case 'EndTransactionRecord':
       return writeEndTransactionRecord(writer, version, record)
     case 'AbortTransactionRecord':
       return writeAbortTransactionRecord(writer, version, record)
+    case 'RemoveDelegationTokenRecord':
+      return writeRemoveDelegationTokenRecord(writer, version, record)
     case 'RegisterControllerRecord':
       return writeRegisterControllerRecord(writer, version, record)
     case 'ClearElrRecord':
@@ -696,6 +738,98 @@ export function writeRemoveTopicRecord(writer: Writer, _version: number, value: 
   writer.writeUnsignedVarint(0)
 }
 
+export interface DelegationTokenRecord {
+  type: 'DelegationTokenRecord'
+  owner: string
+  requester: string
+  renewers: string[]
+  issueTimestamp: number
+  maxTimestamp: number
+  expirationTimestamp: number
+  tokenId: string
+}
+
+export function readDelegationTokenRecord(reader: Reader, _version: number): DelegationTokenRecord {
+  const into: DelegationTokenRecord = {
+    type: 'DelegationTokenRecord',
+    owner: '',
+    requester: '',
+    renewers: [],
+    issueTimestamp: 0,
+    maxTimestamp: 0,
+    expirationTimestamp: 0,
+    tokenId: '',
+  }
+  const { view } = reader
+  into.owner = reader.readString(true)
+  into.requester = reader.readString(true)
+  into.renewers = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+  const at = reader.take(24)
+  into.issueTimestamp = getInt64(view, at)
+  into.maxTimestamp = getInt64(view, at + 8)
+  into.expirationTimestamp = getInt64(view, at + 16)
+  into.tokenId = reader.readString(true)
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeDelegationTokenRecord(writer: Writer, _version: number, value: DelegationTokenRecord): void {
+  writer.writeString(value.owner, true)
+  writer.writeString(value.requester, true)
+  writer.writeArrayCount(value.renewers.length, true)
+  writer.writeStrings(value.renewers, true)
+  const at = writer.reserve(24)
+  setInt64(writer.view, at, value.issueTimestamp)
+  setInt64(writer.view, at + 8, value.maxTimestamp)
+  setInt64(writer.view, at + 16, value.expirationTimestamp)
+  writer.writeString(value.tokenId, true)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface UserScramCredentialRecord {
+  type: 'UserScramCredentialRecord'
+  name: string
+  mechanism: number
+  salt: Uint8Array
+  storedKey: Uint8Array
+  serverKey: Uint8Array
+  iterations: number
+}
+
+export function readUserScramCredentialRecord(reader: Reader, _version: number): UserScramCredentialRecord {
+  const into: UserScramCredentialRecord = {
+    type: 'UserScramCredentialRecord',
+    name: '',
+    mechanism: 0,
+    salt: new Uint8Array(0),
+    storedKey: new Uint8Array(0),
+    serverKey: new Uint8Array(0),
+    iterations: 0,
+  }
+  into.name = reader.readString(true)
+  into.mechanism = reader.readInt8()
+  into.salt = reader.readBytes(true)
+  into.storedKey = reader.readBytes(true)
+  into.serverKey = reader.readBytes(true)
+  into.iterations = reader.readInt32()
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeUserScramCredentialRecord(
+  writer: Writer,
+  _version: number,
+  value: UserScramCredentialRecord,
+): void {
+  writer.writeString(value.name, true)
+  writer.writeInt8(value.mechanism)
+  writer.writeBytes(value.salt, true)
+  writer.writeBytes(value.storedKey, true)
+  writer.writeBytes(value.serverKey, true)
+  writer.writeInt32(value.iterations)
+  writer.writeUnsignedVarint(0)
+}
+
 export interface FeatureLevelRecord {
   type: 'FeatureLevelRecord'
   name: string
@@ -717,6 +851,64 @@ export function readFeatureLevelRecord(reader: Reader, _version: number): Featur
 export function writeFeatureLevelRecord(writer: Writer, _version: number, value: FeatureLevelRecord): void {
   writer.writeString(value.name, true)
   writer.writeInt16(value.featureLevel)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface ClientQuotaRecord {
+  type: 'ClientQuotaRecord'
+  entity: QuotaEntityPart[]
+  key: string
+  value: number
+  remove: boolean
+}
+
+export function readClientQuotaRecord(reader: Reader, version: number): ClientQuotaRecord {
+  const into: ClientQuotaRecord = {
+    type: 'ClientQuotaRecord',
+    entity: [],
+    key: '',
+    value: 0,
+    remove: false,
+  }
+  const { view } = reader
+  into.entity = readItems(reader, version, reader.readArrayCount(true, 3, 56), readQuotaEntityPart)
+  into.key = reader.readString(true)
+  const at = reader.take(9)
+  into.value = view.getFloat64(at)
+  into.remove = view.getInt8(at + 8) !== 0
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeClientQuotaRecord(writer: Writer, version: number, value: ClientQuotaRecord): void {
+  writer.writeArrayCount(value.entity.length, true)
+  for (const item of value.entity) writeQuotaEntityPart(writer, version, item)
+  writer.writeString(value.key, true)
+  const at = writer.reserve(9)
+  writer.view.setFloat64(at, value.value)
+  writer.view.setInt8(at + 8, value.remove ? 1 : 0)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface QuotaEntityPart {
+  entityType: string
+  entityName: string | null
+}
+
+function readQuotaEntityPart(reader: Reader, _version: number): QuotaEntityPart {
+  const into: QuotaEntityPart = {
+    entityType: '',
+    entityName: '',
+  }
+  into.entityType = reader.readString(true)
+  into.entityName = reader.readNullableString(true)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeQuotaEntityPart(writer: Writer, _version: number, value: QuotaEntityPart): void {
+  writer.writeString(value.entityType, true)
+  writer.writeNullableString(value.entityName, true)
   writer.writeUnsignedVarint(0)
 }
 
@@ -832,6 +1024,81 @@ export function writeBrokerRegistrationChangeRecord(
   writer.endTags(tagsMark, tags)
 }
 
+export interface AccessControlEntryRecord {
+  type: 'AccessControlEntryRecord'
+  id: string
+  resourceType: number
+  resourceName: string
+  patternType: number
+  principal: string
+  host: string
+  operation: number
+  permissionType: number
+}
+
+export function readAccessControlEntryRecord(reader: Reader, _version: number): AccessControlEntryRecord {
+  const into: AccessControlEntryRecord = {
+    type: 'AccessControlEntryRecord',
+    id: ZERO_UUID,
+    resourceType: 0,
+    resourceName: '',
+    patternType: 0,
+    principal: '',
+    host: '',
+    operation: 0,
+    permissionType: 0,
+  }
+  const { view } = reader
+  into.id = reader.readUuid()
+  into.resourceType = reader.readInt8()
+  into.resourceName = reader.readString(true)
+  into.patternType = reader.readInt8()
+  into.principal = reader.readString(true)
+  into.host = reader.readString(true)
+  const at = reader.take(2)
+  into.operation = view.getInt8(at)
+  into.permissionType = view.getInt8(at + 1)
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeAccessControlEntryRecord(writer: Writer, _version: number, value: AccessControlEntryRecord): void {
+  writer.writeUuid(value.id)
+  writer.writeInt8(value.resourceType)
+  writer.writeString(value.resourceName, true)
+  writer.writeInt8(value.patternType)
+  writer.writeString(value.principal, true)
+  writer.writeString(value.host, true)
+  const at = writer.reserve(2)
+  writer.view.setInt8(at, value.operation)
+  writer.view.setInt8(at + 1, value.permissionType)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface RemoveAccessControlEntryRecord {
+  type: 'RemoveAccessControlEntryRecord'
+  id: string
+}
+
+export function readRemoveAccessControlEntryRecord(reader: Reader, _version: number): RemoveAccessControlEntryRecord {
+  const into: RemoveAccessControlEntryRecord = {
+    type: 'RemoveAccessControlEntryRecord',
+    id: ZERO_UUID,
+  }
+  into.id = reader.readUuid()
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeRemoveAccessControlEntryRecord(
+  writer: Writer,
+  _version: number,
+  value: RemoveAccessControlEntryRecord,
+): void {
+  writer.writeUuid(value.id)
+  writer.writeUnsignedVarint(0)
+}
+
 export interface NoOpRecord {
   type: 'NoOpRecord'
 }
@@ -845,6 +1112,34 @@ export function readNoOpRecord(reader: Reader, _version: number): NoOpRecord {
 }
 
 export function writeNoOpRecord(writer: Writer, _version: number, _value: NoOpRecord): void {
+  writer.writeUnsignedVarint(0)
+}
+
+export interface RemoveUserScramCredentialRecord {
+  type: 'RemoveUserScramCredentialRecord'
+  name: string
+  mechanism: number
+}
+
+export function readRemoveUserScramCredentialRecord(reader: Reader, _version: number): RemoveUserScramCredentialRecord {
+  const into: RemoveUserScramCredentialRecord = {
+    type: 'RemoveUserScramCredentialRecord',
+    name: '',
+    mechanism: 0,
+  }
+  into.name = reader.readString(true)
+  into.mechanism = reader.readInt8()
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeRemoveUserScramCredentialRecord(
+  writer: Writer,
+  _version: number,
+  value: RemoveUserScramCredentialRecord,
+): void {
+  writer.writeString(value.name, true)
+  writer.writeInt8(value.mechanism)
   writer.writeUnsignedVarint(0)
 }
 
@@ -928,6 +1223,30 @@ export function writeAbortTransactionRecord(writer: Writer, _version: number, va
     tags++
   }
   writer.endTags(tagsMark, tags)
+}
+
+export interface RemoveDelegationTokenRecord {
+  type: 'RemoveDelegationTokenRecord'
+  tokenId: string
+}
+
+export function readRemoveDelegationTokenRecord(reader: Reader, _version: number): RemoveDelegationTokenRecord {
+  const into: RemoveDelegationTokenRecord = {
+    type: 'RemoveDelegationTokenRecord',
+    tokenId: '',
+  }
+  into.tokenId = reader.readString(true)
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeRemoveDelegationTokenRecord(
+  writer: Writer,
+  _version: number,
+  value: RemoveDelegationTokenRecord,
+): void {
+  writer.writeString(value.tokenId, true)
+  writer.writeUnsignedVarint(0)
 }
 
 export interface RegisterControllerRecord {

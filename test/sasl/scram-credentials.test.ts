@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { parseScramCredential } from '../../src/security/scram-credentials.ts'
+import { parseScramCredential } from '../../src/sasl/scram-credentials.ts'
 
 const noBytes = () => {
   throw new Error('the salt is given')

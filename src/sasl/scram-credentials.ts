@@ -3,45 +3,25 @@
 //
 //   SCRAM-SHA-256=[name=alice,password=alice-secret]
 //   SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",saltedpassword="YCE="]
-import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
+import { pbkdf2Sync } from 'node:crypto'
+import { ITERATIONS_MAX, ITERATIONS_MIN, SCRAM_MECHANISMS, type ScramMechanism, scramMechanism } from '../model/scram.ts'
+import type { UserScramCredentialRecord } from '../wire/generated/metadata-records.ts'
+import { keysOf, printable, RANDOM_BYTES } from './scram.ts'
 
-interface Mechanism {
-  /** Kafka's number for the mechanism. */
-  readonly type: number
-  readonly hash: 'sha256' | 'sha512'
-  readonly keyBytes: number
-}
-
-const MECHANISMS: ReadonlyMap<string, Mechanism> = new Map([
-  ['SCRAM-SHA-256', { type: 1, hash: 'sha256', keyBytes: 32 }],
-  ['SCRAM-SHA-512', { type: 2, hash: 'sha512', keyBytes: 64 }],
-])
-const ITERATIONS_MIN = 4096
-const ITERATIONS_MAX = 16384
-const SALT_BYTES = 24
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
 const KNOWN = new Set(['name', 'password', 'saltedpassword', 'salt', 'iterations'])
-
-export interface ScramCredential {
-  readonly name: string
-  readonly mechanism: number
-  readonly salt: Uint8Array
-  readonly storedKey: Uint8Array
-  readonly serverKey: Uint8Array
-  readonly iterations: number
-}
 
 /** The text is not a valid credential. The message says why, and never includes the password. */
 export class ScramError extends Error {
   override name = 'ScramError'
 }
 
-export function parseScramCredential(text: string, randomBytes: (count: number) => Uint8Array): ScramCredential {
+export function parseScramCredential(text: string, randomBytes: (count: number) => Uint8Array): UserScramCredentialRecord {
   const [, mechanismName = '', inner] = /^\s*([^=]*)=\[(.*)\]\s*$/s.exec(text) ?? []
   if (inner === undefined) throw new ScramError('it is not MECHANISM=[name=…,password=…]')
-  const mechanism = MECHANISMS.get(mechanismName)
+  const mechanism = scramMechanism(mechanismName)
   if (mechanism === undefined) {
-    throw new ScramError(`${mechanismName} is none of ${[...MECHANISMS.keys()].join(', ')}`)
+    throw new ScramError(`${mechanismName} is none of ${SCRAM_MECHANISMS.map(({ name }) => name).join(', ')}`)
   }
   const fields = fieldsOf(inner)
   const name = fields.get('name')
@@ -50,17 +30,15 @@ export function parseScramCredential(text: string, randomBytes: (count: number) 
   if (!Number.isInteger(iterations) || iterations < ITERATIONS_MIN || iterations > ITERATIONS_MAX) {
     throw new ScramError(`iterations of ${name} must be from ${ITERATIONS_MIN} to ${ITERATIONS_MAX}`)
   }
-  const salt = bytesOf(fields, 'salt') ?? randomBytes(SALT_BYTES)
+  const salt = bytesOf(fields, 'salt') ?? Buffer.from(printable(randomBytes(RANDOM_BYTES)))
   const saltedPassword = saltedPasswordOf(fields, mechanism, salt, iterations)
-  const { hash, type } = mechanism
-  const keyOf = (purpose: string) => createHmac(hash, saltedPassword).update(purpose).digest()
-  const storedKey = createHash(hash).update(keyOf('Client Key')).digest()
-  return { name, mechanism: type, salt, storedKey, serverKey: keyOf('Server Key'), iterations }
+  const { storedKey, serverKey } = keysOf(mechanism, saltedPassword)
+  return { type: 'UserScramCredentialRecord', name, mechanism: mechanism.type, salt, storedKey, serverKey, iterations }
 }
 
 function saltedPasswordOf(
   fields: ReadonlyMap<string, string>,
-  { hash, keyBytes }: Mechanism,
+  { hash, keyBytes }: ScramMechanism,
   salt: Uint8Array,
   iterations: number,
 ): Uint8Array {
