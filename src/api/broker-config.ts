@@ -36,3 +36,14 @@ export function effectiveConfigs({ brokerConfigs, image, nodeId }: ConfigSources
     }),
   )
 }
+
+/** The node's keystores and truststores, as AlterConfigs sees them. */
+export interface StoreCheck {
+  /**
+   * Reads the stores of the listeners that `changedKeys` name, as they would be with these stored configs of this node. Returns why
+   * they must not be used, or null. It opens the files that a request names, so the caller must be authorized first.
+   */
+  validate(stored: ReadonlyMap<string, string>, changedKeys: readonly string[]): string | null
+  /** Reads the files of all stores again. */
+  reload(): void
+}

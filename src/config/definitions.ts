@@ -2,6 +2,8 @@
 //
 // Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours differs.
 import { KAFKA_KEYS } from './kafka-keys.ts'
+import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
+import { OWN_SECURITY_DEFINITIONS, QUOTA_DEFINITIONS, SECURITY_DEFINITIONS } from './security/definitions.ts'
 import type { KeyFacts, ValueOf } from './values.ts'
 
 const KAFKA_DEFINITIONS = {
@@ -60,9 +62,11 @@ const KAFKA_DEFINITIONS = {
     documentation: 'Addresses that clients and other nodes are told to connect to. Defaults to `listeners`.',
   },
   'listener.security.protocol.map': {
-    documentation: 'The security protocol of each listener name. Only PLAINTEXT is supported.',
+    documentation: 'The security protocol of each listener name: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.',
   },
-  'inter.broker.listener.name': { documentation: 'The listener that brokers use to reach each other.' },
+  'inter.broker.listener.name': {
+    documentation: 'The listener that brokers use to reach each other. A single node need not name one.',
+  },
   'security.inter.broker.protocol': {
     documentation: 'Selects the inter-broker listener by its protocol if `inter.broker.listener.name` is not set.',
   },
@@ -263,223 +267,19 @@ const KAFKA_DEFINITIONS = {
   'transaction.state.log.segment.bytes': {
     documentation: 'The segment size of `__transaction_state`.',
   },
+  'config.providers': {
+    documentation:
+      'The names of the providers that resolve variables in settings. `config.providers.<name>.class` is the `FileConfigProvider`, `DirectoryConfigProvider` or `EnvVarConfigProvider` of Kafka.',
+  },
+  ...SECURITY_DEFINITIONS,
+  ...QUOTA_DEFINITIONS,
 } as const satisfies Readonly<Partial<Record<keyof typeof KAFKA_KEYS, { default?: string; documentation: string }>>>
 
-const MILLRACE_DEFINITIONS = {
-  'millrace.shards': {
-    type: 'INT',
-    default: null,
-    min: 1,
-    max: 1024,
-    documentation:
-      'The number of shards, the threads that serve connections and partitions. Defaults to the number of cores minus one, or fewer if memory or file descriptors are short.',
-  },
-  'millrace.shards.gather.ms': {
-    type: 'LONG',
-    default: '60000',
-    min: -1,
-    documentation:
-      'The first partitions start on one shard, where a light load costs least, and spread as the load grows. They return to one shard after this many milliseconds of light load. With -1, partitions are spread from the start and never move.',
-  },
-  'millrace.pin.threads': {
-    type: 'BOOLEAN',
-    default: 'false',
-    documentation: 'Whether each shard is pinned to one core.',
-  },
-  'millrace.arena.bytes': {
-    type: 'LONG',
-    default: '268435456',
-    min: 16_777_216,
-    // Offsets into an arena are signed 32-bit words.
-    max: 2_146_435_072,
-    documentation:
-      'The memory of a shard for requests, responses and recent batches, allocated on first use. If not set, it grows with `socket.request.max.bytes` and the journal size, and shrinks to fit the memory limit of the process.',
-  },
-  'millrace.journal.bytes': {
-    type: 'LONG',
-    default: '67108864',
-    min: 1_048_576,
-    documentation:
-      'The initial size of the journal of a shard. If not set, it is at least eight times `message.max.bytes`.',
-  },
-  'millrace.journal.bytes.max': {
-    type: 'LONG',
-    default: null,
-    min: 1_048_576,
-    documentation:
-      'The size to which a journal may grow while many partitions are busy, so that their segments are fsynced less often. Defaults to eight times the initial size, or to no growth if `millrace.journal.bytes` is set.',
-  },
-  'millrace.stop.drains.max': {
-    type: 'INT',
-    default: '1000',
-    min: -1,
-    documentation:
-      'With more partitions than this, a clean shutdown leaves small amounts of records in the journals, which Apache Kafka cannot read. With -1, it always writes everything to segments.',
-  },
-  'millrace.io.uring.enable': {
-    type: 'BOOLEAN',
-    default: 'true',
-    documentation:
-      'Whether to use io_uring, where the kernel allows it, to fsync small appends and to batch sends. Without it, threads do the fsyncs and each send is a system call.',
-  },
-  'millrace.durability': {
-    type: 'STRING',
-    default: 'durable',
-    values: ['durable', 'os'],
-    documentation:
-      'What acks=all guarantees. With `durable`, records are fsynced and survive a power cut. With `os`, they are in the page cache and survive a process crash, as in Kafka.',
-  },
-  'millrace.records.check': {
-    type: 'STRING',
-    default: 'full',
-    values: ['full', 'header'],
-    documentation:
-      'Whether compressed batches are decompressed to validate their records, as in Kafka (`full`), or only batch headers are validated (`header`).',
-  },
-  'millrace.retention.hold.groups': {
-    type: 'LIST',
-    default: '',
-    documentation:
-      'Consumer groups that retention and compaction wait for. Records beyond their committed offsets are retained.',
-  },
-  'millrace.retention.hold.bytes': {
-    type: 'LONG',
-    default: '10737418240',
-    min: 1,
-    documentation:
-      'The maximum bytes per partition, in whole segments, that are retained only for `millrace.retention.hold.groups`. Above it, the oldest records are deleted unread.',
-  },
-  'millrace.retention.hold.ms': {
-    type: 'LONG',
-    default: '604800000',
-    min: 1,
-    documentation:
-      'The maximum time that records are retained only for `millrace.retention.hold.groups`. It restarts when the broker restarts.',
-  },
-  'millrace.retention.clock.jump.max.ms': {
-    type: 'LONG',
-    default: '3600000',
-    min: 1,
-    documentation:
-      'Time-based retention ignores a clock jump larger than this, until the clock has run steadily for the length of the jump or for a day.',
-  },
-  'millrace.scrub.interval.ms': {
-    type: 'LONG',
-    default: '604800000',
-    min: -1,
-    documentation: 'How often each sealed segment is read again to detect corruption. -1 disables scrubbing.',
-  },
-  'millrace.scrub.bytes.per.second.max': {
-    type: 'LONG',
-    default: '16777216',
-    min: 65536,
-    documentation: 'Throttles the scrubbing of each shard to this many bytes per second.',
-  },
-  'millrace.http.listener': {
-    type: 'STRING',
-    default: null,
-    documentation:
-      'The address of `/metrics`, `/healthz` and the console, as `host:port`. If not set, the node serves no HTTP.',
-  },
-  'millrace.http.token': {
-    type: 'PASSWORD',
-    default: null,
-    documentation:
-      'Bearer token for the console, 16 or more printable characters. Needed for all changes, and for reading when the listener is not on loopback or is behind a proxy.',
-  },
-  'millrace.first.request.timeout.ms': {
-    type: 'INT',
-    default: '30000',
-    min: 1,
-    documentation: 'A new connection is closed if it sends no valid request within this time.',
-  },
-  'millrace.request.progress.timeout.ms': {
-    type: 'INT',
-    default: '10000',
-    min: 1,
-    documentation:
-      'A connection is closed if a partly received request neither completes nor grows by 4 KiB plus 1/64 of its size within each such interval.',
-  },
-  'millrace.connection.requests.max': {
-    type: 'INT',
-    default: '64',
-    min: 1,
-    max: 4096,
-    documentation:
-      'The maximum number of in-flight requests per connection. At the limit, the broker stops reading from the connection.',
-  },
-  'millrace.connection.request.bytes.max': {
-    type: 'LONG',
-    default: '33554432',
-    min: 65_536,
-    documentation:
-      'The maximum memory of in-flight requests per connection. At the limit, the broker stops reading from the connection. A single request may be larger.',
-  },
-  'millrace.connection.output.bytes.max': {
-    type: 'INT',
-    default: '67108864',
-    min: 1_048_576,
-    documentation: 'The maximum bytes of unsent responses per connection. Above it, the connection is closed.',
-  },
-  'millrace.shard.output.bytes.max': {
-    type: 'LONG',
-    default: '536870912',
-    min: 1_048_576,
-    documentation: 'The maximum bytes of unsent responses per shard. Above it, the connection with the most is closed.',
-  },
-  'millrace.shard.request.bytes.max': {
-    type: 'LONG',
-    default: '536870912',
-    min: 1_048_576,
-    documentation:
-      'The maximum memory of in-flight requests per shard. A request that exceeds it closes its connection.',
-  },
-  'millrace.shard.group.bytes.max': {
-    type: 'LONG',
-    default: '268435456',
-    min: 1_048_576,
-    documentation:
-      'The maximum memory per shard for groups, members and committed offsets. New ones are rejected at seven eighths of it.',
-  },
-  'millrace.shard.transaction.bytes.max': {
-    type: 'LONG',
-    default: '536870912',
-    min: 1_048_576,
-    documentation:
-      'The maximum memory per shard for transactional ids, about 250 MB per million. New ids are rejected at seven eighths of it.',
-  },
-  'millrace.shard.index.bytes.max': {
-    type: 'LONG',
-    default: '134217728',
-    min: 0,
-    documentation:
-      'The cache per shard for indexes of sealed segments, which take 1.5 MB per GB of 16 KB batches. Evicted indexes are read from disk again.',
-  },
-  'millrace.metadata.ignore': {
-    type: 'LIST',
-    default: '',
-    values: ['acls', 'tiering'],
-    documentation:
-      'Lets the node run although the metadata has these unsupported features. With `acls`, every client may do everything. With `tiering`, the records in the remote tier are abandoned, and Kafka deletes them later.',
-  },
-  'millrace.log.level': {
-    type: 'STRING',
-    default: 'info',
-    values: ['trace', 'debug', 'info', 'warn', 'error', 'fatal'],
-    documentation: 'The minimum level of log lines.',
-  },
-  'millrace.log.client.lines.max': {
-    type: 'INT',
-    default: '10',
-    min: 1,
-    documentation:
-      'The maximum log lines about clients per second, level and thread. The rest are counted in one line.',
-  },
-} as const satisfies Readonly<Record<string, KeyFacts & { documentation: string }>>
+const OWN_DEFINITIONS = { ...MILLRACE_DEFINITIONS, ...OWN_SECURITY_DEFINITIONS }
 
 type KafkaName = keyof typeof KAFKA_DEFINITIONS
-type MillraceName = keyof typeof MILLRACE_DEFINITIONS
-export type SettingName = KafkaName | MillraceName
+type OwnName = keyof typeof OWN_DEFINITIONS
+export type SettingName = KafkaName | OwnName
 
 export interface Definition extends KeyFacts {
   readonly name: SettingName
@@ -490,8 +290,8 @@ type Merged<Theirs, Ours> = Omit<Theirs, keyof Ours> & Ours
 
 type FactsOf<Name extends SettingName> = Name extends KafkaName
   ? Merged<(typeof KAFKA_KEYS)[Name], (typeof KAFKA_DEFINITIONS)[Name]>
-  : Name extends MillraceName
-    ? (typeof MILLRACE_DEFINITIONS)[Name]
+  : Name extends OwnName
+    ? (typeof OWN_DEFINITIONS)[Name]
     : never
 
 /** Every setting as it was written, before those that depend on each other are resolved; null if it has no default. */
@@ -504,7 +304,7 @@ export const DEFINITIONS: ReadonlyMap<string, Definition> = new Map<string, Defi
     const facts: KeyFacts = KAFKA_KEYS[name as KafkaName]
     return [name, { name: name as KafkaName, ...facts, ...ours }]
   }),
-  ...Object.entries(MILLRACE_DEFINITIONS).map(([name, facts]): [string, Definition] => {
-    return [name, { name: name as MillraceName, ...facts }]
+  ...Object.entries(OWN_DEFINITIONS).map(([name, facts]): [string, Definition] => {
+    return [name, { name: name as OwnName, ...facts }]
   }),
 ])

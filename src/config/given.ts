@@ -11,6 +11,10 @@ export interface Given {
   readonly text: string
   /** `file:line`, `-o`, or the name of an environment variable. */
   readonly source: string
+  /** The text with its variables, if a config provider has resolved them. Messages show this one. */
+  readonly written?: string
+  /** Why a variable of the text could not be resolved. It matters only if the setting is used. */
+  readonly unresolved?: string
 }
 
 export const KNOWN_NAMES = new KnownNames([...DEFINITIONS.keys(), ...Object.keys(KAFKA_KEYS)])
@@ -18,11 +22,21 @@ export const KNOWN_NAMES = new KnownNames([...DEFINITIONS.keys(), ...Object.keys
 /** A message shows at most this many characters of a key or a value. */
 const SHOWN_MAX = 200
 
+// If a line of JAAS or PEM text lacks its backslash, the next line becomes a setting with an unknown key.
+const SECRET_KEY = /password|secret|credential|token|jaas|^user_|^ssl\.key\.pem|^-----/i
+const SECRET_OPTION = /password|secret|user_/i
+const PEM_LINE = /^(?=.*[a-z])(?=.*[A-Z])[A-Za-z0-9+/]{20,}$/
+
 /** Quotes a setting on one line, and hides secrets. */
-export function quote({ key, text, source }: Given): string {
+export function quote({ key, text, written = text, source }: Given): string {
   const type = factsOf(key)?.type
-  const isSecret = type === undefined ? /password|secret|credential|token|jaas/i.test(key) : type === 'PASSWORD'
-  return `${onOneLine(key)}=${isSecret ? '(hidden)' : onOneLine(text)} (${source})`
+  if (type === undefined && PEM_LINE.test(key)) return `a line of base64 (${source})`
+  const isSecret = type === undefined ? SECRET_KEY.test(key) || SECRET_OPTION.test(written) : type === 'PASSWORD'
+  return `${onOneLine(key)}=${isSecret ? '(hidden)' : onOneLine(withoutUrlPassword(written))} (${source})`
+}
+
+export function withoutUrlPassword(text: string): string {
+  return text.replace(/:\/\/[^/@\s]*@/g, '://(hidden)@')
 }
 
 function onOneLine(text: string): string {
@@ -35,7 +49,11 @@ export function withoutListener(key: string): string {
   return key.replace(/^listener\.name\.[^.]+\.(?:(?:plain|gssapi|oauthbearer|scram-sha-\d+)\.)?/, '')
 }
 
+/** The parameters of a config provider may be its credentials. */
+export const PROVIDER_SETTING = /^config\.providers\.[^.]+\.(class|param\..+)$/
+
 export function factsOf(key: string): KeyFacts | undefined {
+  if (PROVIDER_SETTING.test(key)) return { type: key.endsWith('.class') ? 'CLASS' : 'PASSWORD', default: null }
   const plainKey = withoutListener(key)
   return (
     DEFINITIONS.get(key) ??

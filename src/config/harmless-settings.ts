@@ -12,18 +12,41 @@ export interface HarmlessSettings {
 export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
   {
     names: [
-      'ssl.*',
-      'sasl.*',
-      'delegation.token.*',
       'security.providers',
-      'connection.failed.authentication.delay.ms',
-      'connections.max.reauth.ms',
+      'ssl.keymanager.algorithm',
+      'ssl.protocol',
+      'ssl.provider',
+      'ssl.secure.random.implementation',
+      'ssl.trustmanager.algorithm',
     ],
-    reason: 'They apply to listeners with TLS or SASL, and such a listener prevents startup.',
+    reason:
+      "They choose among Java's implementations. millrace uses OpenSSL, with the versions of `ssl.enabled.protocols`.",
   },
   {
-    names: ['principal.builder.class', 'early.start.listeners'],
-    reason: 'They apply to an authorizer, and an authorizer prevents startup.',
+    names: ['sasl.kerberos.*'],
+    reason: 'They apply to GSSAPI, and GSSAPI prevents startup.',
+  },
+  {
+    names: ['sasl.oauthbearer.assertion.*'],
+    reason: 'They apply to the jwt-bearer grant, and a login that needs it prevents startup.',
+  },
+  {
+    names: [
+      'sasl.login.connect.timeout.ms',
+      'sasl.login.read.timeout.ms',
+      'sasl.login.refresh.*',
+      'sasl.login.retry.*',
+      'sasl.oauthbearer.jwks.endpoint.retry.*',
+    ],
+    reason: 'They time the requests to an identity provider. millrace has its own values.',
+  },
+  {
+    names: ['sasl.oauthbearer.scope.claim.name'],
+    reason: 'It names the scopes of a token, and no ACL depends on them.',
+  },
+  {
+    names: ['early.start.listeners'],
+    reason: 'Controller listeners always start early, and the others once the metadata is current.',
   },
   {
     names: [
@@ -44,14 +67,8 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: 'They apply to group types that millrace does not support. The state of such groups is kept.',
   },
   {
-    names: [
-      'client.quota.callback.class',
-      'quota.window.*',
-      'controller.quota.window.*',
-      'replication.quota.window.*',
-      'alter.log.dirs.replication.quota.window.*',
-    ],
-    reason: 'Quotas throttle a client or a replica. They do not control access to records.',
+    names: ['replication.quota.window.*', 'alter.log.dirs.replication.quota.window.*'],
+    reason: 'They shape the throttling of replicas. They do not control access to records.',
   },
   {
     names: [
@@ -123,10 +140,6 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
   {
     names: ['controlled.shutdown.enable', 'transaction.partition.verification.enable'],
     reason: 'They can disable a safeguard that is always enabled in millrace.',
-  },
-  {
-    names: ['config.providers'],
-    reason: 'It resolves variables, and a variable in a setting that millrace acts on prevents startup.',
   },
   {
     names: ['unstable.api.versions.enable', 'unstable.feature.versions.enable'],

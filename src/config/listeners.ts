@@ -3,8 +3,13 @@
 //
 // Pure. Names are upper case within millrace, whatever case they were written in, as in Kafka.
 
-/** The security protocol of a listener. TLS and SASL are not supported yet. */
-export type SecurityProtocol = 'PLAINTEXT'
+/** The index of a protocol is its id in Kafka's requests and records. */
+export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
+export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number]
+
+export function isSecurityProtocol(text: string): text is SecurityProtocol {
+  return SECURITY_PROTOCOLS.some((protocol) => protocol === text)
+}
 
 /** A node's roles decide which listeners it has. */
 export type ProcessRole = 'broker' | 'controller'

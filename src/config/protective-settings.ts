@@ -3,15 +3,11 @@
 //
 // Pure. Each function returns the error text that follows "key=value", or null if the value may be ignored.
 import { changeableDefaults } from './changeable-defaults.ts'
-import { factsOf, type Given, withoutListener } from './given.ts'
+import { factsOf, withoutListener } from './given.ts'
 import { canonicalText, parseValue } from './values.ts'
 
 /** By name, the reason why any value but Kafka's default is rejected. */
 export const PROTECTIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
-  [
-    'authorizer.class.name',
-    'asks for authorization, which millrace does not have: every client could read and write all',
-  ],
   ['create.topic.policy.class.name', 'asks for a policy, which millrace cannot run: clients could create any topic'],
   ['alter.config.policy.class.name', 'asks for a policy, which millrace cannot run: clients could change any config'],
   [
@@ -24,7 +20,8 @@ export const PROTECTIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
 /** A limit of 0 on one of these keeps clients out, so it works as an access list. */
 const CONNECTION_LIMITS = /^max\.connection(s|s\.per\.ip|s\.per\.ip\.overrides|\.creation\.rate)$/
 const VARIABLE = /\$\{[^}:]+:[^}]*\}/
-const UNRESOLVED = 'names a variable of config.providers, which millrace cannot resolve: write the value itself'
+const UNRESOLVED =
+  "names a variable of config.providers, which millrace resolves only in a node's own settings: write the value itself"
 
 /** Validates a setting of Kafka's that millrace does not act on, from a file, an option or the environment. */
 export function validateIgnoredSetting(key: string, text: string): string | null {
@@ -34,15 +31,6 @@ export function validateIgnoredSetting(key: string, text: string): string | null
   if (reason === undefined) return null
   const { type, default: byDefault } = factsOf(key)!
   return canonicalText(text, type) === (byDefault ?? '') ? null : reason
-}
-
-/**
- * Rejects a variable in a setting that millrace acts on. Taken literally, `log.dirs=${env:DATA}` would start an empty
- * cluster.
- */
-export function validateNoVariable(text: string, given: ReadonlyMap<string, Given>): string | null {
-  const hasProviders = (given.get('config.providers')?.text.trim() ?? '') !== ''
-  return hasProviders && VARIABLE.test(text) ? UNRESOLVED : null
 }
 
 /**

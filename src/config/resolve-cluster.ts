@@ -7,7 +7,7 @@ import type { Values } from './definitions.ts'
 import type { ProcessRole } from './listeners.ts'
 import { formatEndpoint, isLoopback, isWildcard } from './listeners.ts'
 import type { Report } from './report.ts'
-import { type ResolvedListeners, warnOfExposure } from './resolve-listeners.ts'
+import type { ResolvedListeners } from './resolve-listeners.ts'
 
 export interface Address {
   readonly host: string
@@ -52,7 +52,6 @@ export function resolveCluster(
     const isNamed = voters.length + bootstrap.length > 0
     if (isNamed && canServeOthers && listeners.controllers.length > 0) {
       requireHeartbeats(values, report)
-      warnOfExposure(listeners.controllers, report)
       return { voters: voters.slice(0, 1), bootstrap: voters.length > 0 ? [] : bootstrap, isSoleController: true }
     }
     for (const controller of listeners.controllers) {

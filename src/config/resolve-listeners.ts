@@ -4,8 +4,8 @@
 // Pure.
 import type { Machine } from '../lib/machine.ts'
 import type { Values } from './definitions.ts'
-import type { Endpoint, Listener, ProcessRole, SecurityProtocol } from './listeners.ts'
-import { clash, formatEndpoint, isLoopback, isWildcard, parseEndpoint } from './listeners.ts'
+import type { Listener, ProcessRole, SecurityProtocol } from './listeners.ts'
+import { clash, isSecurityProtocol, isWildcard, parseEndpoint, SECURITY_PROTOCOLS } from './listeners.ts'
 import type { Report } from './report.ts'
 
 export interface ResolvedListeners {
@@ -13,6 +13,7 @@ export interface ResolvedListeners {
   readonly controllers: readonly Listener[]
   readonly advertised: readonly Listener[]
   readonly protocols: Readonly<Record<string, SecurityProtocol>>
+  /** The name as the settings have it. `resolveInterBrokerName` validates it. */
   readonly interBrokerName: string
   readonly controllerNames: readonly string[]
 }
@@ -27,7 +28,6 @@ export function resolveListeners(
   const protocols = resolveProtocols(values, controllerNames, report)
   const all = parseListeners('listeners', values.listeners, protocols, report)
   const controllers = all.filter(({ name }) => controllerNames.includes(name))
-  const brokers = all.filter(({ name }) => !controllerNames.includes(name))
 
   requireListenersOfRoles(all, controllerNames, roles, report)
   for (const [index, listener] of all.entries()) {
@@ -35,15 +35,12 @@ export function resolveListeners(
     if (other) report.problem('listeners', `gives ${other.name} and ${listener.name} the same port`)
   }
   const advertised = resolveAdvertised(values, all, protocols, machine, report)
-  warnOfExposure(brokers, report)
   return {
     all,
     controllers,
     advertised,
     protocols,
-    interBrokerName: roles.includes('broker')
-      ? resolveInterBrokerName(values, advertised, controllerNames, report)
-      : values['security.inter.broker.protocol'],
+    interBrokerName: (values['inter.broker.listener.name'] ?? values['security.inter.broker.protocol']).toUpperCase(),
     controllerNames,
   }
 }
@@ -93,12 +90,12 @@ function resolveProtocols(
     const [name = '', protocol = '', ...rest] = entry.split(':').map((part) => part.trim().toUpperCase())
     if (name === '' || protocol === '' || rest.length > 0) {
       report.problem('listener.security.protocol.map', `is not a list of NAME:PROTOCOL (${entry})`)
-    } else if (protocol === 'PLAINTEXT') {
+    } else if (isSecurityProtocol(protocol)) {
       protocols[name] = protocol
     } else if (used.has(name)) {
       report.problem(
-        report.isGiven('listener.security.protocol.map') ? 'listener.security.protocol.map' : 'listeners',
-        `asks for ${protocol} on listener ${name}: for now there is only PLAINTEXT`,
+        'listener.security.protocol.map',
+        `asks for ${protocol} on listener ${name}, which is none of ${SECURITY_PROTOCOLS.join(', ')}`,
       )
       protocols[name] = 'PLAINTEXT'
     }
@@ -163,30 +160,21 @@ function resolveAdvertised(
   return written.map((listener) => (listener.host === '' ? { ...listener, host: machine.hostName } : listener))
 }
 
-function resolveInterBrokerName(
-  values: Values,
-  advertised: readonly Endpoint[],
-  controllerNames: readonly string[],
+/** No other broker connects to a single node, so it takes its first listener unless the settings choose one. */
+export function resolveInterBrokerName(
+  { advertised, controllerNames, interBrokerName: name }: ResolvedListeners,
+  isSingleNode: boolean,
   report: Report,
 ): string {
-  const written = values['inter.broker.listener.name']
-  if (written !== null && report.isGiven('security.inter.broker.protocol')) {
-    report.problem('security.inter.broker.protocol', 'must not be set beside inter.broker.listener.name')
-  }
-  const name = (written ?? values['security.inter.broker.protocol']).toUpperCase()
-  const usable = advertised.some((endpoint) => endpoint.name === name) && !controllerNames.includes(name)
-  if (!usable && advertised.length > 0) {
-    const key = report.isGiven('security.inter.broker.protocol')
-      ? 'security.inter.broker.protocol'
-      : 'inter.broker.listener.name'
-    report.problem(key, `is ${name}, which is no advertised listener of brokers`)
-  }
+  const [byName, byProtocol] = ['inter.broker.listener.name', 'security.inter.broker.protocol'] as const
+  if (report.isGiven(byName) && report.isGiven(byProtocol))
+    report.problem(byProtocol, `must not be set beside ${byName}`)
+  const usable = advertised.map((listener) => listener.name).filter((each) => !controllerNames.includes(each))
+  if (usable.includes(name) || advertised.length === 0) return name
+  if (isSingleNode && usable.length > 0 && !report.isGiven(byName) && !report.isGiven(byProtocol)) return usable[0]!
+  report.problem(
+    report.isGiven(byProtocol) ? byProtocol : byName,
+    `is ${name}, which is no advertised listener of brokers`,
+  )
   return name
-}
-
-export function warnOfExposure(listeners: readonly Listener[], report: Report): void {
-  for (const listener of listeners) {
-    if (isLoopback(listener.host)) continue
-    report.warn(`${formatEndpoint(listener)} is open beyond this machine, without encryption or authentication`)
-  }
 }

@@ -8,12 +8,12 @@ import type { Values } from './definitions.ts'
 import { fitToMachine } from './fit.ts'
 import { journalBytesFor, LIMITS } from './limits.ts'
 import type { Endpoint, Listener, ProcessRole, SecurityProtocol } from './listeners.ts'
-import { isLoopback, parseEndpoint } from './listeners.ts'
+import { parseEndpoint } from './listeners.ts'
 import { RACK_AWARE_SELECTOR } from './replica-selector.ts'
 import type { Report } from './report.ts'
 import { type ClusterSettings, resolveCluster, resolveRoles } from './resolve-cluster.ts'
 import { resolveDirectories, resolveMetadataDirectory } from './resolve-directories.ts'
-import { resolveListeners } from './resolve-listeners.ts'
+import { resolveInterBrokerName, resolveListeners } from './resolve-listeners.ts'
 
 /** The settings whose resolved value has another type than the written one. */
 export interface Resolved {
@@ -42,12 +42,14 @@ export interface Derived {
   readonly cluster: ClusterSettings | null
 }
 
+export type ResolvedValues = Omit<Values, keyof Resolved> & Resolved & Derived
+
 export function resolveSettings(
   values: Values,
   machine: Machine,
   canServeOthers: boolean,
   report: Report,
-): Omit<Values, keyof Resolved> & Resolved & Derived {
+): ResolvedValues {
   const nodeId = resolveNodeId(values, report)
   const roles = resolveRoles(values, report)
   const listeners = resolveListeners(values, roles, machine, report)
@@ -61,7 +63,9 @@ export function resolveSettings(
     listeners: listeners.all,
     'advertised.listeners': listeners.advertised,
     'listener.security.protocol.map': listeners.protocols,
-    'inter.broker.listener.name': listeners.interBrokerName,
+    'inter.broker.listener.name': roles.includes('broker')
+      ? resolveInterBrokerName(listeners, cluster === null, report)
+      : values['security.inter.broker.protocol'],
     'controller.listener.names': listeners.controllerNames,
     'offsets.topic.replication.factor': replicasOf('offsets.topic.replication.factor', values, cluster, report),
     'transaction.state.log.replication.factor': replicasOf(
@@ -79,7 +83,10 @@ export function resolveSettings(
     'millrace.journal.bytes.max': resolveJournalBytesMax(values, journalBytes, report),
     ...fitToMachine(values, journalBytes, machine, report),
     'millrace.http.listener': resolveHttp(values, report),
-    'millrace.http.token': resolveToken(values, report),
+    'millrace.http.token': resolveToken('millrace.http.token', values, report),
+    'millrace.http.metrics.token': resolveToken('millrace.http.metrics.token', values, report),
+    // Kafka trims the key too, and both must compute the same HMACs.
+    'delegation.token.secret.key': values['delegation.token.secret.key']?.trim() || null,
     'max.connections.per.ip.overrides': resolveOverrides(values, report),
     'replica.selector.class': resolveSelector(values, report),
   }
@@ -137,14 +144,15 @@ function resolveHttp(values: Values, report: Report): Resolved['millrace.http.li
     report.problem(key, 'is not host:port')
     return null
   }
-  const { host, port } = endpoint
-  if (!isLoopback(host)) report.warn(`${key}=${text} is open to the network without encryption or authentication`)
-  return { host, port }
+  return { host: endpoint.host, port: endpoint.port }
 }
 
 /** The token is sent in an HTTP header. A short one could be guessed, since attempts are not throttled. */
-function resolveToken(values: Values, report: Report): string | null {
-  const key = 'millrace.http.token'
+function resolveToken(
+  key: 'millrace.http.token' | 'millrace.http.metrics.token',
+  values: Values,
+  report: Report,
+): string | null {
   const token = values[key]
   if (token === null || token === '') return null
   if (!/^[!-~]{16,1024}$/.test(token))

@@ -24,8 +24,8 @@ export function readSettingsFile(file: string, problems: string[], warnings: str
   }
 }
 
-/** The size of a pipe or a device is not known before it is read. */
-function readBytes(file: string): Buffer {
+/** Reads a file of bounded size. The size of a pipe or a device is not known before it is read. */
+export function readBytes(file: string): Buffer {
   const descriptor = openSync(file, 'r')
   try {
     const bytes = Buffer.allocUnsafe(FILE_BYTES_MAX + 1)

@@ -7,24 +7,28 @@ import { type Machine, thisMachine } from '../lib/machine.ts'
 import type { Definition, SettingName, Values } from './definitions.ts'
 import { DEFINITIONS } from './definitions.ts'
 import { addEnvironment, type Environment } from './environment.ts'
-import { factsOf, type Given, KNOWN_NAMES, quote } from './given.ts'
+import { factsOf, type Given, KNOWN_NAMES, PROVIDER_SETTING, quote, withoutUrlPassword } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
-import { validateIgnoredSetting, validateNoVariable } from './protective-settings.ts'
+import { validateIgnoredSetting } from './protective-settings.ts'
 import type { Report } from './report.ts'
-import type { Derived, Resolved } from './resolve.ts'
+import type { ResolvedValues } from './resolve.ts'
 import { resolveSettings } from './resolve.ts'
+import { resolveVariables } from './security/config-providers.ts'
+import { isSecurityKey } from './security/definitions.ts'
+import { resolveSecurity } from './security/resolve-security.ts'
+import { Scope } from './security/scope.ts'
+import type { SecuritySettings } from './security/security-settings.ts'
 import { readSettingsFile } from './settings-file.ts'
 import { topicConfigs } from './topic-configs.ts'
 import type { KeyFacts, Value } from './values.ts'
 import { canonicalText, parseValue } from './values.ts'
 
-export type Settings = Omit<Values, keyof Resolved> &
-  Resolved &
-  Derived & {
-    /** The settings that were written, in canonical form, without secrets and unknown names. */
-    readonly given: Readonly<Record<string, string>>
-  }
+export type Settings = ResolvedValues & {
+  /** The settings that were written, in canonical form, without secrets and unknown names. */
+  readonly given: Readonly<Record<string, string>>
+  readonly security: SecuritySettings
+}
 
 export interface SettingsSources {
   /** A .properties file, usually Kafka's server.properties. */
@@ -70,6 +74,7 @@ export function loadSettings(
     given.set(entry.key, entry)
   }
   addEnvironment(given, sources.environment ?? {}, warnings, notes)
+  resolveVariables(given, sources.environment ?? process.env)
 
   const written: Record<string, Value | null> = {}
   for (const { name, ...facts } of DEFINITIONS.values()) {
@@ -77,12 +82,15 @@ export function loadSettings(
   }
   for (const entry of given.values()) {
     const definition = DEFINITIONS.get(entry.key)
-    const unresolved = definition || TOPIC_DEFAULTS.has(entry.key) ? validateNoVariable(entry.text, given) : null
-    if (unresolved !== null) problems.push(`${quote(entry)} ${unresolved}`)
-    else if (definition) take(entry, definition, written, problems)
-    else validateOther(entry, problems, warnings, ignored)
+    // A security setting has an effect only if a listener turns out to use it.
+    if (definition && isSecurityKey(entry.key)) {
+      ignored.push(entry.key)
+      if (entry.unresolved === undefined) take(entry, definition, written, problems)
+    } else if (entry.unresolved !== undefined && (definition || TOPIC_DEFAULTS.has(entry.key))) {
+      problems.push(`${quote(entry)} ${entry.unresolved}`)
+    } else if (definition) take(entry, definition, written, problems)
+    else if (!PROVIDER_SETTING.test(entry.key)) validateOther(entry, problems, warnings, ignored)
   }
-  if (ignored.length > 0) warnings.push(`settings of Kafka that have no effect here: ${ignored.join(', ')}`)
 
   const report: Report = {
     problem: (key, reason) => problems.push(`${quote(given.get(key) ?? byDefault(key))} ${reason}`),
@@ -92,7 +100,12 @@ export function loadSettings(
   }
   // Values that did not parse have their default here, so that the rest is still validated.
   const resolved = resolveSettings(written as unknown as Values, machine, sources.isSingleNode !== true, report)
-  const settings: Settings = { ...resolved, given: textsOf(Array.from(given.values(), ({ key, text }) => [key, text])) }
+  const scope = Scope.of(given, sources.environment ?? {})
+  const security = resolveSecurity(resolved, scope, report)
+  const unused = ignored.filter((key) => !scope.used.has(key))
+  if (unused.length > 0) warnings.push(`settings of Kafka that have no effect here: ${unused.join(', ')}`)
+  const settings: Settings = { ...resolved, security, given: textsOf(given.values()) }
+  problems.push(...scope.problems)
   problems.push(...assertLimits(settings))
   if (problems.length > 0) throw new SettingsError(limited(problems))
   return { settings: deepFreeze(settings), warnings: [...limited(warnings), ...limited(warningsOfWhole)], notes }
@@ -128,11 +141,11 @@ function take(entry: Given, definition: Definition, written: Record<string, Valu
 }
 
 /** Returns the values in canonical form, without secrets and unknown keys. */
-function textsOf(entries: Iterable<readonly [key: string, text: string]>): Record<string, string> {
+function textsOf(entries: Iterable<Given>): Record<string, string> {
   const texts: Record<string, string> = {}
-  for (const [key, text] of entries) {
+  for (const { key, text } of entries) {
     const type = factsOf(key)?.type ?? 'PASSWORD'
-    if (type !== 'PASSWORD') texts[key] = canonicalText(text, type)
+    if (type !== 'PASSWORD') texts[key] = canonicalText(withoutUrlPassword(text), type)
   }
   return texts
 }

@@ -9,11 +9,26 @@ export interface LinearPattern {
   matches(text: string): boolean
   /** The size of the compiled program, which bounds the cost of one character. */
   readonly size: number
+  readonly groupCount: number
+  /** Replaces every match by what `replace` makes of its groups. Group 0 is the match, and an unmatched group is empty. */
+  replaceAll(text: string, replace: (group: (numberOrName: number | string) => string) => string): string
+}
+
+interface Compiled {
+  matches(text: string): boolean
+  programSize(): number
+  groupCount(): number
+  matcher(text: string): {
+    find(): boolean
+    start(): number
+    end(): number
+    group(which: number | string): string | null
+  }
 }
 
 interface Library {
   /** Throws for an invalid pattern. */
-  compile(text: string): { matches(text: string): boolean; programSize(): number }
+  compile(text: string): Compiled
 }
 
 const CHARACTERS_MAX = 500
@@ -54,8 +69,23 @@ function compile(text: string): LinearPattern | null {
   library ??= (createRequire(import.meta.url)('re2js') as { RE2JS: Library }).RE2JS
   try {
     const pattern = library.compile(text)
-    return { size: pattern.programSize(), matches: (text) => pattern.matches(text) }
+    return {
+      size: pattern.programSize(),
+      groupCount: pattern.groupCount(),
+      matches: (text) => pattern.matches(text),
+      replaceAll: (text, replace) => replaceAll(pattern, text, replace),
+    }
   } catch {
     return null
   }
+}
+
+function replaceAll(pattern: Compiled, text: string, replace: Parameters<LinearPattern['replaceAll']>[1]): string {
+  const matcher = pattern.matcher(text)
+  let [result, end] = ['', 0]
+  while (matcher.find()) {
+    result += text.slice(end, matcher.start()) + replace((which) => matcher.group(which) ?? '')
+    end = matcher.end()
+  }
+  return result + text.slice(end)
 }

@@ -1,13 +1,14 @@
-// Finds metadata from Apache Kafka that protects data in a way that millrace cannot enforce: ACLs, tiered topics, and
+// Finds metadata that protects data in a way that this node cannot enforce: ACLs without an authorizer, tiered topics, and
 // some stored broker settings. A node refuses to run on such metadata. Pure.
 import { quote } from '../config/given.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
+import { STANDARD_AUTHORIZER } from '../config/security/classes.ts'
 import type { Settings } from '../config/settings.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 
-export type JudgedSettings = Pick<Settings, 'node.id' | 'given' | 'millrace.metadata.ignore'>
+export type JudgedSettings = Pick<Settings, 'node.id' | 'given' | 'millrace.metadata.ignore' | 'security'>
 
 const TIERED = 'remote.storage.enable'
 const NAMED_MAX = 5
@@ -18,14 +19,18 @@ const NAMED_MAX = 5
  */
 export function mayProtect(record: AnyMetadataRecord): boolean {
   if (record.type === 'ConfigRecord') return record.resourceType === RESOURCE_BROKER || record.name === TIERED
-  return record.type === 'KeptRecord' || record.type.endsWith('AccessControlEntryRecord') || record.type === 'EndTransactionRecord'
+  return (
+    record.type === 'KeptRecord' ||
+    record.type.endsWith('AccessControlEntryRecord') ||
+    record.type === 'EndTransactionRecord'
+  )
 }
 
 /** Returns why the node must not run on this metadata, and what to do about it; null if it may run. */
 export function validateProtections(image: MetadataImage, settings: JudgedSettings): string | null {
   const ignored = settings['millrace.metadata.ignore']
   const errors = [
-    ...(ignored.includes('acls') ? [] : aclErrors(image)),
+    ...(ignored.includes('acls') || settings.security.authorizer !== null ? [] : aclErrors(image)),
     ...(ignored.includes('tiering') ? [] : tieringErrors(image)),
     ...storedSettingErrors(image, settings),
   ]
@@ -47,8 +52,8 @@ function aclErrors({ security }: MetadataImage): string[] {
   const { count } = security.acls
   if (count === 0) return []
   return [
-    `the metadata has ACLs (${count}), which millrace cannot enforce: every client could read and write all. Remove them with ` +
-      "Apache Kafka's kafka-acls.sh, or accept that with millrace.metadata.ignore=acls",
+    `the metadata has ACLs (${count}), and this node has no authorizer: every client could read and write all. Set ` +
+      `authorizer.class.name=${STANDARD_AUTHORIZER}, or accept that with millrace.metadata.ignore=acls`,
   ]
 }
 

@@ -1,0 +1,37 @@
+// Resolves the security settings of a client.properties, as Kafka's tools read it.
+import type { Environment } from '../environment.ts'
+import { type Given, quote } from '../given.ts'
+import { isSecurityProtocol, SECURITY_PROTOCOLS } from '../listeners.ts'
+import { resolveVariables } from './config-providers.ts'
+import { isMechanism, resolveLogin, unknownMechanism } from './resolve-sasl.ts'
+import { resolveClientTls } from './resolve-tls.ts'
+import { Scope } from './scope.ts'
+import type { ConnectionSecurity, LoginSettings } from './security-settings.ts'
+
+/** A later entry overrides an earlier one. Throws an error with one line for each problem. */
+export function connectionSecurityOf(
+  entries: readonly Given[],
+  environment: Environment = process.env,
+): ConnectionSecurity {
+  const given = new Map(entries.map((entry) => [entry.key, entry]))
+  resolveVariables(given, environment)
+  const entry = given.get('security.protocol')
+  if (entry === undefined) return { tls: null, login: null }
+  const protocol = entry.text.trim().toUpperCase()
+  if (!isSecurityProtocol(protocol)) {
+    throw new Error(`${quote(entry)} ${entry.unresolved ?? `is none of ${SECURITY_PROTOCOLS.join(', ')}`}`)
+  }
+  const scope = Scope.of(given, environment)
+  const tls = protocol.endsWith('SSL') ? resolveClientTls(scope) : null
+  const login = protocol.startsWith('SASL') ? loginOf(entry, given.get('sasl.mechanism'), scope) : null
+  if (scope.problems.size > 0) throw new Error([...scope.problems].join('\n'))
+  return { tls, login }
+}
+
+function loginOf(protocol: Given, entry: Given | undefined, scope: Scope): LoginSettings | null {
+  if (entry === undefined)
+    throw new Error(`${quote(protocol)} needs sasl.mechanism: its default ${unknownMechanism('GSSAPI')}`)
+  const mechanism = entry.text.trim()
+  if (!isMechanism(mechanism)) throw new Error(`${quote(entry)} ${entry.unresolved ?? unknownMechanism(mechanism)}`)
+  return resolveLogin(scope, mechanism, ['KafkaClient'], 'the login')
+}

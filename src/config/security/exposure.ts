@@ -1,0 +1,82 @@
+// Finds the listeners on which a stranger may do everything, and warns of them or refuses them.
+//
+// Pure. Securing one listener while another stays open is nearly always an oversight, so that needs the operator's word.
+import { formatAddress, formatEndpoint, isLoopback, type Listener } from '../listeners.ts'
+import type { Report } from '../report.ts'
+import type { ResolvedValues } from '../resolve.ts'
+import type { AuthorizerSettings, ListenerSecurity } from './security-settings.ts'
+
+const [PLAINTEXT, ENCRYPTING, AUTHENTICATING] = [0, 1, 2]
+
+/** Returns the names of the open listeners beyond loopback. `opened` are the listeners that the node binds. */
+export function judgeListeners(
+  values: ResolvedValues,
+  opened: readonly (Listener & ListenerSecurity)[],
+  authorizer: AuthorizerSettings | null,
+  report: Report,
+): string[] {
+  warnOfBareSecrets(opened, report)
+  const admitsStrangers =
+    authorizer === null || authorizer.allowsIfNoAcl || authorizer.superUsers.includes('User:ANONYMOUS')
+  const open = opened.filter((listener) => admitsStrangers && strengthOf(listener) < AUTHENTICATING)
+  const accepted = values['millrace.insecure.listeners'].map((name) => name.toUpperCase())
+  for (const listener of open) {
+    const [endpoint, lack] = [
+      formatEndpoint(listener),
+      listener.tls ? 'authentication' : 'encryption or authentication',
+    ]
+    const stronger = opened.find((other) => strengthOf(other) > strengthOf(listener))
+    if (values['millrace.security.required']) {
+      report.problem(
+        'millrace.security.required',
+        `forbids ${endpoint}, on which anybody may do everything without ${lack}`,
+      )
+    } else if (isLoopback(listener.host)) continue
+    else if (stronger === undefined || accepted.includes(listener.name)) {
+      report.warn(`${endpoint} is open beyond this machine, without ${lack}`)
+    } else {
+      report.problem(
+        'listeners',
+        `secures ${stronger.name}, but anybody who reaches ${endpoint} may do everything: secure it too, bind it to loopback, ` +
+          `or accept that with millrace.insecure.listeners=${[...accepted, listener.name].join(',')}`,
+      )
+    }
+  }
+  return open.filter(({ host }) => !isLoopback(host)).map(({ name }) => name)
+}
+
+export function judgeHttp(values: ResolvedValues, report: Report): void {
+  const address = values['millrace.http.listener']
+  if (address === null || isLoopback(address.host)) return
+  const [hasTls, hasToken] = [values['millrace.http.ssl'], values['millrace.http.metrics.token'] !== null]
+  if (hasTls && hasToken) return
+  const setting = `millrace.http.listener=${formatAddress(address)}`
+  if (values['millrace.security.required']) {
+    const needed = [...(hasTls ? [] : ['millrace.http.ssl=true']), ...(hasToken ? [] : ['millrace.http.metrics.token'])]
+    report.problem('millrace.security.required', `forbids ${setting} without ${needed.join(' and ')}`)
+  } else {
+    const lacks = [...(hasTls ? [] : ['encryption']), ...(hasToken ? [] : ['authentication'])]
+    report.warn(`${setting} is open to the network without ${lacks.join(' or ')}`)
+  }
+}
+
+function strengthOf({ tls, sasl }: ListenerSecurity): number {
+  return sasl !== null || tls?.clientAuth === 'required' ? AUTHENTICATING : tls !== null ? ENCRYPTING : PLAINTEXT
+}
+
+function warnOfBareSecrets(opened: readonly (Listener & ListenerSecurity)[], report: Report): void {
+  for (const listener of opened) {
+    for (const { name, jwt } of listener.sasl?.mechanisms ?? []) {
+      if (listener.tls === null && !isLoopback(listener.host) && !name.startsWith('SCRAM')) {
+        const secrets = name === 'PLAIN' ? 'passwords' : 'tokens'
+        report.warn(`${formatEndpoint(listener)} has ${name} without TLS: ${secrets} cross the network in the clear`)
+      }
+      const keys = jwt !== null && URL.canParse(jwt.jwksUrl) ? new URL(jwt.jwksUrl) : null
+      if (keys?.protocol === 'http:' && !isLoopback(keys.hostname.replace(/^\[|\]$/g, ''))) {
+        report.warn(
+          `${listener.name} fetches its keys from ${keys.origin} without TLS: whoever can change them can forge tokens`,
+        )
+      }
+    }
+  }
+}
