@@ -16,11 +16,22 @@ import { createTopicsApi } from '../wire/generated/19-create-topics.ts'
 import { deleteTopicsApi } from '../wire/generated/20-delete-topics.ts'
 import { deleteRecordsApi } from '../wire/generated/21-delete-records.ts'
 import { initProducerIdApi } from '../wire/generated/22-init-producer-id.ts'
+import { describeAclsApi } from '../wire/generated/29-describe-acls.ts'
+import { createAclsApi } from '../wire/generated/30-create-acls.ts'
+import { deleteAclsApi } from '../wire/generated/31-delete-acls.ts'
 import { describeConfigsApi } from '../wire/generated/32-describe-configs.ts'
 import { createPartitionsApi } from '../wire/generated/37-create-partitions.ts'
+import { createDelegationTokenApi } from '../wire/generated/38-create-delegation-token.ts'
+import { renewDelegationTokenApi } from '../wire/generated/39-renew-delegation-token.ts'
+import { expireDelegationTokenApi } from '../wire/generated/40-expire-delegation-token.ts'
+import { describeDelegationTokenApi } from '../wire/generated/41-describe-delegation-token.ts'
 import { deleteGroupsApi } from '../wire/generated/42-delete-groups.ts'
 import { incrementalAlterConfigsApi } from '../wire/generated/44-incremental-alter-configs.ts'
 import { offsetDeleteApi } from '../wire/generated/47-offset-delete.ts'
+import { describeClientQuotasApi } from '../wire/generated/48-describe-client-quotas.ts'
+import { alterClientQuotasApi } from '../wire/generated/49-alter-client-quotas.ts'
+import { describeUserScramCredentialsApi } from '../wire/generated/50-describe-user-scram-credentials.ts'
+import { alterUserScramCredentialsApi } from '../wire/generated/51-alter-user-scram-credentials.ts'
 import { describeQuorumApi } from '../wire/generated/55-describe-quorum.ts'
 import { describeClusterApi } from '../wire/generated/60-describe-cluster.ts'
 import type { Api } from '../wire/generated/apis.ts'
@@ -130,3 +141,25 @@ export const offsetDelete = clientApi(offsetDeleteApi)
 export const describeQuorum = clientApi(describeQuorumApi)
 /** Describes the cluster's id and brokers. */
 export const describeCluster = clientApi(describeClusterApi)
+/** Lists the ACLs that match a filter. */
+export const describeAcls = clientApi(describeAclsApi)
+/** Creates ACLs. */
+export const createAcls = clientApi(createAclsApi)
+/** Deletes the ACLs that match filters. */
+export const deleteAcls = clientApi(deleteAclsApi)
+/** Creates a delegation token, which logs in as its owner. */
+export const createDelegationToken = clientApi(createDelegationTokenApi)
+/** Postpones the expiry of a delegation token. */
+export const renewDelegationToken = clientApi(renewDelegationTokenApi)
+/** Sets the expiry of a delegation token, or removes the token. */
+export const expireDelegationToken = clientApi(expireDelegationTokenApi)
+/** Lists the delegation tokens that the caller may see. */
+export const describeDelegationToken = clientApi(describeDelegationTokenApi)
+/** Lists the quotas of users, client ids and addresses. */
+export const describeClientQuotas = clientApi(describeClientQuotasApi)
+/** Sets and removes quotas. */
+export const alterClientQuotas = clientApi(alterClientQuotasApi)
+/** Lists the users that have SCRAM credentials, with their mechanisms. */
+export const describeUserScramCredentials = clientApi(describeUserScramCredentialsApi)
+/** Sets and deletes SCRAM credentials. The caller salts the passwords. */
+export const alterUserScramCredentials = clientApi(alterUserScramCredentialsApi)

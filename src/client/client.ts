@@ -1,6 +1,7 @@
 // A small Kafka client for the command and for tests. It has one connection to one broker and negotiates versions. It neither retries nor
 // joins groups.
-import { checkOptions } from '../config/options.ts'
+import { formatAddress } from '../config/listeners.ts'
+import { checkOptions, type OptionKinds } from '../config/options.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { DecodeError } from '../wire/errors.ts'
 import {
@@ -11,12 +12,29 @@ import {
 } from '../wire/generated/18-api-versions.ts'
 import type { Api } from '../wire/generated/apis.ts'
 import type { ClientApi } from './apis.ts'
-import { type Address, Connection, ConnectionError } from './connection.ts'
+import { type Address, Connection, ConnectionError, type Send } from './connection.ts'
+import { Session } from './login.ts'
+import {
+  type ClientSecurity,
+  type ClientTlsOptions,
+  type PasswordLogin,
+  PLAINTEXT,
+  securityOfOptions,
+  type TokenLogin,
+} from './security.ts'
 
 /** @internal */
 export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1' }
 /** @internal */
 export const DEFAULT_OPTIONS = { clientId: 'millrace', timeoutMs: 30_000 }
+
+const OPTION_KINDS: OptionKinds = {
+  clientId: ['string'],
+  timeoutMs: ['number'],
+  signal: ['object'],
+  tls: ['boolean', 'object'],
+  sasl: ['object'],
+}
 
 /** The broker responded with an error code. */
 export class RefusedError extends Error {
@@ -43,6 +61,12 @@ export interface ClientOptions {
   readonly timeoutMs?: number
   /** Aborting it closes the connection, also while it is being opened. */
   readonly signal?: AbortSignal
+  /** Connects with TLS, and verifies the broker's certificate. `true` trusts the authorities that Node trusts. */
+  readonly tls?: boolean | ClientTlsOptions
+  /** Logs in with SASL, and re-authenticates before the broker ends the session. */
+  readonly sasl?: PasswordLogin | TokenLogin
+  /** @internal It replaces `tls` and `sasl`. */
+  readonly security?: ClientSecurity | undefined
 }
 
 /**
@@ -69,34 +93,53 @@ export class Client {
   /** @internal The address that the client connected to. */
   readonly address: Address
   readonly #connection: Connection
+  readonly #security: ClientSecurity
+  /** It is null without SASL. */
+  readonly #session: Session | null
   /** The versions that the broker supports, by API key. */
   readonly #served: ReadonlyMap<number, { minVersion: number; maxVersion: number }>
   readonly #features: ApiVersionsResponse['supportedFeatures']
 
-  /** Resolves when the API versions have been negotiated. Rejects with a `ConnectionError`. */
+  /** Resolves when the client has negotiated versions and logged in. Rejects with a `ConnectionError` or an `AuthenticationError`. */
   static async connect(address: Address, options: ClientOptions = {}): Promise<Client> {
     if (address?.port === undefined)
       throw new TypeError('Client.connect takes an address: an object with host and port')
-    checkOptions('Client.connect', options, { clientId: ['string'], timeoutMs: ['number'], signal: ['object'] })
+    const { security: given, ...named } = Object(options) as ClientOptions
+    checkOptions('Client.connect', options?.security === undefined ? options : named, OPTION_KINDS)
+    const security = given ?? securityOfOptions(options.tls, options.sasl)
     const { clientId = DEFAULT_OPTIONS.clientId, timeoutMs = DEFAULT_OPTIONS.timeoutMs, signal } = options
-    return Client.over(address, await Connection.open(address, clientId, timeoutMs, signal))
+    return Client.over(address, await Connection.open(address, clientId, timeoutMs, signal, security), security)
   }
 
   /** @internal The client owns the connection from now on. */
-  static async over(address: Address, connection: Connection): Promise<Client> {
+  static async over(address: Address, connection: Connection, security = PLAINTEXT): Promise<Client> {
     try {
-      return new Client(address, connection, await negotiate(connection))
+      const client = new Client(address, connection, security, await negotiate(connection))
+      await client.#session?.logIn((api, request) => client.#call(connection.request, api, request))
+      return client
     } catch (error) {
       connection.close()
       throw error
     }
   }
 
-  private constructor(address: Address, connection: Connection, { apiKeys, supportedFeatures }: ApiVersionsResponse) {
+  private constructor(
+    address: Address,
+    connection: Connection,
+    security: ClientSecurity,
+    { apiKeys, supportedFeatures }: ApiVersionsResponse,
+  ) {
     this.address = address
     this.#connection = connection
+    this.#security = security
+    this.#session = security.login && new Session(security.login, formatAddress(address))
     this.#features = supportedFeatures
     this.#served = new Map(apiKeys.map((api) => [api.apiKey, api]))
+  }
+
+  /** @internal Connections to the other brokers of the cluster need the same. */
+  get security(): ClientSecurity {
+    return this.#security
   }
 
   /** @internal Resolves when the connection has ended. */
@@ -126,15 +169,23 @@ export class Client {
    * Sends a request in the highest version that both sides support. The caller must check the error codes of the response.
    * Rejects with a `ConnectionError` on a timeout, and so does every later request.
    */
-  async request<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
-    const version = this.versionOf(api)
-    const reader = await this.#connection.request(api.key, version, (writer) => api.write(writer, version, request))
-    return decoded(api, () => api.read(reader, version))
+  request<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
+    const session = this.#session
+    if (session?.isDue) {
+      void this.#connection.exclusively((send) => session.logIn((step, body) => this.#call(send, step, body)))
+    }
+    return this.#call(this.#connection.request, api, request)
   }
 
   /** Closes the connection. Requests in flight reject. */
   close(): void {
     this.#connection.close()
+  }
+
+  async #call<Request, Response>(send: Send, api: ClientApi<Request, Response>, request: Request): Promise<Response> {
+    const version = this.versionOf(api)
+    const reader = await send(api.key, version, (writer) => api.write(writer, version, request))
+    return decoded(api, () => api.read(reader, version))
   }
 }
 

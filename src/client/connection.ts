@@ -5,6 +5,8 @@
 import { connect, type Socket } from 'node:net'
 import type { Reader } from '../wire/reader.ts'
 import { Frames, requestFrame, responseReader, type WriteBody } from './frames.ts'
+import { type ClientSecurity, PLAINTEXT } from './security.ts'
+import { rejectionOf, startTls } from './tls-socket.ts'
 
 /** The broker can't be reached, or the connection has ended. */
 export class ConnectionError extends Error {
@@ -20,6 +22,12 @@ export class ConnectionError extends Error {
   }
 }
 
+/** The broker has rejected the client's login or certificate, or the client has rejected the broker's. Another attempt would fail too. */
+export class AuthenticationError extends ConnectionError {
+  /** The name of the class. */
+  override name = 'AuthenticationError'
+}
+
 /** The address of a broker's listener. */
 export interface Address {
   /** A name or an IP address. */
@@ -27,6 +35,13 @@ export interface Address {
   /** Its TCP port. */
   readonly port: number
 }
+
+/** Resolves to a reader positioned at the body of the response. `writeBody` writes the body of the request. */
+export type Send = (apiKey: number, apiVersion: number, writeBody: WriteBody) => Promise<Reader>
+
+/** A TLS alert begins with these bytes. As the length of a frame they would exceed every limit. */
+const TLS_ALERT = Buffer.of(0x15, 0x03)
+const EXPECTS_TLS = 'TLS (security.protocol SSL or SASL_SSL)'
 
 interface InFlight {
   readonly apiKey: number
@@ -43,68 +58,146 @@ export class Connection {
   readonly #socket: Socket
   readonly #clientId: string
   readonly #timeoutMs: number
+  readonly #security: ClientSecurity
   readonly #inFlight: InFlight[] = []
+  /** The requests that wait for the end of `exclusively`. It is null at other times. */
+  #held: { readonly request: InFlight; readonly frame: Buffer }[] | null = null
   readonly #responses = new Frames()
+  #responseCount = 0
   #correlationId = 0
   #failure: Error | null = null
 
-  static async open(address: Address, clientId: string, timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
+  static async open(
+    address: Address,
+    clientId: string,
+    timeoutMs: number,
+    signal?: AbortSignal,
+    security?: ClientSecurity,
+  ): Promise<Connection> {
     const { host, port } = address
-    return Connection.over(connect({ host, port, noDelay: true, signal }), address, clientId, timeoutMs)
+    return Connection.over(connect({ host, port, noDelay: true, signal }), address, clientId, timeoutMs, security)
   }
 
-  /** `socket` is connecting to the address. */
-  static over(socket: Socket, { host, port }: Address, clientId: string, timeoutMs: number): Promise<Connection> {
+  /** `socket` is connecting to the address. The timeout includes the TLS handshake. */
+  static over(
+    socket: Socket,
+    { host, port }: Address,
+    clientId: string,
+    timeoutMs: number,
+    security = PLAINTEXT,
+  ): Promise<Connection> {
     return new Promise((resolve, reject) => {
-      const fail = (reason: string, isRefused = false) => {
-        socket.destroy()
-        reject(new ConnectionError(`cannot connect to ${host}:${port}: ${reason}`, isRefused))
+      const failed = `cannot connect to ${host}:${port}`
+      let stream = socket
+      const fail = (error: ConnectionError) => {
+        clearTimeout(timer)
+        stream.destroy()
+        reject(error)
       }
-      const timer = setTimeout(() => fail(`no response in ${timeoutMs} ms`), timeoutMs)
-      socket.once('error', (error) => {
+      const timer = setTimeout(() => {
+        fail(
+          new ConnectionError(`${failed}: no ${stream === socket ? 'response' : 'TLS handshake'} in ${timeoutMs} ms`),
+        )
+      }, timeoutMs)
+      const onError = (error: Error) => {
+        if (stream !== socket) return fail(handshakeFailure(failed, error))
+        fail(new ConnectionError(`${failed}: ${reasonOf(error)}`, isConnectionRefused(error)))
+      }
+      const onReady = () => {
         clearTimeout(timer)
-        fail(reasonOf(error), isConnectionRefused(error))
-      })
-      socket.once('connect', () => {
-        clearTimeout(timer)
-        socket.removeAllListeners('error')
-        resolve(new Connection(socket, clientId, timeoutMs))
+        stream.off('error', onError)
+        resolve(new Connection(stream, clientId, timeoutMs, security))
+      }
+      socket.on('error', onError).once('connect', () => {
+        if (security.tls === null) return onReady()
+        try {
+          stream = startTls(socket, host, security.tls).on('error', onError).once('secureConnect', onReady)
+        } catch (error) {
+          fail(new AuthenticationError(`${failed}: the TLS settings cannot be used: ${(error as Error).message}`))
+        }
       })
     })
   }
 
-  private constructor(socket: Socket, clientId: string, timeoutMs: number) {
+  private constructor(socket: Socket, clientId: string, timeoutMs: number, security: ClientSecurity) {
     this.#socket = socket
     this.#clientId = clientId
     this.#timeoutMs = timeoutMs
+    this.#security = security
     this.ended = new Promise((resolve) => socket.once('close', () => resolve()))
     socket.on('data', (bytes) => this.#onData(bytes))
-    socket.on('error', (error) => this.#end(new ConnectionError(`the connection broke: ${reasonOf(error)}`)))
-    socket.on('close', () => this.#end(new ConnectionError('the broker closed the connection')))
+    socket.on('error', (error) => this.#onError(error))
+    socket.on('close', () => this.#end(new ConnectionError(`the broker closed the connection${this.#likelyCause()}`)))
   }
 
-  /** Resolves to a reader positioned at the body of the response. `writeBody` writes the body of the request. */
-  request(apiKey: number, apiVersion: number, writeBody: WriteBody): Promise<Reader> {
-    const correlationId = this.#correlationId++ | 0
-    return new Promise((resolve, reject) => {
-      if (this.#failure !== null) return reject(this.#failure)
-      const timer = setTimeout(() => {
-        this.#end(new ConnectionError(`the broker did not respond in ${this.#timeoutMs} ms`))
-      }, this.#timeoutMs)
-      this.#inFlight.push({ apiKey, apiVersion, correlationId, timer, resolve, reject })
-      this.#socket.write(requestFrame(apiKey, apiVersion, correlationId, this.#clientId, writeBody))
-    })
+  readonly request: Send = (apiKey, apiVersion, writeBody) => this.#send(apiKey, apiVersion, writeBody, true)
+
+  /**
+   * Until `steps` settles, only its own requests are sent. The others are held, and follow in their order. If `steps` rejects, the
+   * connection ends with that error.
+   */
+  async exclusively(steps: (send: Send) => Promise<void>): Promise<void> {
+    this.#held = []
+    try {
+      await steps((apiKey, apiVersion, writeBody) => this.#send(apiKey, apiVersion, writeBody, false))
+    } catch (error) {
+      this.#end(error as Error)
+    }
+    for (const { request, frame } of this.#held) this.#write(request, frame)
+    this.#held = null
   }
 
   close(): void {
     this.#end(new ConnectionError('the connection was closed'))
   }
 
+  #send(apiKey: number, apiVersion: number, writeBody: WriteBody, mayHold: boolean): Promise<Reader> {
+    const correlationId = this.#correlationId++ | 0
+    return new Promise((resolve, reject) => {
+      if (this.#failure !== null) return reject(this.#failure)
+      const frame = requestFrame(apiKey, apiVersion, correlationId, this.#clientId, writeBody)
+      const timer = setTimeout(() => {
+        this.#end(new ConnectionError(`the broker did not respond in ${this.#timeoutMs} ms`))
+      }, this.#timeoutMs)
+      const request = { apiKey, apiVersion, correlationId, timer, resolve, reject }
+      if (mayHold && this.#held !== null) this.#held.push({ request, frame })
+      else this.#write(request, frame)
+    })
+  }
+
+  #write(request: InFlight, frame: Buffer): void {
+    this.#inFlight.push(request)
+    this.#socket.write(frame)
+  }
+
+  /** In TLS 1.3 the client's handshake is over before the broker has judged its certificate, so a rejection arrives here. */
+  #onError(error: NodeJS.ErrnoException): void {
+    const rejection = rejectionOf(error)
+    const cause = error.code === 'ECONNRESET' || error.code === 'EPIPE' ? this.#likelyCause() : ''
+    if (rejection !== null) this.#end(new AuthenticationError(rejection))
+    else this.#end(new ConnectionError(`the connection broke: ${reasonOf(error)}${cause}`))
+  }
+
+  /** A listener closes without a word when a client lacks TLS or a login. Only the moment tells which: ApiVersions needs no login. */
+  #likelyCause(): string {
+    const { tls, login } = this.#security
+    if (this.#inFlight.length === 0 || this.#responseCount > 1) return ''
+    if (this.#responseCount === 0) {
+      return tls === null
+        ? `; the listener may require ${EXPECTS_TLS}`
+        : "; the listener may not accept the client's certificate"
+    }
+    const protocol = tls === null ? 'SASL_PLAINTEXT' : 'SASL_SSL'
+    return login === null ? `; the listener may require a SASL login (security.protocol ${protocol})` : ''
+  }
+
   #onData(bytes: Buffer): void {
     try {
       this.#responses.take(bytes, (frame) => this.#onFrame(frame))
     } catch (error) {
-      this.#end(new ConnectionError(`the broker's response cannot be read: ${reasonOf(error)}`))
+      const isAlert = this.#responseCount === 0 && TLS_ALERT.equals(bytes.subarray(0, TLS_ALERT.length))
+      if (isAlert) this.#end(new AuthenticationError(`the listener requires ${EXPECTS_TLS}`))
+      else this.#end(new ConnectionError(`the broker's response cannot be read: ${reasonOf(error)}`))
     }
   }
 
@@ -113,6 +206,7 @@ export class Connection {
     if (inFlight === undefined) throw new Error('no request is in flight')
     const reader = responseReader(frame, inFlight.apiKey, inFlight.apiVersion, inFlight.correlationId)
     this.#inFlight.shift()
+    this.#responseCount++
     clearTimeout(inFlight.timer)
     inFlight.resolve(reader)
   }
@@ -120,11 +214,20 @@ export class Connection {
   #end(failure: Error): void {
     this.#failure ??= failure
     this.#socket.destroy()
-    for (const { timer, reject } of this.#inFlight.splice(0)) {
+    const held = this.#held?.splice(0).map(({ request }) => request) ?? []
+    for (const { timer, reject } of [...this.#inFlight.splice(0), ...held]) {
       clearTimeout(timer)
       reject(this.#failure)
     }
   }
+}
+
+function handshakeFailure(failed: string, error: NodeJS.ErrnoException): ConnectionError {
+  const rejection = rejectionOf(error)
+  if (rejection !== null) return new AuthenticationError(`${failed}: ${rejection}`)
+  const cause =
+    error.name === 'AbortError' ? '' : '; the listener may have no TLS (security.protocol PLAINTEXT or SASL_PLAINTEXT)'
+  return new ConnectionError(`${failed}: the TLS handshake failed: ${reasonOf(error)}${cause}`)
 }
 
 /** A name may resolve to several addresses. Then all were tried, and each must have refused the connection. */

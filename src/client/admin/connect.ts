@@ -4,18 +4,32 @@ import type { ResolveName } from '../../native/contract.ts'
 import { Client, type ClientOptions, DEFAULT_OPTIONS } from '../client.ts'
 import { type Address, Connection } from '../connection.ts'
 import { connectByName } from '../name-lookup.ts'
+import type { ClientSecurity } from '../security.ts'
 
 let loaded: Promise<ResolveName | null> | undefined
 
-/** Works like `Client.connect`. */
-export async function connectTo(address: Address, options: ClientOptions): Promise<Client> {
+/** A bootstrap address says how to connect to its cluster. */
+export interface SecuredAddress extends Address {
+  readonly security?: ClientSecurity
+}
+
+/** `security` is not enumerable, so that an address can be printed without its secrets. */
+export function secured({ host, port }: Address, security: ClientSecurity | undefined): SecuredAddress {
+  return Object.defineProperty({ host, port }, 'security', { value: security })
+}
+
+/** Works like `Client.connect`. The options' security takes precedence over the address's. */
+export async function connectTo(address: SecuredAddress, options: ClientOptions): Promise<Client> {
   const { host, port } = address
-  if (isIP(host) !== 0) return Client.connect(address, options)
-  loaded ??= import('../../native/load.ts').then(({ loadNative }) => loadNative().resolveName).catch(() => null)
-  const resolveName = await loaded
-  if (resolveName === null) return Client.connect(address, options)
-  const { clientId, timeoutMs, signal } = { ...DEFAULT_OPTIONS, ...options }
+  const { clientId, timeoutMs, signal, security = address.security } = { ...DEFAULT_OPTIONS, ...options }
+  const resolveName = isIP(host) === 0 ? await nativeResolver() : null
+  if (resolveName === null) return Client.connect(address, { ...options, security })
   const socket = new Socket(signal === undefined ? {} : { signal })
   connectByName(socket, host, port, resolveName)
-  return Client.over(address, await Connection.over(socket, address, clientId, timeoutMs))
+  return Client.over(address, await Connection.over(socket, address, clientId, timeoutMs, security), security)
+}
+
+function nativeResolver(): Promise<ResolveName | null> {
+  loaded ??= import('../../native/load.ts').then(({ loadNative }) => loadNative().resolveName).catch(() => null)
+  return loaded
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { formatAddress } from '../../config/listeners.ts'
 import type { Client, ClientOptions } from '../client.ts'
-import { type Address, ConnectionError } from '../connection.ts'
+import { type Address, AuthenticationError, ConnectionError } from '../connection.ts'
 import { connectTo } from './connect.ts'
 
 /** Brokers describe their state in milliseconds. A view reports one that takes longer than this as unreachable, and continues without it. */
@@ -80,7 +80,8 @@ export async function connectToAny(
   }
   chosen ??= await Promise.any(attempts).catch(({ errors }: AggregateError) => {
     const other = errors.find((error) => !(error instanceof ConnectionError))
-    throw other ?? new ConnectionError(errors.map(({ message }) => message).join('\nmillrace: '))
+    const Failure = errors.some((error) => error instanceof AuthenticationError) ? AuthenticationError : ConnectionError
+    throw other ?? new Failure(errors.map(({ message }) => message).join('\nmillrace: '))
   })
   for (const [i, ending] of endings.entries()) if (addresses[i] !== chosen.address) ending.abort()
   return chosen

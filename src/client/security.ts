@@ -1,0 +1,109 @@
+// How a client secures its connections: its certificates and its login, from settings or from the options of `Client.connect`.
+import { checkOptions } from '../config/options.ts'
+import type { ConnectionSecurity, StoreSettings, TlsSettings } from '../config/security/security-settings.ts'
+import type { TlsOptions } from '../native/tls-contract.ts'
+import type { Login } from '../sasl/client/exchange.ts'
+import { loadTlsOptions } from '../tls/options.ts'
+
+/** The TLS of a connection. Certificates and keys are the contents of PEM files, not their paths. */
+export interface ClientTlsOptions {
+  /** The authorities to trust. The default is those that Node trusts. */
+  readonly ca?: string | Uint8Array
+  /** The client's certificate and its chain, for mutual TLS. */
+  readonly cert?: string | Uint8Array
+  /** The private key of `cert`. */
+  readonly key?: string | Uint8Array
+  /** The password of `key`, if that is encrypted. */
+  readonly passphrase?: string
+  /** The broker's certificate must name the host that the client connects to. The default is true. */
+  readonly checkHostName?: boolean
+}
+
+/** A SASL login with a password. */
+export interface PasswordLogin {
+  /** One of the listener's `sasl.enabled.mechanisms`. */
+  readonly mechanism: 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512'
+  /** The user's name, without `User:`. */
+  readonly username: string
+  /** The user's password. */
+  readonly password: string
+  /** With SCRAM: `username` is the id of a delegation token, and `password` is its HMAC in base64. */
+  readonly isDelegationToken?: boolean
+}
+
+/** A SASL login with a bearer token. */
+export interface TokenLogin {
+  /** The mechanism of RFC 7628. */
+  readonly mechanism: 'OAUTHBEARER'
+  /** A function is called for each login and each re-authentication, so it can return a fresh token. */
+  readonly token: string | (() => Promise<string>)
+}
+
+/** @internal Both are null for PLAINTEXT. It has secrets, and never goes into a log. */
+export interface ClientSecurity {
+  readonly tls: (TlsOptions & { readonly checksHostName: boolean }) | null
+  readonly login: Login | null
+}
+
+/** @internal */
+export const PLAINTEXT: ClientSecurity = { tls: null, login: null }
+
+const CALL = 'Client.connect'
+const PASSWORD_MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
+
+/** @internal Reads the stores. Throws an Error in words. */
+export function clientSecurityOf({ tls, login }: ConnectionSecurity): ClientSecurity {
+  return { tls: tls && loaded(tls), login }
+}
+
+/** @internal Throws a TypeError for a malformed option, and an Error for a certificate or a key that cannot be used. */
+export function securityOfOptions(tls?: boolean | ClientTlsOptions, sasl?: PasswordLogin | TokenLogin): ClientSecurity {
+  if (sasl !== undefined) checkLogin(sasl)
+  return { tls: tls ? loaded(tlsSettingsOf(tls === true ? {} : tls)) : null, login: sasl ?? null }
+}
+
+function loaded(tls: TlsSettings): ClientSecurity['tls'] {
+  return { ...loadTlsOptions(tls, 'client'), checksHostName: tls.checksHostName }
+}
+
+function tlsSettingsOf(options: ClientTlsOptions): TlsSettings {
+  const kinds = { ca: null, cert: null, key: null, passphrase: ['string'], checkHostName: ['boolean'] } as const
+  checkOptions(`${CALL}: tls`, options, kinds)
+  const { ca, cert, key, passphrase = null, checkHostName = true } = options
+  if ((cert === undefined) !== (key === undefined))
+    throw new TypeError(`${CALL}: tls needs both cert and key, or neither`)
+  const store = (setting: string, pem: string, keyPassword: string | null): StoreSettings => {
+    return { setting, location: null, pem, password: null, keyPassword }
+  }
+  return {
+    keystore: key === undefined ? null : store('tls.key', `${pemOf('key', key)}\n${pemOf('cert', cert)}`, passphrase),
+    truststore: ca === undefined ? null : store('tls.ca', pemOf('ca', ca), null),
+    clientAuth: 'none',
+    protocols: ['TLSv1.2', 'TLSv1.3'],
+    cipherSuites: [],
+    checksHostName: checkHostName,
+    principalRules: 'DEFAULT',
+  }
+}
+
+function pemOf(name: string, value: unknown): string {
+  const text = ArrayBuffer.isView(value) ? Buffer.from(value as Uint8Array).toString() : value
+  if (typeof text === 'string' && text.includes('-----BEGIN ')) return text
+  throw new TypeError(`${CALL}: tls.${name} is not PEM: pass the contents of the file, as a string or a Buffer`)
+}
+
+function checkLogin(sasl: PasswordLogin | TokenLogin): void {
+  if (sasl.mechanism === 'OAUTHBEARER') {
+    checkOptions(`${CALL}: sasl`, sasl, { mechanism: null, token: null })
+    if (typeof sasl.token === 'string' || typeof sasl.token === 'function') return
+    throw new TypeError(`${CALL}: sasl.token must be a string, or a function that resolves to one`)
+  }
+  if (!PASSWORD_MECHANISMS.includes(sasl.mechanism)) {
+    throw new TypeError(`${CALL}: sasl.mechanism must be ${PASSWORD_MECHANISMS.join(', ')} or OAUTHBEARER`)
+  }
+  const kinds = { mechanism: null, username: ['string'], password: ['string'], isDelegationToken: ['boolean'] } as const
+  checkOptions(`${CALL}: sasl`, sasl, kinds)
+  if (!sasl.username || !sasl.password) throw new TypeError(`${CALL}: sasl needs a username and a password`)
+  if (sasl.isDelegationToken && sasl.mechanism === 'PLAIN')
+    throw new TypeError(`${CALL}: a delegation token needs SCRAM`)
+}

@@ -1,0 +1,134 @@
+// Gets the token of an OAUTHBEARER login: from the caller, from a file, or from a token endpoint for client credentials (RFC 6749, 4.4).
+//
+// Only an endpoint's tokens are cached. No message quotes a token, a secret, or the query of a URL.
+import { createReadStream } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import type { LoginSettings } from '../../config/security/security-settings.ts'
+import { realClock } from '../../lib/real-env.ts'
+
+export interface GivenToken {
+  readonly mechanism: 'OAUTHBEARER'
+  readonly token: string | (() => Promise<string>)
+}
+
+type TokenUrl = Extract<LoginSettings, { tokenUrl: string }>
+
+/** The token endpoint is unreachable or failing. A later attempt may succeed. */
+export class TokenUnavailableError extends Error {
+  override name = 'TokenUnavailableError'
+}
+
+interface Issued {
+  readonly token: string
+  readonly refreshAtMs: number
+  readonly expiresAtMs: number
+}
+
+/** A token is replaced after this share of its lifetime. Connections re-authenticate later than that, so they get the new one. */
+const REFRESH_SHARE = 0.7
+const ENDPOINT_TIMEOUT_MS = 10_000
+const BYTES_MAX = 256 << 10
+/** The syntax of a bearer token (RFC 6750). */
+const TOKEN = /^[\w.~+/-]+=*$/
+
+const issued = new WeakMap<object, Issued>()
+const inFlight = new WeakMap<object, Promise<Issued>>()
+
+export async function bearerTokenOf(login: GivenToken | TokenUrl, timeoutMs = ENDPOINT_TIMEOUT_MS): Promise<string> {
+  if ('token' in login) {
+    return checked(typeof login.token === 'string' ? login.token : await login.token(), 'the token option')
+  }
+  if (/^file:/i.test(login.tokenUrl)) return readToken(fileURLToPath(login.tokenUrl))
+  const last = issued.get(login)
+  if (last !== undefined && realClock.nowMs() < last.refreshAtMs) return last.token
+  try {
+    return (await refresh(login, timeoutMs)).token
+  } catch (error) {
+    if (last !== undefined && realClock.nowMs() < last.expiresAtMs) return last.token
+    throw error
+  }
+}
+
+/** The next login asks for a new token. */
+export function forgetBearerToken(login: object): void {
+  issued.delete(login)
+}
+
+function checked(token: unknown, source: string): string {
+  if (typeof token === 'string' && TOKEN.test(token.trim())) return token.trim()
+  throw new Error(`${source} has no bearer token: that is one word of letters, digits and -._~+/`)
+}
+
+async function readToken(file: string): Promise<string> {
+  const text = await boundedText(createReadStream(file)).catch(({ code, message }) => {
+    throw new Error(`the token file ${file} cannot be read: ${code ?? message}`)
+  })
+  return checked(text, file)
+}
+
+/** Logins that need a token at the same time share one request. */
+async function refresh(login: TokenUrl, timeoutMs: number): Promise<Issued> {
+  const request = inFlight.get(login) ?? requestToken(login, timeoutMs).finally(() => inFlight.delete(login))
+  inFlight.set(login, request)
+  const result = await request
+  issued.set(login, result)
+  return result
+}
+
+async function requestToken(login: TokenUrl, timeoutMs: number): Promise<Issued> {
+  const { origin, pathname } = new URL(login.tokenUrl)
+  const endpoint = `the token endpoint ${origin}${pathname}`
+  const startMs = realClock.nowMs()
+  const { status, text } = await post(login, timeoutMs).catch(({ name, cause, message }) => {
+    const reason = name === 'TimeoutError' ? `no response in ${timeoutMs} ms` : (cause?.code ?? message)
+    throw new TokenUnavailableError(`${endpoint} failed: ${String(reason).replaceAll(login.tokenUrl, 'its URL')}`)
+  })
+  if (status >= 500 || status === 429) throw new TokenUnavailableError(`${endpoint} responded with status ${status}`)
+  const { access_token: given, expires_in: seconds, error } = fieldsOf(text)
+  if (status !== 200) {
+    const code = typeof error === 'string' && /^[a-z_]{1,40}$/.test(error) ? ` (${error})` : ''
+    throw new Error(`${endpoint} responded with status ${status}${code}: check the URL, the client id and its secret`)
+  }
+  const token = checked(given, `the response of ${endpoint}`)
+  const lifetimeMs = lifetimeMsOf(token, Number(seconds))
+  return { token, refreshAtMs: startMs + lifetimeMs * REFRESH_SHARE, expiresAtMs: startMs + lifetimeMs }
+}
+
+async function post({ tokenUrl, clientId, clientSecret, scope }: TokenUrl, timeoutMs: number) {
+  const credentials = Buffer.from(`${clientId ?? ''}:${clientSecret ?? ''}`).toString('base64')
+  const { status, body } = await fetch(tokenUrl, {
+    method: 'POST',
+    headers: { accept: 'application/json', authorization: `Basic ${credentials}` },
+    body: new URLSearchParams({ grant_type: 'client_credentials', ...(scope !== null && { scope }) }),
+    // The secret goes to the configured URL only.
+    redirect: 'manual',
+    signal: AbortSignal.timeout(timeoutMs),
+  })
+  return { status, text: body === null ? '' : await boundedText(body) }
+}
+
+/** The broker goes by the token's `exp`, and the endpoint by `expires_in`. A token that has neither is used once. */
+function lifetimeMsOf(token: string, expiresInSeconds: number): number {
+  const { exp } = fieldsOf(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString())
+  const known = [expiresInSeconds * 1000, Number(exp) * 1000 - realClock.wallMs()].filter(Number.isFinite)
+  return known.length === 0 ? 0 : Math.min(...known)
+}
+
+function fieldsOf(json: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(json))
+  } catch {
+    return {}
+  }
+}
+
+async function boundedText(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const taken: Uint8Array[] = []
+  let length = 0
+  for await (const chunk of chunks) {
+    length += chunk.length
+    if (length > BYTES_MAX) throw new Error(`it has more than ${BYTES_MAX} bytes`)
+    taken.push(chunk)
+  }
+  return Buffer.concat(taken).toString()
+}
