@@ -23,13 +23,32 @@ interface TcpBinding {
 }
 
 const accepted = new Map<number, Socket>()
+const notes = new Map<number, string>()
 let lastDescriptor = 0
+
+/** Returns the socket's new number. */
+export function putAccepted(socket: Socket): number {
+  accepted.set(++lastDescriptor, socket)
+  return lastDescriptor
+}
 
 /** Hands the accepted socket of that number to the caller. Returns undefined if there is none. */
 export function takeAccepted(descriptor: number): Socket | undefined {
   const socket = accepted.get(descriptor)
   accepted.delete(descriptor)
   return socket
+}
+
+/** No number is used twice, so a note that nobody takes goes with its socket. */
+export function attachNote(descriptor: number, note: string): void {
+  notes.set(descriptor, note)
+  accepted.get(descriptor)?.once('close', () => notes.delete(descriptor))
+}
+
+export function takeNote(descriptor: number): string {
+  const note = notes.get(descriptor) ?? ''
+  notes.delete(descriptor)
+  return note
 }
 
 export class StandInAcceptor implements Acceptor {
@@ -54,9 +73,7 @@ export class StandInAcceptor implements Acceptor {
       socket.unref()
       // Until a reactor has the socket, its errors do not matter.
       socket.on('error', () => {})
-      lastDescriptor++
-      const descriptor = lastDescriptor
-      accepted.set(descriptor, socket)
+      const descriptor = putAccepted(socket)
       const handOver = () => this.#onAccepted(descriptor, listener, plainAddress(socket.remoteAddress ?? ''))
       if (this.#backoffTimer === undefined) handOver()
       else this.#deferred.push(handOver)

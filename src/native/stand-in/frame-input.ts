@@ -56,6 +56,8 @@ export class FrameInput {
   rejectedLength = 0
   /** Whether frames may have the full length. */
   isTrusted = false
+  /** Whether the next frame is a SASL token, which may be shorter than any request. */
+  expectsToken = false
 
   constructor(connection: number, intake: Intake) {
     this.#connection = connection
@@ -88,7 +90,10 @@ export class FrameInput {
     const { window, events, counters } = this.#intake
     if (this.isWaiting) return 'waiting'
     if (events.rowsFree < eventRowsMin) return 'no-rows'
-    const bytesMax = Math.min(receiveBytesMax, (events.rowsFree - 2) * (prefixBytes + frameBytesMin))
+    const bytesMax = Math.min(
+      receiveBytesMax,
+      (events.rowsFree - (this.expectsToken ? 3 : 2)) * (prefixBytes + frameBytesMin),
+    )
     const frame = this.#frame
     if (!frame && !window.isOpen) return 'no-window'
     const room = frame ? frame.length - frame.filled : window.room - this.#stash.length
@@ -133,6 +138,7 @@ export class FrameInput {
     if (frame.filled < frame.length) return 'bytes'
     this.#intake.events.put(EVENT_FRAME, this.#connection, frame.place, frame.length)
     this.frames++
+    this.expectsToken = false
     this.#frame = undefined
     return 'bytes'
   }
@@ -144,7 +150,7 @@ export class FrameInput {
     let length = 0
     while (end - at >= prefixBytes) {
       length = view.getInt32(at)
-      if (length < frameBytesMin || length > frameBytesMax) {
+      if (length < (this.expectsToken ? 1 : frameBytesMin) || length > frameBytesMax) {
         window.advance(at)
         this.rejectedLength = length
         return 'bad-length'
@@ -153,6 +159,7 @@ export class FrameInput {
       at += prefixBytes
       events.put(EVENT_FRAME, this.#connection, at, length)
       this.frames++
+      this.expectsToken = false
       window.hold(at)
       at += length
     }

@@ -7,6 +7,9 @@
 import { connect, isIP, type Socket } from 'node:net'
 import { clearImmediate, clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from '../../lib/timers.ts'
 import {
+  ADD_OUTBOUND,
+  ADD_TLS,
+  ADD_TRUSTED,
   CLOSED_BAD_FRAME_LENGTH,
   CLOSED_BY_ERROR,
   CLOSED_BY_PEER,
@@ -27,6 +30,7 @@ import {
   SEND_BYTES,
   SEND_CLOSE,
   SEND_EVICT,
+  SEND_EXPECT_TOKEN,
   SEND_FILE,
   SEND_FORGET,
   SEND_LEASED,
@@ -41,7 +45,7 @@ import { Counters } from './counters.ts'
 import { EventTable } from './event-table.ts'
 import { FrameInput, type Intake } from './frame-input.ts'
 import { ReceiveWindow } from './receive-window.ts'
-import { SocketOutput } from './socket-output.ts'
+import { isEncrypted, SocketOutput } from './socket-output.ts'
 import { systemError } from './system-error.ts'
 import { judge, SWEEP_MS, Watched } from './timeouts.ts'
 import { onWake } from './wake.ts'
@@ -59,6 +63,11 @@ interface Connection {
   isPaused: boolean
   hasEnded: boolean
   isHigh: boolean
+}
+
+function trust({ watched, input }: Connection): void {
+  watched.isTrusted = true
+  input.isTrusted = true
 }
 
 export class StandInReactor implements Reactor {
@@ -98,14 +107,22 @@ export class StandInReactor implements Reactor {
     this.#stopListening = onWake(() => this.#schedule(true))
   }
 
-  add(descriptor: number): number {
+  add(descriptor: number, flags = 0): number {
     const socket = takeAccepted(descriptor)
     if (!socket || socket.destroyed || this.#isClosed || this.#isFull) {
       socket?.destroy()
       throw systemError('add', socket && this.#isFull ? 'ENOBUFS' : 'EBADF')
     }
-    return this.#takeIn(socket, this.#accepted, `${plainAddress(socket.remoteAddress ?? '')}:${socket.remotePort}`)
-      .number
+    if (flags & ADD_TLS && !isEncrypted(socket)) {
+      socket.destroy()
+      throw systemError('add', 'EPROTO')
+    }
+    const intake = flags & ADD_OUTBOUND ? this.#opened : this.#accepted
+    const connection = this.#takeIn(socket, intake, `${plainAddress(socket.remoteAddress ?? '')}:${socket.remotePort}`)
+    if (flags & ADD_TRUSTED) trust(connection)
+    // The handshake has read the socket already, so its end may have come.
+    if (connection.hasEnded) this.#becomeReady(connection)
+    return connection.number
   }
 
   connect(address: string, port: number): number {
@@ -114,8 +131,7 @@ export class StandInReactor implements Reactor {
     if (this.#isClosed || this.#isFull) throw systemError('connect', this.#isClosed ? 'EBADF' : 'ENOBUFS')
     const socket = connect({ host: address, port, noDelay: true, allowHalfOpen: true }).unref()
     const connection = this.#takeIn(socket, this.#opened, `${family === 6 ? `[${address}]` : address}:${port}`)
-    connection.watched.isTrusted = true
-    connection.input.isTrusted = true
+    trust(connection)
     return connection.number
   }
 
@@ -142,7 +158,7 @@ export class StandInReactor implements Reactor {
       peer,
       isReported: false,
       isPaused: false,
-      hasEnded: false,
+      hasEnded: socket.readableEnded,
       isHigh: false,
     }
     this.#connections[number] = connection
@@ -307,8 +323,10 @@ export class StandInReactor implements Reactor {
         this.#assign(connection, sends[at + 2]!)
         break
       case SEND_TRUST:
-        connection.watched.isTrusted = true
-        connection.input.isTrusted = true
+        trust(connection)
+        break
+      case SEND_EXPECT_TOKEN:
+        connection.input.expectsToken = true
         break
       case SEND_EVICT:
         // Time advances in whole sweeps here, so the exact time of the last send is unknown.
@@ -327,7 +345,7 @@ export class StandInReactor implements Reactor {
 
   #afterSends(connection: Connection): void {
     const { output, socket } = connection
-    if (socket.destroyed) output.drop()
+    if (!socket.writable) output.drop()
     else output.send()
     const { copiedBytes } = output
     if (copiedBytes > this.#tables.outputBytesMax) this.#shut(connection, CLOSED_OUTPUT_OVERFLOW, 0)
@@ -438,8 +456,7 @@ export class StandInReactor implements Reactor {
   /** Ends both input and output. */
   #shut(connection: Connection, reason: number, errno: number): void {
     if (this.#connections[connection.number] !== connection) return
-    connection.output.drop()
-    connection.socket.destroy()
+    connection.output.close(reason === CLOSED_BY_US)
     this.#endInput(connection, reason, errno)
   }
 }

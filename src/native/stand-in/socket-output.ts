@@ -5,10 +5,12 @@
 import { read } from 'node:fs'
 import type { Socket } from 'node:net'
 import { constants } from 'node:os'
+import { setTimeout } from '../../lib/timers.ts'
 import { COUNTER_COPIED_OUTPUT_BYTES, COUNTER_SEND_CALLS, COUNTER_SENT_BYTES } from '../contract.ts'
 import type { Counters } from './counters.ts'
 
 const filePieceBytes = 64 * 1024
+const lastBytesMs = 1000
 
 interface Segment {
   bytes: Uint8Array
@@ -23,6 +25,10 @@ export interface OutputEvents {
   /** Nothing is queued any more. */
   onEmpty(): void
   onError(errno: number): void
+}
+
+export function isEncrypted(socket: Socket): boolean {
+  return 'encrypted' in socket
 }
 
 export class SocketOutput {
@@ -48,7 +54,13 @@ export class SocketOutput {
     this.#segments.push({ bytes: Buffer.from(bytes), isCopy: true, token: -1, file: undefined })
   }
   pushLeased(bytes: Uint8Array, token: number): void {
-    this.#segments.push({ bytes, isCopy: false, token, file: undefined })
+    // A TLS socket may still send what it has after the tokens have been returned: see `close`.
+    this.#segments.push({
+      bytes: isEncrypted(this.#socket) ? Buffer.from(bytes) : bytes,
+      isCopy: false,
+      token,
+      file: undefined,
+    })
   }
   pushFile(descriptor: number, position: number, length: number, token: number): void {
     const file = length > 0 ? { descriptor, position, left: length } : undefined
@@ -84,6 +96,16 @@ export class SocketOutput {
       if (token >= 0) this.#events.onSent(token)
     }
     this.#copiedBytes = 0
+  }
+
+  /** Closes the socket. A TLS socket writes a turn later than a plain one, so with `isOrderly` it gets a moment for its last bytes. */
+  close(isOrderly: boolean): void {
+    const socket = this.#socket
+    this.drop()
+    if (isOrderly && isEncrypted(socket) && !socket.destroyed) {
+      socket.destroySoon()
+      setTimeout(() => socket.destroy(), lastBytesMs).unref()
+    } else socket.destroy()
   }
 
   #sendPiece(segment: Segment): void {

@@ -3,10 +3,11 @@
 //
 // `wake.ts` takes the doorbell's place (every doorbell is -1), threads are neither pinned nor named, and files are not locked.
 import type { Native } from '../contract.ts'
-import { StandInAcceptor } from './acceptor.ts'
+import { attachNote, StandInAcceptor, takeNote } from './acceptor.ts'
 import { StandInBatchValidator } from './batch.ts'
 import { crc32c } from './crc32c.ts'
 import { StandInDiskQueue } from './disk-queue.ts'
+import { StandInHandshaker } from './handshaker.ts'
 import { resolveName } from './names.ts'
 import { StandInReactor } from './reactor.ts'
 import { systemError } from './system-error.ts'
@@ -23,6 +24,9 @@ export const standIn: Native = {
   },
   createBatchValidator: (arenas) => new StandInBatchValidator(arenas),
   createBatchDecompressor: () => null,
+  createHandshaker: (timeoutMs, onHandshake) => new StandInHandshaker(timeoutMs, onHandshake),
+  attachNote,
+  takeNote,
   crc32c,
   ringDoorbell: wake,
   resolveName,
