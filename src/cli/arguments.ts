@@ -36,3 +36,12 @@ export function collectConfig(text: string, earlier: readonly NamedValue[] = [])
   if (at < 1) throw new InvalidArgumentError('It is not name=value.')
   return [...earlier, { name: text.slice(0, at), value: text.slice(at + 1) }]
 }
+
+/** Returns a parser for whole numbers from `min` to `max`. */
+export function integerParser(min: number, max: number): (text: string) => number {
+  return (text) => {
+    if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max)
+      throw new InvalidArgumentError(`It must be ${min} to ${max}.`)
+    return Number(text)
+  }
+}

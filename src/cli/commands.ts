@@ -12,6 +12,10 @@ import { addGroupCommands } from './group/commands.ts'
 import { addLogCommands } from './offline/commands.ts'
 import { addConsumeCommand } from './records/consume.ts'
 import { addProduceCommand } from './records/produce.ts'
+import { addAclCommands } from './security/acl.ts'
+import { addQuotaCommands } from './security/quota.ts'
+import { addTlsCommands } from './security/tls.ts'
+import { addUserCommands } from './security/user.ts'
 import { addStatusCommand } from './status.ts'
 import type { Terminal } from './terminal.ts'
 import { addTopicCommands } from './topic/commands.ts'
@@ -26,6 +30,10 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addConfigCommands(command, terminal)
   addGroupCommands(command, terminal)
   addTransactionCommands(command, terminal)
+  addAclCommands(command, terminal)
+  addUserCommands(command, terminal)
+  addQuotaCommands(command, terminal)
+  addTlsCommands(command, terminal)
   addLogCommands(command, terminal)
   addFormatCommand(command, terminal)
   addClusterCommands(command, terminal, program)

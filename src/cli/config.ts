@@ -6,14 +6,18 @@ import {
   type NamedValue,
   type Resource,
   setConfigs,
+  withoutSecret,
   withSources,
 } from '../client/admin/configs.ts'
 import { errorLines } from '../client/admin/errors.ts'
 import type { Client } from '../client/client.ts'
 import { collectConfig } from './arguments.ts'
-import { type RemoteOptions, type Result, remote, resultOf, runRemote } from './remote.ts'
+import { type RemoteOptions, type Result, remote, resultOf, runInCluster, runRemote } from './remote.ts'
 import { table } from './table.ts'
 import type { Terminal } from './terminal.ts'
+
+/** Only the broker itself can check the files that these configs name, and reload them. */
+const STORE_CONFIG = /^listener\.name\.[^.]+\.ssl\./
 
 interface ResourceOptions extends RemoteOptions, Resource {}
 
@@ -35,8 +39,10 @@ export function addConfigCommands(parent: Command, terminal: Terminal): void {
     .argument('<name=value...>', 'the configs to set', collectConfig)
     .action((configs: NamedValue[], options: ResourceOptions) => {
       checkResource(set, options)
-      const text = `${nameOf(options)}: set ${configs.map(({ name, value }) => `${name}=${value}`).join(', ')}`
-      return runRemote(options, terminal, async (client) =>
+      const shown = configs.map((each) => `${each.name}=${withoutSecret(options, each).value ?? '(hidden)'}`)
+      const text = `${nameOf(options)}: set ${shown.join(', ')}`
+      const names = configs.map(({ name }) => name)
+      return alter(options, names, terminal, async (client) =>
         resultOf(await setConfigs(client, options, configs), () => text),
       )
     })
@@ -45,10 +51,24 @@ export function addConfigCommands(parent: Command, terminal: Terminal): void {
     .action((names: string[], options: ResourceOptions) => {
       checkResource(remove, options)
       const text = `${nameOf(options)}: deleted ${names.join(', ')}`
-      return runRemote(options, terminal, async (client) =>
+      return alter(options, names, terminal, async (client) =>
         resultOf(await deleteConfigs(client, options, names), () => text),
       )
     })
+}
+
+function alter(
+  options: ResourceOptions,
+  names: readonly string[],
+  terminal: Terminal,
+  send: (client: Client) => Promise<Result>,
+): Promise<void> {
+  const { broker } = options
+  if (!broker || !names.some((name) => STORE_CONFIG.test(name))) return runRemote(options, terminal, send)
+  return runInCluster(options, terminal, async (cluster) => {
+    if (cluster.brokerIds.includes(Number(broker))) return cluster.call(Number(broker), send)
+    return { json: null, text: '', errors: [`broker ${broker} is not running: only it can check and load its stores`] }
+  })
 }
 
 /** The empty id stands for the defaults of all brokers, as in Kafka. */

@@ -19,7 +19,11 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'millrace consume orders:0 --from 2026-01-31T12:00:00Z --until-end --show offset,time,key',
     'millrace consume orders --group readers --json',
   ],
-  status: ['millrace status', 'millrace status --bootstrap broker-1:9092,broker-2:9092 --json'],
+  status: [
+    'millrace status',
+
+    'millrace status --bootstrap broker-1:9092,broker-2:9092 --json',
+  ],
   topic: ['millrace topic create orders --partitions 3', 'millrace topic describe orders'],
   'topic list': ['millrace topic list'],
   'topic describe': ['millrace topic describe', 'millrace topic describe orders --json'],
@@ -55,6 +59,42 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'millrace transaction abort checkout-7',
     'millrace transaction abort --topic orders:0 --start-offset 4711',
   ],
+  acl: ['millrace acl add --principal User:alice --producer --topic orders', 'millrace acl list'],
+  'acl add': [
+    'millrace acl add --principal User:alice --operation Read --topic orders',
+    'millrace acl add --principal User:alice --consumer --topic shop. --group shop. --prefixed',
+    'millrace acl add --deny --principal User:bob --host 10.0.0.7 --operation All --cluster',
+  ],
+  'acl remove': [
+    'millrace acl remove --principal User:alice --operation Read --topic orders',
+    'millrace acl remove --deny --principal User:bob --host 10.0.0.7 --operation All --cluster',
+  ],
+  'acl list': ['millrace acl list', 'millrace acl list --principal User:alice --topic orders --json'],
+  user: ['millrace user add alice', 'millrace user list'],
+  'user add': [
+    'millrace user add alice',
+    'millrace user add alice --save-to alice.properties',
+    'millrace user add alice --replace --password-file /run/secrets/alice',
+  ],
+  'user delete': ['millrace user delete alice'],
+  'user list': ['millrace user list'],
+  quota: ['millrace quota set --user alice producer_byte_rate=5000000', 'millrace quota list'],
+  'quota set': [
+    'millrace quota set --user alice producer_byte_rate=5000000 consumer_byte_rate=10000000',
+    'millrace quota set --default-user --client-id backfill request_percentage=50',
+    'millrace quota set --default-ip connection_creation_rate=100',
+  ],
+  'quota delete': ['millrace quota delete --user alice producer_byte_rate', 'millrace quota delete --default-ip'],
+  'quota list': ['millrace quota list', 'millrace quota list --user alice --json'],
+  tls: ['millrace tls init node-1 node-2 node-3', 'millrace tls renew'],
+  'tls init': [
+    'millrace tls init node-1 node-2 node-3',
+    'millrace tls init kafka.example.com,10.0.0.1 --days 90',
+    'millrace tls init localhost --config-dir secure/node-1 --log-dir millrace-data',
+  ],
+  'tls add': ['millrace tls add node-4'],
+  'tls client': ['millrace tls client billing'],
+  'tls renew': ['millrace tls renew', 'millrace tls renew billing node-2 --days 90'],
   log: ['millrace log check ./millrace-data'],
   'log dump': [
     'millrace log dump ./millrace-data',
@@ -69,6 +109,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'cluster try': [
     'millrace cluster try',
     'millrace cluster try --nodes 5 --port 19092',
+    'millrace cluster try --secure',
     'millrace cluster try -o millrace.http.listener=127.0.0.1:9644',
   ],
   'cluster spread': ['millrace cluster spread', 'millrace cluster spread --replication-factor 3'],

@@ -8,6 +8,7 @@ import { collect } from './arguments.ts'
 import { addCommands } from './commands.ts'
 import { closeLostTerminals, isHangupIgnored } from './hangup.ts'
 import { ProgressLine } from './progress.ts'
+import { askSecret } from './security/password.ts'
 import type { Terminal } from './terminal.ts'
 
 // The relative path is the same from src/cli and from dist/cli.
@@ -53,6 +54,9 @@ const terminal: Terminal = {
     inputRead: () => {
       const input = fstatSync(0)
       return input.isFile() ? { done: process.stdin.bytesRead, total: input.size } : null
+    },
+    get askSecret() {
+      return process.stdin.isTTY ? askSecret : undefined
     },
     output: process.stdout,
     isShown: process.stdout.isTTY,

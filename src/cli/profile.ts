@@ -1,8 +1,11 @@
-// The profile: a client.properties as Kafka's tools take it. The commands use its brokers, and no other setting.
+// A client.properties as Kafka's tools take it: the profile, or the file of --command-config. The commands use its brokers and its
+// security, and no other setting.
 //
-// A typo in it must not silently send a command to the default broker, which may belong to another cluster.
+// A typo in it must not silently send a command to the default broker, which may belong to another cluster, or send it unencrypted.
+import { type ClientSecurity, clientSecurityOf, PLAINTEXT } from '../client/security.ts'
 import { type Given, quote } from '../config/given.ts'
 import { KnownNames } from '../config/names.ts'
+import { connectionSecurityOf } from '../config/security/client-properties.ts'
 import { readSettingsFile } from '../config/settings-file.ts'
 
 const BROKERS = 'bootstrap.servers'
@@ -11,26 +14,74 @@ const KNOWN_NAMES = new KnownNames([BROKERS, PROTOCOL])
 /** Other clients and frameworks use such names for the bootstrap brokers. */
 const OTHER_NAMES = /bootstrap|broker.?list|^brokers?$|^servers?$/i
 
-/** Returns the line that names the brokers, or null if none does. Throws if the file is invalid or asks for something unsupported. */
-export function brokersOfProfile(file: string, warn: (message: string) => void): Given | null {
-  const problems: string[] = []
-  const settings = readSettingsFile(file, problems, [])
-  if (problems.length > 0) throw new Error(problems[0])
-  const lastOf = (name: string) => settings.findLast(({ key }) => key === name)
-  for (const setting of settings) {
+export type Warn = (message: string) => void
+
+export class Profile {
+  readonly path: string
+  readonly #settings: readonly Given[]
+  readonly #warn: Warn
+
+  /** Throws if the file cannot be read, or has a misspelled key in place of one that matters. */
+  constructor(path: string, warn: Warn) {
+    const problems: string[] = []
+    this.path = path
+    this.#warn = warn
+    this.#settings = readSettingsFile(path, problems, [])
+    if (problems.length > 0) throw new Error(problems[0])
+    for (const setting of this.#settings) this.#checkSpelling(setting)
+  }
+
+  /** The line that names the brokers. */
+  get brokers(): Given | undefined {
+    return this.#lastOf(BROKERS)
+  }
+
+  /** `scheme` is the protocol before the addresses. Reads the stores, and throws if the security cannot be had as it is set. */
+  security(scheme: string | undefined): ClientSecurity {
+    const protocol = this.#lastOf(PROTOCOL)
+    if (protocol === undefined && scheme !== undefined) return securityOf([...this.#settings, givenOf(scheme)])
+    const security = securityOf(this.#settings)
+    // Kafka's clients ignore the prefix, so `PLAINTEXT://` stands in files that ask for more.
+    if (scheme !== undefined && scheme !== 'PLAINTEXT' && scheme !== protocolOf(security)) {
+      throw new Error(`${scheme}:// contradicts ${quote(protocol!)}`)
+    }
+    const unused = protocol === undefined && this.#settings.find(({ key }) => /^(ssl|sasl)\./.test(key))
+    if (unused)
+      this.#warn(`${unused.source}: settings of TLS and SASL have no effect without ${PROTOCOL}: using PLAINTEXT`)
+    return security
+  }
+
+  #lastOf(name: string): Given | undefined {
+    return this.#settings.findLast(({ key }) => key === name)
+  }
+
+  #checkSpelling(setting: Given): void {
     const meant = meantBy(setting)
-    if (meant === undefined || meant === setting.key) continue
+    if (meant === undefined || meant === setting.key) return
     // The value is left out: a line that is misread may hold a secret.
     const message = `${setting.source}: ${JSON.stringify(setting.key.slice(0, 100))} is not a known setting; did you mean ${meant}?`
-    if (lastOf(meant) === undefined) throw new Error(message)
-    warn(message)
+    if (this.#lastOf(meant) === undefined) throw new Error(message)
+    this.#warn(message)
   }
-  const protocol = lastOf(PROTOCOL)
-  if (protocol !== undefined && protocol.text.trim().toUpperCase() !== 'PLAINTEXT') {
-    const hint = /["'#]/.test(protocol.text) ? ', and quotes or a comment are part of a value' : ''
-    throw new Error(`${quote(protocol)} is not supported: the commands use PLAINTEXT only${hint}`)
-  }
-  return lastOf(BROKERS) ?? null
+}
+
+/** Without a file, `SSL://` trusts the authorities that Node trusts, and there is no login. */
+export function securityOfScheme(scheme: string | undefined): ClientSecurity {
+  if (scheme?.startsWith('SASL'))
+    throw new Error(`${scheme}:// needs a login: name a client.properties with --command-config`)
+  return scheme === 'SSL' ? securityOf([givenOf(scheme)]) : PLAINTEXT
+}
+
+function securityOf(settings: readonly Given[]): ClientSecurity {
+  return clientSecurityOf(connectionSecurityOf(settings))
+}
+
+function givenOf(scheme: string): Given {
+  return { key: PROTOCOL, text: scheme, source: `${scheme}://` }
+}
+
+function protocolOf({ tls, login }: ClientSecurity): string {
+  return `${login === null ? '' : 'SASL_'}${tls === null ? 'PLAINTEXT' : 'SSL'}`
 }
 
 function meantBy({ key, text }: Given): string | undefined {

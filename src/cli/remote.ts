@@ -4,17 +4,20 @@
 import type { Command } from 'commander'
 import { NO_TIMEOUT } from '../client/admin/brokers.ts'
 import { Cluster } from '../client/admin/cluster.ts'
+import type { SecuredAddress } from '../client/admin/connect.ts'
 import { Connections, connectToAny, VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import type { Outcome } from '../client/admin/errors.ts'
 import { type Client, RefusedError } from '../client/client.ts'
-import { type Address, ConnectionError } from '../client/connection.ts'
+import { ConnectionError } from '../client/connection.ts'
 import { bootstrapped } from './bootstrap.ts'
 import { InputError, type Terminal } from './terminal.ts'
 
 export const CLIENT = { clientId: 'millrace-cli' }
 
 export interface RemoteOptions {
-  readonly bootstrap: readonly Address[]
+  readonly bootstrap: readonly SecuredAddress[]
+  /** The file that the security of `bootstrap` comes from. */
+  readonly commandConfig?: string | undefined
   readonly json?: boolean
   /** The connect timeout. It defaults to the client's request timeout. */
   readonly timeoutMs?: number
@@ -81,7 +84,7 @@ export async function forEachNamed<Value>(
   return { results, errors }
 }
 
-export function connectToFirst(addresses: readonly Address[], timeoutMs?: number): Promise<Client> {
+export function connectToFirst(addresses: readonly SecuredAddress[], timeoutMs?: number): Promise<Client> {
   return connectToAny(addresses, CLIENT, timeoutMs)
 }
 
@@ -106,7 +109,7 @@ export async function usingCluster<Found>(
   timeoutMs: number,
   action: (cluster: Cluster) => Promise<Found>,
 ): Promise<Found> {
-  const connections = new Connections(CLIENT)
+  const connections = new Connections({ ...CLIENT, security: client.security })
   try {
     return await action(await Cluster.around(client, connections, timeoutMs))
   } finally {

@@ -17,6 +17,8 @@ export interface RecordStreams {
   readonly input: Readable
   /** Returns how many bytes of the input have been read, or null if its length is unknown. */
   inputRead?(): { readonly done: number; readonly total: number } | null
+  /** Asks for a line on the terminal without showing it. It is undefined unless the input is a terminal. */
+  readonly askSecret?: ((prompt: string) => Promise<string>) | undefined
   readonly output: Writable
   /** The output is a terminal. */
   readonly isShown: boolean

@@ -2,10 +2,16 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { knownBootstrap } from '../../src/cli/bootstrap.ts'
+import { parseServers, targetOf } from '../../src/cli/bootstrap.ts'
+import { loginSettings } from '../kit/certificates.ts'
+import { propertiesOf } from '../kit/settings.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'millrace-bootstrap-'))
 afterAll(() => rmSync(folder, { recursive: true }))
+
+function knownBootstrap(environment: NodeJS.ProcessEnv, warn?: (message: string) => void) {
+  return targetOf({}, environment, warn).bootstrap
+}
 
 test('the default is the broker of `millrace start`', () => {
   expect(knownBootstrap({ XDG_CONFIG_HOME: folder })).toEqual([{ host: '127.0.0.1', port: 9092 }])
@@ -61,7 +67,57 @@ test('a profile without brokers, or with an ignored key, gets a warning', () => 
   })
 })
 
-test('a profile that requires encryption is rejected, not used in plaintext', () => {
-  expect(() => withProfile('bootstrap.servers=a:1\nsecurity.protocol=SSL\n')).toThrow('the commands use PLAINTEXT only')
+test('a profile that requires encryption is never used in plaintext', () => {
+  expect(withProfile('bootstrap.servers=a:1\nsecurity.protocol=SSL\n').brokers[0]!.security!.tls).not.toBeNull()
+  expect(() => withProfile('bootstrap.servers=a:1\nsecurity.protocol="SSL"\n')).toThrow('is none of PLAINTEXT')
+  expect(() => withProfile('bootstrap.servers=a:1\nsecurity.protocl=SSL\n')).toThrow('did you mean security.protocol?')
   expect(withProfile('bootstrap.servers=a:1\nsecurity.protocol=plaintext \n').warnings).toEqual([])
+  expect(withProfile('bootstrap.servers=a:1\nsasl.mechanism=PLAIN\n').warnings).toEqual([
+    'FILE:2: settings of TLS and SASL have no effect without security.protocol: using PLAINTEXT',
+  ])
+})
+
+const secure = join(folder, 'secure.properties')
+const login = loginSettings('PLAIN', 'alice', 'alice-secret')
+writeFileSync(
+  secure,
+  propertiesOf({ 'bootstrap.servers': 'a:1,b:2', 'security.protocol': 'SASL_SSL', ...login }).join('\n'),
+)
+
+/** Describes where and how a command connects. */
+function chosen(
+  servers: string | undefined,
+  commandConfig: string | undefined,
+  environment: NodeJS.ProcessEnv,
+): string {
+  const bootstrap = servers === undefined ? undefined : parseServers(servers)
+  const target = targetOf({ bootstrap, commandConfig }, { XDG_CONFIG_HOME: join(folder, 'none'), ...environment })
+  expect(JSON.stringify(target)).not.toContain('alice-secret')
+  const { host, security } = target.bootstrap[0]!
+  return [host, security!.tls && 'tls', security!.login?.mechanism].filter(Boolean).join(' ')
+}
+
+test("the profile's login goes only to the brokers that it lists", () => {
+  const environment = { MILLRACE_PROFILE: secure }
+  expect(chosen(undefined, undefined, environment)).toBe('a tls PLAIN')
+  expect(chosen('b:2', undefined, environment)).toBe('b tls PLAIN')
+  expect(chosen('b:2,c:3', undefined, environment)).toBe('b')
+  expect(chosen('PLAINTEXT://b:2', undefined, environment)).toBe('b')
+  expect(chosen(undefined, undefined, { ...environment, MILLRACE_BOOTSTRAP: 'c:3' })).toBe('c')
+  expect(chosen('c:3', undefined, { MILLRACE_PROFILE: join(folder, 'missing') })).toBe('c')
+})
+
+test('the security of --command-config goes to any brokers, and its brokers override the environment', () => {
+  expect(chosen('c:3', secure, {})).toBe('c tls PLAIN')
+  expect(chosen('PLAINTEXT://c:3', secure, {})).toBe('c tls PLAIN')
+  expect(chosen(undefined, secure, { MILLRACE_BOOTSTRAP: 'c:3' })).toBe('a tls PLAIN')
+  expect(() => chosen('c:3', join(folder, 'missing'), {})).toThrow('cannot be read')
+})
+
+test('a protocol before an address is honoured or refused', () => {
+  expect(chosen('ssl://c:3,d:4', undefined, {})).toBe('c tls')
+  expect(chosen('SASL_SSL://c:3', secure, {})).toBe('c tls PLAIN')
+  expect(() => chosen('SSL://c:3', secure, {})).toThrow('SSL:// contradicts security.protocol=SASL_SSL')
+  expect(() => chosen('SASL_SSL://c:3', undefined, {})).toThrow('needs a login')
+  expect(() => parseServers('SSL://a:1,PLAINTEXT://b:2')).toThrow('It mixes SSL and PLAINTEXT.')
 })

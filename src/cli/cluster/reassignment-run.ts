@@ -1,10 +1,12 @@
 // Reassigns partitions, a few at a time, until the cluster meets the goal. It keeps no state: each poll of the cluster shows what is left
 // to do. So it can be stopped at any time and the next run resumes, and a broker that restarts only makes it wait.
+
 import { NO_TIMEOUT } from '../../client/admin/brokers.ts'
+import { type SecuredAddress, secured } from '../../client/admin/connect.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import { byTopic, nameOf } from '../../client/admin/partitions.ts'
 import type { Client } from '../../client/client.ts'
-import { type Address, ConnectionError } from '../../client/connection.ts'
+import { type Address, AuthenticationError, ConnectionError } from '../../client/connection.ts'
 import type { Clock } from '../../lib/env.ts'
 import { electLeadersApi } from '../../wire/generated/43-elect-leaders.ts'
 import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
@@ -32,7 +34,7 @@ const NAMED_MAX = 10
 
 export interface RunOptions {
   readonly clock: Pick<Clock, 'nowMs' | 'sleep'>
-  readonly bootstrap: readonly Address[]
+  readonly bootstrap: readonly SecuredAddress[]
   readonly goal: Goal
   /** The number of partitions that are reassigned at a time. */
   readonly atOnce: number
@@ -56,7 +58,7 @@ interface Poll {
   readonly hindrances: readonly string[]
   readonly hasTooFewBrokers: boolean
   /** The brokers for the next poll: the one that served this poll may be stopped by then. */
-  readonly bootstrap: readonly Address[]
+  readonly bootstrap: readonly SecuredAddress[]
 }
 
 /** Resolves when every partition meets the goal with all replicas in sync, or when the run is blocked. */
@@ -95,7 +97,8 @@ async function pollIfReachable(options: RunOptions, sinceMs: number): Promise<Po
   try {
     return await withFirst(options.bootstrap, (client) => poll(client, options))
   } catch (error) {
-    if (!(error instanceof ConnectionError) || options.clock.nowMs() - sinceMs > STANDSTILL_MS_MAX) throw error
+    const mayPass = error instanceof ConnectionError && !(error instanceof AuthenticationError)
+    if (!mayPass || options.clock.nowMs() - sinceMs > STANDSTILL_MS_MAX) throw error
     return null
   }
 }
@@ -160,15 +163,15 @@ async function begin(client: Client, reassignments: readonly Reassignment[]): Pr
 export function addressesBeside(
   leaving: number | null,
   brokers: Placement['brokers'],
-  known: readonly Address[],
-): readonly Address[] {
+  known: readonly SecuredAddress[],
+): readonly SecuredAddress[] {
   const others = brokers.filter(({ id, isServing }) => isServing && id !== leaving)
   const isOther = (address: Address) => !others.some(({ host, port }) => host === address.host && port === address.port)
-  return [...others.map(({ host, port }) => ({ host, port })), ...known.filter(isOther)]
+  return [...others.map((broker) => secured(broker, known[0]?.security)), ...known.filter(isOther)]
 }
 
 /** Elects the preferred leaders that are in sync. The controller would do so too, but minutes later. */
-function electPreferredLeaders(bootstrap: readonly Address[]): Promise<void> {
+function electPreferredLeaders(bootstrap: readonly SecuredAddress[]): Promise<void> {
   return withFirst(bootstrap, async (client) => {
     const { partitions } = await findPlacement(client)
     const led = partitions.filter(
@@ -184,7 +187,7 @@ function electPreferredLeaders(bootstrap: readonly Address[]): Promise<void> {
 }
 
 export async function withFirst<Found>(
-  bootstrap: readonly Address[],
+  bootstrap: readonly SecuredAddress[],
   action: (client: Client) => Promise<Found>,
 ): Promise<Found> {
   const client = await connectToFirst(bootstrap)

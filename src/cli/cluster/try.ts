@@ -2,11 +2,14 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { formatAddress } from '../../config/listeners.ts'
 import { realRandom } from '../../lib/real-env.ts'
+import { shellWord } from '../../lib/shell-word.ts'
 import { randomUuid } from '../../model/uuid.ts'
-import { collect } from '../arguments.ts'
+import { collect, integerParser } from '../arguments.ts'
+import { folderOf, type NodePlan, ownSettings, securitySettings } from '../security/node-settings.ts'
+import { ADMIN_FILE, CLIENT_FILE, DAYS, TlsFolder } from '../security/tls-folder.ts'
 import type { Terminal } from '../terminal.ts'
 import { addReplicaCommands } from './commands.ts'
 import { TriedNode } from './tried-node.ts'
@@ -19,11 +22,17 @@ const MIN_IN_SYNC = 2
 const HTTP_LISTENER = 'millrace.http.listener'
 /** The distance from a broker's port to the port of its controller. */
 const CONTROLLER_PORTS = 1000
+/** With `--secure`, the distance to the port of its listener for mutual TLS. */
+const INTERNAL_PORTS = 500
+/** The subfolder for the files of `millrace tls init`. */
+const SECURE = 'secure'
+const PORT_MAX = 65_535 - CONTROLLER_PORTS - NODES_MAX
 
 interface TryOptions {
   readonly nodes: number
   readonly port: number
   readonly override: readonly string[]
+  readonly secure?: boolean
 }
 
 /** `program` is the path of the command's script, which is run for each node. */
@@ -34,8 +43,19 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
   cluster
     .command('try')
     .description('Run a temporary cluster on this machine. Ctrl-C stops it and deletes its data.')
-    .option('-n, --nodes <count>', 'the number of nodes; each is a broker and a controller', parseNodes, 3)
-    .option('-p, --port <port>', 'the port of the first broker; the others use the next ports', parsePort, FIRST_PORT)
+    .option(
+      '-n, --nodes <count>',
+      'the number of nodes; each is a broker and a controller',
+      integerParser(1, NODES_MAX),
+      3,
+    )
+    .option(
+      '-p, --port <port>',
+      'the port of the first broker; the others use the next ports',
+      integerParser(1, PORT_MAX),
+      FIRST_PORT,
+    )
+    .option('--secure', 'require TLS, logins and ACLs, as `millrace tls init` sets them up')
     .option(
       '-o, --override <key=value>',
       `override a setting on every node; may be repeated. With ${HTTP_LISTENER}, the nodes use consecutive ports`,
@@ -46,20 +66,6 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
   addReplicaCommands(cluster, terminal)
 }
 
-function parseNodes(text: string): number {
-  const count = Number(text)
-  if (!/^\d+$/.test(text) || count < 1 || count > NODES_MAX)
-    throw new InvalidArgumentError(`It must be 1 to ${NODES_MAX}.`)
-  return count
-}
-
-function parsePort(text: string): number {
-  const port = Number(text)
-  const last = 65_535 - CONTROLLER_PORTS - NODES_MAX
-  if (!/^\d+$/.test(text) || port < 1 || port > last) throw new InvalidArgumentError(`It must be 1 to ${last}.`)
-  return port
-}
-
 async function tryCluster(options: TryOptions, terminal: Terminal, program: string): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'millrace-cluster-'))
   const nodes: TriedNode[] = []
@@ -67,7 +73,9 @@ async function tryCluster(options: TryOptions, terminal: Terminal, program: stri
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, resolve)
   })
   try {
-    const settings = settingsOf(options, directory)
+    const secured = options.secure ? securedNodesOf(options, directory) : null
+    if (secured !== null) TlsFolder.create(join(directory, SECURE), secured, DAYS)
+    const settings = settingsOf(options, directory, secured)
     const consoles = await consolesOf(settings)
     for (const [i, address] of consoles.entries()) settings[i]!.push(`${HTTP_LISTENER}=${address}`)
     await format(options, settings)
@@ -84,6 +92,7 @@ async function tryCluster(options: TryOptions, terminal: Terminal, program: stri
       const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
       const lines = [`${nodes.length} nodes serve ${brokers} until Ctrl-C`]
       if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
+      if (secured !== null) lines.push(...adviceOf(join(directory, SECURE)))
       terminal.writeOut(lines.join('\n'))
       // The user may kill a node to watch the failover, so the command runs until all have exited.
       await Promise.race([stopped, Promise.all(ended)])
@@ -102,8 +111,33 @@ function controllersOf({ nodes, port }: TryOptions): { id: number; address: stri
   return Array.from({ length: nodes }, (_, i) => ({ id: i + 1, address: `127.0.0.1:${port + CONTROLLER_PORTS + i}` }))
 }
 
-/** Returns the settings of each node. */
-function settingsOf(options: TryOptions, directory: string): string[][] {
+function securedNodesOf(options: TryOptions, directory: string): NodePlan[] {
+  return controllersOf(options).map(({ id }) => {
+    const port = options.port + id - 1
+    return {
+      id,
+      names: ['127.0.0.1', 'localhost'],
+      ports: { clients: port, internal: port + INTERNAL_PORTS, controller: port + CONTROLLER_PORTS },
+      isController: true,
+      configDir: join(directory, SECURE, folderOf(id)),
+      logDir: join(directory, folderOf(id)),
+    }
+  })
+}
+
+function adviceOf(directory: string): string[] {
+  const admin = `--command-config ${shellWord(join(directory, ADMIN_FILE))}`
+  return [
+    `as the admin: millrace status ${admin}`,
+    `as a new user: cp ${shellWord(join(directory, CLIENT_FILE))} alice.properties`,
+    `               millrace user add alice --save-to alice.properties ${admin}`,
+    `               millrace acl add --principal User:alice --producer --topic orders ${admin}`,
+    "               echo 'a kettle' | millrace produce orders --command-config alice.properties",
+  ]
+}
+
+/** Returns the settings of each node. A later setting overrides an earlier one. */
+function settingsOf(options: TryOptions, directory: string, secured: readonly NodePlan[] | null): string[][] {
   const { nodes, port, override } = options
   const controllers = controllersOf(options)
   const replicas = Math.min(nodes, REPLICAS)
@@ -114,13 +148,16 @@ function settingsOf(options: TryOptions, directory: string): string[][] {
     `listeners=PLAINTEXT://127.0.0.1:${port + id - 1},CONTROLLER://${address}`,
     'controller.listener.names=CONTROLLER',
     `controller.quorum.bootstrap.servers=${controllers.map((each) => each.address).join(',')}`,
-    `log.dirs=${join(directory, `node-${id}`)}`,
+    `log.dirs=${join(directory, folderOf(id))}`,
     `default.replication.factor=${replicas}`,
     `min.insync.replicas=${minInSync}`,
     `offsets.topic.replication.factor=${replicas}`,
     `transaction.state.log.replication.factor=${replicas}`,
     `transaction.state.log.min.isr=${minInSync}`,
     'millrace.log.level=error',
+    ...(secured === null ? [] : [...ownSettings(secured[id - 1]!), ...securitySettings(secured[id - 1]!)]).map((pair) =>
+      pair.join('='),
+    ),
     ...override,
   ])
 }

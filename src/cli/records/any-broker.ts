@@ -1,6 +1,7 @@
 // Sends requests that every broker can serve, to the first broker that responds.
 //
 // The brokers take turns, so that one that has lost the controllers cannot keep the command on stale metadata.
+import { joinedFailure } from '../../client/admin/connections.ts'
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
 import { formatAddress } from '../../config/listeners.ts'
@@ -59,5 +60,5 @@ export class AnyBroker {
 /** An error response says more than the connection failures of other brokers. */
 function summaryOf(failures: readonly Error[]): Error {
   const responded = failures.find((error) => !(error instanceof ConnectionError))
-  return responded ?? new ConnectionError(failures.map(({ message }) => message).join('\nmillrace: '))
+  return responded ?? joinedFailure(failures)
 }

@@ -1,9 +1,10 @@
 // The connections of `produce` and `consume`. They have timeouts, and close with the command.
 //
 // A broker responds in order, so requests that may block there (Fetch, JoinGroup) use separate lanes.
-import { Connections } from '../../client/admin/connections.ts'
+import { Connections, joinedFailure } from '../../client/admin/connections.ts'
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
+import type { ClientSecurity } from '../../client/security.ts'
 import { formatAddress } from '../../config/listeners.ts'
 import { CLIENT } from '../remote.ts'
 
@@ -12,8 +13,12 @@ const CONNECT_MS = 10_000
 const REQUEST_MS = 30_000
 
 export class BrokerConnections {
-  readonly #connections = new Connections(CLIENT)
+  readonly #connections: Connections
   #isClosed = false
+
+  constructor(security: ClientSecurity | undefined) {
+    this.#connections = new Connections({ ...CLIENT, security })
+  }
 
   /** A `ConnectionError` names the broker. */
   async use<Response>(
@@ -32,7 +37,7 @@ export class BrokerConnections {
       return await within(timeoutMs, send)
     } catch (error) {
       if (!(error instanceof ConnectionError) || error.message.includes(`:${address.port}`)) throw error
-      throw new ConnectionError(`${formatAddress(address)}: ${error.message}`)
+      throw joinedFailure([error], `${formatAddress(address)}: `)
     }
   }
 

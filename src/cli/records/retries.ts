@@ -1,7 +1,7 @@
 // Decides which errors are retriable, and how long `produce` and `consume` retry them.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RefusedError } from '../../client/client.ts'
-import { ConnectionError } from '../../client/connection.ts'
+import { AuthenticationError, ConnectionError } from '../../client/connection.ts'
 import { isRetriable } from '../../model/error-codes.ts'
 
 /** A failover takes less time, and so does the start of a broker. */
@@ -15,6 +15,7 @@ const BACKOFF_MS_MAX = 1000
 export type Notify = (message: string) => void
 
 export function isTransient(error: unknown): error is Error {
+  if (error instanceof AuthenticationError) return false
   return error instanceof ConnectionError || (error instanceof RefusedError && isRetriable(error.code))
 }
 

@@ -2,6 +2,7 @@
 //
 // Metadata is refreshed every few seconds, and soon after a failed request. That finds added partitions, and the successor of a
 // leader that hangs: the requests in flight to the old leader are then abandoned. Invariant: a leader epoch never moves back.
+import type { SecuredAddress } from '../../client/admin/connect.ts'
 import { metadataRequest } from '../../client/admin/topics.ts'
 import { metadata } from '../../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
@@ -26,7 +27,7 @@ export interface Leadership {
 export class TopicLeaders {
   readonly topic: string
   readonly notify: Notify
-  readonly connections = new BrokerConnections()
+  readonly connections: BrokerConnections
   readonly anyBroker: AnyBroker
   readonly #isProducer: boolean
   readonly #closing = new AbortController()
@@ -43,10 +44,11 @@ export class TopicLeaders {
    * A producer allows automatic topic creation, and outlasts any outage while it has nothing to write.
    * A consumer ends when the topic or all brokers are gone.
    */
-  constructor(bootstrap: readonly Address[], topic: string, role: 'producer' | 'consumer', notify: Notify) {
+  constructor(bootstrap: readonly SecuredAddress[], topic: string, role: 'producer' | 'consumer', notify: Notify) {
     this.#isProducer = role === 'producer'
     this.topic = topic
     this.notify = notify
+    this.connections = new BrokerConnections(bootstrap[0]?.security)
     this.anyBroker = new AnyBroker(this.connections, bootstrap)
   }
 

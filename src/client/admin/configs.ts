@@ -1,4 +1,5 @@
 // Describes and alters the configs of topics and brokers.
+import { factsOf } from '../../config/given.ts'
 import type { DescribeConfigsResult } from '../../wire/generated/32-describe-configs.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
 import type { Client } from '../client.ts'
@@ -59,9 +60,19 @@ export function withSources({ configs }: DescribeConfigsResult) {
     })
 }
 
+/** The outcome has null for the value of a secret. */
 export function setConfigs(client: Client, resource: Resource, configs: readonly NamedValue[]) {
   const changes = configs.map((config) => ({ ...config, configOperation: SET }))
-  return alter(client, resource, changes, { set: configs })
+  return alter(client, resource, changes, { set: configs.map((config) => withoutSecret(resource, config)) })
+}
+
+/** As in DescribeConfigs, a broker's config of unknown type counts as a secret. */
+export function withoutSecret(
+  { topic }: Resource,
+  { name, value }: NamedValue,
+): { name: string; value: string | null } {
+  const isSecret = topic === undefined && (factsOf(name)?.type ?? 'PASSWORD') === 'PASSWORD'
+  return { name, value: isSecret ? null : value }
 }
 
 export function deleteConfigs(client: Client, resource: Resource, names: readonly string[]) {

@@ -80,11 +80,16 @@ export async function connectToAny(
   }
   chosen ??= await Promise.any(attempts).catch(({ errors }: AggregateError) => {
     const other = errors.find((error) => !(error instanceof ConnectionError))
-    const Failure = errors.some((error) => error instanceof AuthenticationError) ? AuthenticationError : ConnectionError
-    throw other ?? new Failure(errors.map(({ message }) => message).join('\nmillrace: '))
+    throw other ?? joinedFailure(errors)
   })
   for (const [i, ending] of endings.entries()) if (addresses[i] !== chosen.address) ending.abort()
   return chosen
+}
+
+/** Makes one error of several, with a line for each. A rejected login stays one. */
+export function joinedFailure(errors: readonly Error[], prefix = ''): ConnectionError {
+  const Failure = errors.some((error) => error instanceof AuthenticationError) ? AuthenticationError : ConnectionError
+  return new Failure(errors.map(({ message }) => prefix + message).join('\nmillrace: '))
 }
 
 /** Aborts `ending` at the timeout. Every request in flight on its connection then fails with that reason. */

@@ -1,0 +1,187 @@
+// `millrace user`: adds, deletes and lists the users of SCRAM. The password is salted here, and never leaves this process.
+import { randomBytes } from 'node:crypto'
+import { appendFileSync, closeSync, fchmodSync, fstatSync, openSync } from 'node:fs'
+import { type Command, Option } from 'commander'
+import { alterUserScramCredentials, describeUserScramCredentials } from '../../client/apis.ts'
+import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
+import { LOGIN_MODULES } from '../../config/security/classes.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { ITERATIONS_MAX, ITERATIONS_MIN, SCRAM_MECHANISMS, scramMechanism } from '../../model/scram.ts'
+import { printable, RANDOM_BYTES, saltPassword } from '../../sasl/scram.ts'
+import type { AlterUserScramCredentialsRequest } from '../../wire/generated/51-alter-user-scram-credentials.ts'
+import { integerParser } from '../arguments.ts'
+import { forEachNamed, type RemoteOptions, type Result, remote, reportingErrors, runRemote } from '../remote.ts'
+import { shownText, table } from '../table.ts'
+import { InputError, type Terminal } from '../terminal.ts'
+import { readPassword } from './password.ts'
+import { formatProperties } from './properties-text.ts'
+
+interface AddOptions extends RemoteOptions {
+  readonly passwordFile?: string
+  readonly generate?: boolean
+  readonly saveTo?: string
+  readonly replace?: boolean
+  readonly mechanism?: string
+  readonly iterations: number
+}
+
+export function addUserCommands(parent: Command, terminal: Terminal): void {
+  const user = parent.command('user').description('Add, delete and list the users that log in with SCRAM.')
+  remote(user.command('add').description('Add a user. The password is asked for, or read from stdin.'))
+    .argument('<name>', 'the name, without User:')
+    .option('--password-file <file>', 'read the password from this file')
+    .addOption(new Option('--generate', 'generate a password, and print it once').conflicts('passwordFile'))
+    .option(
+      '--save-to <client.properties>',
+      'append the login to this file; the password is generated unless a file has it',
+    )
+    .option('--replace', 'change the password if the user exists')
+    .addOption(
+      new Option('--mechanism <name>', 'only this mechanism (default: both)').choices(
+        SCRAM_MECHANISMS.map(({ name }) => name),
+      ),
+    )
+    .option(
+      '--iterations <count>',
+      'the iterations of the salting',
+      integerParser(ITERATIONS_MIN, ITERATIONS_MAX),
+      ITERATIONS_MIN,
+    )
+    .action((name: string, options: AddOptions) => reportingErrors(terminal, () => runAdd(name, options, terminal)))
+  remote(user.command('delete').description('Delete users. Their ACLs, quotas and open connections stay.'))
+    .argument('<names...>')
+    .action((names: string[], options: RemoteOptions) =>
+      runRemote(options, terminal, (client) => deleteUsers(client, names)),
+    )
+  remote(user.command('list').description('List the users, with their mechanisms.')).action((options: RemoteOptions) =>
+    runRemote(options, terminal, listUsers),
+  )
+}
+
+async function runAdd(name: string, options: AddOptions, terminal: Terminal): Promise<void> {
+  if (name === '' || /\p{Cc}/u.test(name)) throw new InputError('a name is not empty, and has no control characters')
+  if (name.startsWith('User:')) throw new InputError(`leave User: out: the principal would be User:${name}`)
+  const { passwordFile, generate, saveTo } = options
+  const isGenerated = generate || (saveTo !== undefined && passwordFile === undefined)
+  const password = isGenerated
+    ? printable(randomBytes(RANDOM_BYTES))
+    : await readPassword(passwordFile, terminal.streams!)
+  await runRemote(options, terminal, async (client) => {
+    const earlier = await mechanismsOf(client, name)
+    if (earlier.length > 0 && !options.replace)
+      throw new InputError(`the user ${name} exists: --replace changes the password`)
+    // A file that cannot be written must fail the command before the password changes.
+    const file = saveTo === undefined ? null : openPrivately(saveTo)
+    try {
+      const mechanisms = await setPassword(client, name, password, earlier, options)
+      if (file !== null) appendFileSync(file, `\n${loginOf(name, password, mechanisms.at(-1)!)}`)
+      const shown = isGenerated && saveTo === undefined ? password : undefined
+      const lines = [`${earlier.length > 0 ? 'changed the password of' : 'added'} User:${name}`]
+      if (saveTo !== undefined) lines.push(`the login is in ${saveTo}`)
+      if (shown !== undefined) lines.push(`password: ${shown}`)
+      return { json: { name, mechanisms, password: shown, savedTo: saveTo }, text: lines.join('\n') }
+    } finally {
+      if (file !== null) closeSync(file)
+    }
+  })
+}
+
+/** No earlier password stays valid, for any mechanism. Resolves to the names of the user's mechanisms. */
+async function setPassword(
+  client: Client,
+  name: string,
+  password: string,
+  earlier: readonly number[],
+  { mechanism: only, iterations }: AddOptions,
+): Promise<string[]> {
+  const wanted = SCRAM_MECHANISMS.filter((each) => (only ?? each.name) === each.name)
+  for (const mechanism of wanted) {
+    const salt = Buffer.from(printable(randomBytes(RANDOM_BYTES)))
+    const saltedPassword = await saltPassword(mechanism, password, salt, iterations)
+    await alter(client, { upsertions: [{ name, mechanism: mechanism.type, iterations, salt, saltedPassword }] })
+  }
+  await deleteCredentials(
+    client,
+    name,
+    earlier.filter((type) => !wanted.some((each) => each.type === type)),
+  )
+  return wanted.map((each) => each.name)
+}
+
+async function deleteUsers(client: Client, names: readonly string[]): Promise<Result> {
+  const { results, errors } = await forEachNamed(names, async (name) => {
+    const mechanisms = await mechanismsOf(client, name)
+    if (mechanisms.length === 0) throw new RefusedError(ErrorCode.ResourceNotFound, 'there is no such user')
+    await deleteCredentials(client, name, mechanisms)
+    return name
+  })
+  return {
+    json: { deleted: results },
+    text: results.map((name) => `deleted User:${shownText(name)}`).join('\n'),
+    errors,
+  }
+}
+
+async function listUsers(client: Client): Promise<Result> {
+  const users = (await describe(client, null))
+    .map(({ user: name, credentialInfos }) => ({
+      name,
+      credentials: credentialInfos
+        .toSorted((a, b) => a.mechanism - b.mechanism)
+        .map(({ mechanism, iterations }) => ({
+          mechanism: scramMechanism(mechanism)?.name ?? `${mechanism}`,
+          iterations,
+        })),
+    }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+  const rows = users.flatMap(({ name, credentials }) =>
+    credentials.map(({ mechanism, iterations }) => [name, mechanism, iterations]),
+  )
+  return { json: users, text: table(['USER', 'MECHANISM', 'ITERATIONS'], rows) }
+}
+
+async function describe(client: Client, users: { name: string }[] | null) {
+  const { errorCode, errorMessage, results } = await client.request(describeUserScramCredentials, { users })
+  throwIfError(errorCode, errorMessage)
+  const found = results.filter((result) => result.errorCode !== ErrorCode.ResourceNotFound)
+  for (const result of found) throwIfError(result.errorCode, result.errorMessage)
+  return found
+}
+
+async function mechanismsOf(client: Client, name: string): Promise<number[]> {
+  return (await describe(client, [{ name }])).flatMap(({ credentialInfos }) =>
+    credentialInfos.map(({ mechanism }) => mechanism),
+  )
+}
+
+async function deleteCredentials(client: Client, name: string, mechanisms: readonly number[]): Promise<void> {
+  for (const mechanism of mechanisms) await alter(client, { deletions: [{ name, mechanism }] })
+}
+
+/** A request may name a user only once, so each mechanism takes its own. */
+async function alter(client: Client, change: Partial<AlterUserScramCredentialsRequest>): Promise<void> {
+  const { results } = await client.request(alterUserScramCredentials, { deletions: [], upsertions: [], ...change })
+  for (const { errorCode, errorMessage } of results) throwIfError(errorCode, errorMessage)
+}
+
+/** Opens a file for appending, and makes it readable by its owner only. */
+function openPrivately(path: string): number {
+  try {
+    const file = openSync(path, 'a', 0o600)
+    if (fstatSync(file).isFile()) fchmodSync(file, 0o600)
+    return file
+  } catch (error) {
+    throw new InputError(`${path} cannot be written: ${(error as NodeJS.ErrnoException).code}`)
+  }
+}
+
+function loginOf(name: string, password: string, mechanism: string): string {
+  const quoted = (text: string) => `"${text.replace(/["\\]/g, '\\$&')}"`
+  return formatProperties([
+    ['sasl.mechanism', mechanism],
+    [
+      'sasl.jaas.config',
+      `${LOGIN_MODULES['SCRAM-SHA-512']} required username=${quoted(name)} password=${quoted(password)};`,
+    ],
+  ])
+}

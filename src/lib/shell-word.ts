@@ -1,0 +1,4 @@
+/** Quotes a text, if it needs that, so that a shell reads it as one word. */
+export function shellWord(text: string): string {
+  return /^[\w.:@=,+/-]+$/.test(text) ? text : `'${text.replaceAll("'", `'"'"'`)}'`
+}
