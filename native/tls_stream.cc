@@ -151,6 +151,7 @@ ssize_t TlsStream::read(const iovec* targets, int count) {
   // SSL_get_error would report an error that Node has left in the queue.
   library.ERR_clear_error();
   receives_left_ = RECEIVES_MAX;
+  const bool is_sending = unsent_bytes() > 0;
   ssize_t total = 0;
   bool has_more = error_ == 0 && !has_ended_;
   for (int index = 0; index < count && has_more; index++) {
@@ -169,6 +170,8 @@ ssize_t TlsStream::read(const iovec* targets, int count) {
       library.ERR_clear_error();
     }
   }
+  // OpenSSL may have answered with an alert, and no response need follow that would carry it.
+  if (!is_sending) flush();
   // An end or an error behind these bytes is reported by the next call.
   holds_input_ = total > 0 && (has_more || has_ended_ || error_ != 0);
   if (total > 0 || (has_ended_ && error_ == 0)) return total;

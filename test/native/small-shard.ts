@@ -2,6 +2,7 @@
 // something, then awaits `until(condition)`, which is checked after every tick.
 import {
   type Acceptor,
+  ADD_OUTBOUND,
   COUNTER_TICKS,
   COUNTER_WORDS,
   EVENT_CLOSED,
@@ -17,6 +18,7 @@ import {
   SEND_BYTES,
   SEND_CLOSE,
   SEND_EVICT,
+  SEND_EXPECT_TOKEN,
   SEND_FILE,
   SEND_FORGET,
   SEND_LEASED,
@@ -125,10 +127,7 @@ export class SmallShard {
       isRingWanted: this.options.isRingWanted,
     }
     this.onFrame = (connection, bytes) => this.frames.push({ connection, bytes: Buffer.from(bytes) })
-    this.onAccepted = (descriptor) => {
-      this.connections.push(this.reactor.add(descriptor))
-      this.#wakeWaiters()
-    }
+    this.onAccepted = (descriptor) => this.add(descriptor)
     this.reactor = native.createReactor(this.tables, (rows) => this.#tick(rows))
     this.acceptor = native.createAcceptor((descriptor) => this.onAccepted(descriptor))
     this.port = this.acceptor.listen(7, '127.0.0.1', 0, 128)
@@ -160,6 +159,9 @@ export class SmallShard {
   trust(connection: number): void {
     this.#row([SEND_TRUST, connection])
   }
+  expectToken(connection: number): void {
+    this.#row([SEND_EXPECT_TOKEN, connection])
+  }
   evict(connection: number, ms: number): void {
     this.#row([SEND_EVICT, connection, ms])
   }
@@ -173,6 +175,13 @@ export class SmallShard {
   connect(port: number): number {
     this.#hasOpened = true
     return this.reactor.connect('127.0.0.1', port)
+  }
+  /** Takes over a socket. It is listed in `connections`. */
+  add(descriptor: number, flags = 0): number {
+    this.#hasOpened ||= (flags & ADD_OUTBOUND) !== 0
+    this.connections.push(this.reactor.add(descriptor, flags))
+    this.#wakeWaiters()
+    return this.connections.at(-1)!
   }
   flush(): void {
     let rows: number
