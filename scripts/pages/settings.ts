@@ -6,9 +6,13 @@ import { topicConfigs } from '../../src/config/topic-configs.ts'
 import { code, sections, table } from './markdown.ts'
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
-  ['Node', /^(process\.roles|node\.id|broker\.(id|rack))$/],
+  ['Node', /^(process\.roles|node\.id|broker\.(id|rack)|config\.providers)$/],
   ['Cluster', /^(broker|initial\.broker|log\.dir\.failure|controller\.quorum|(millrace\.)?metadata)\./],
   ['Replication', /^(replica|auto\.leader|leader|unclean)\./],
+  ['TLS', /^(ssl|millrace\.tls)\./],
+  ['SASL', /^(sasl|delegation)\.|authentication|reauth/],
+  ['Authorization', /^(authorizer|principal|super|allow|millrace\.(audit|insecure|security))\b/],
+  ['Quotas', /quota/],
   ['Listeners', /listener|^security\.inter|^millrace\.http\./],
   [
     'Topics',

@@ -3,7 +3,9 @@
 //
 // Owner: the control thread.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
+import { listenerOfStoreSetting } from '../config/security/stored-stores.ts'
 import type { Settings } from '../config/settings.ts'
+import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { type JudgedSettings, storedSettingsOf, tieredTopics } from '../metadata/protections.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
@@ -26,12 +28,19 @@ export function storedSettingsWarner(settings: JudgedSettings, image: MetadataIm
   }
 }
 
-function* warningsOf({ given, 'node.id': nodeId }: JudgedSettings, image: MetadataImage): Generator<string> {
+function* warningsOf({ given, security, 'node.id': nodeId }: JudgedSettings, image: MetadataImage): Generator<string> {
   const kinds = new Set(image.kept.map(kindOfKept))
   if (kinds.size > 0) yield `the metadata has ${[...kinds].join(', ')}: they are kept, but have no effect`
+  if (security.authorizer === null && image.security.acls.count > 0) {
+    yield 'the metadata has ACLs: they are kept, but have no effect without an authorizer'
+  }
   if (tieredTopics(image).length > 0) yield 'the metadata has tiered topics: only their local records are served'
   const ignored: string[] = []
   for (const name of storedSettingsOf(image, nodeId).keys()) {
+    const listener = listenerOfStoreSetting(name)?.toUpperCase()
+    const isOwn = image.configs.of(RESOURCE_BROKER, `${nodeId}`)?.has(name)
+    if (listener !== undefined && isOwn && (listener === 'HTTP' ? security.http : security.listeners[listener]?.tls))
+      continue
     const value = storedTopicDefault(image.configs, nodeId, name)?.value
     if (value === undefined) ignored.push(changeableDefaults.has(name) ? `an invalid ${name}` : name)
     else if (given[name] !== undefined && given[name] !== value) {

@@ -85,7 +85,9 @@ export function loadSettings(
     // A security setting has an effect only if a listener turns out to use it.
     if (definition && isSecurityKey(entry.key)) {
       ignored.push(entry.key)
-      if (entry.unresolved === undefined) take(entry, definition, written, problems)
+      // Passwords are only in `security`, but for this one.
+      const isCopied = definition.type !== 'PASSWORD' || entry.key === 'delegation.token.secret.key'
+      if (isCopied && entry.unresolved === undefined) take(entry, definition, written, problems)
     } else if (entry.unresolved !== undefined && (definition || TOPIC_DEFAULTS.has(entry.key))) {
       problems.push(`${quote(entry)} ${entry.unresolved}`)
     } else if (definition) take(entry, definition, written, problems)

@@ -3,6 +3,7 @@
 import { quote } from '../config/given.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
 import { STANDARD_AUTHORIZER } from '../config/security/classes.ts'
+import { validateStoredSecurity } from '../config/security/stored-stores.ts'
 import type { Settings } from '../config/settings.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
@@ -19,11 +20,7 @@ const NAMED_MAX = 5
  */
 export function mayProtect(record: AnyMetadataRecord): boolean {
   if (record.type === 'ConfigRecord') return record.resourceType === RESOURCE_BROKER || record.name === TIERED
-  return (
-    record.type === 'KeptRecord' ||
-    record.type.endsWith('AccessControlEntryRecord') ||
-    record.type === 'EndTransactionRecord'
-  )
+  return record.type.endsWith('AccessControlEntryRecord') || record.type === 'EndTransactionRecord'
 }
 
 /** Returns why the node must not run on this metadata, and what to do about it; null if it may run. */
@@ -68,9 +65,10 @@ function tieringErrors(image: MetadataImage): string[] {
   ]
 }
 
-function storedSettingErrors(image: MetadataImage, { given, 'node.id': nodeId }: JudgedSettings): string[] {
+function storedSettingErrors(image: MetadataImage, { given, security, 'node.id': nodeId }: JudgedSettings): string[] {
   return [...storedSettingsOf(image, nodeId)].flatMap(([key, text]) => {
-    const message = validateStoredSetting(key, text, given[key])
+    const message =
+      validateStoredSetting(key, text, given[key]) ?? validateStoredSecurity(key, text, given[key], security)
     if (message === null) return []
     return `${quote({ key, text, source: 'stored in the metadata' })} ${message}. kafka-configs.sh --delete-config removes it`
   })

@@ -1,4 +1,5 @@
 // Converts between X.500 names and their text in RFC 2253, as Java writes it. ACLs name users by that text, to the letter.
+import { isUtf8 } from 'node:buffer'
 import {
   type Asn1,
   bytesOf,
@@ -26,7 +27,7 @@ const KEYWORDS: ReadonlyMap<string, string> = new Map([
   ['0.9.2342.19200300.100.1.25', 'DC'],
 ])
 const IDS = new Map(Array.from(KEYWORDS, ([id, keyword]) => [keyword, id]))
-const BYTE_STRINGS = [Tag.PrintableString, Tag.T61String, Tag.Ia5String, Tag.GeneralString]
+const BYTE_STRINGS = [Tag.Utf8String, Tag.PrintableString, Tag.T61String, Tag.Ia5String, Tag.GeneralString]
 
 /** Throws if the bytes are no certificate. */
 export function subjectOf(certificate: Uint8Array): Asn1 {
@@ -49,10 +50,12 @@ function formatAttribute(attribute: Asn1): string {
   return `${keyword ?? oidOf(type)}=${text === null ? `#${encode(value!).toString('hex')}` : escaped(text)}`
 }
 
+/** Java 17 reads every string as UTF-8, and garbles those in UCS-2 or ISO-8859-1. They are read as what they are. */
 function textOf(value: Asn1): string | null {
-  if (isUniversal(value, Tag.Utf8String)) return bytesOf(value).toString()
   if (isUniversal(value, Tag.BmpString) && typeof value.value === 'string') return value.value
-  return BYTE_STRINGS.some((tag) => isUniversal(value, tag)) ? bytesOf(value).toString('latin1') : null
+  if (!BYTE_STRINGS.some((tag) => isUniversal(value, tag))) return null
+  const bytes = bytesOf(value)
+  return bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1')
 }
 
 function escaped(text: string): string {

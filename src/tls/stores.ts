@@ -1,5 +1,6 @@
 // Reads keystores and truststores. The first bytes decide the format, since a file named .jks is mostly PKCS#12.
 import type { X509Certificate } from 'node:crypto'
+import { statSync } from 'node:fs'
 import type { StoreSettings } from '../config/security/security-settings.ts'
 import { readBytes } from '../config/settings-file.ts'
 import { Asn1Error, decode, isUniversal, partsOf, Tag } from './asn1.ts'
@@ -77,6 +78,8 @@ function withStore<Result>(store: StoreSettings, use: (contents: StoreContents) 
 
 function readFile(path: string): Buffer {
   try {
+    // A pipe would block the thread, and could not be read again for a renewal.
+    if (!statSync(path).isFile()) throw new Error('it is not a regular file')
     return readBytes(path)
   } catch (error) {
     throw new StoreError(`cannot be read: ${(error as Error).message}`)

@@ -79,8 +79,8 @@ test.each([
     'names CONTROLLER, which listener.security.protocol.map does not',
   ],
   [
-    ['process.roles=broker', 'node.id=7', NAMES, VOTERS, 'listener.security.protocol.map=CONTROLLER:SSL'],
-    'asks for SSL on listener CONTROLLER',
+    ['process.roles=broker', 'node.id=7', NAMES, VOTERS, 'listener.security.protocol.map=CONTROLLER:SASL_SSL'],
+    'sasl.mechanism.controller.protocol=GSSAPI (default) asks for GSSAPI',
   ],
 ])('%j: refused', (overrides, words) => {
   expect(problems(...overrides).join('\n')).toContain(words)

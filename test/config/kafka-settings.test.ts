@@ -55,7 +55,6 @@ test('every config of a topic is read, rejected, or harmless', () => {
 })
 
 test.each([
-  ['authorizer.class.name', 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', ' '],
   ['create.topic.policy.class.name', 'com.example.Policy', ''],
   ['alter.config.policy.class.name', 'com.example.Policy', ''],
   ['remote.log.storage.system.enable', 'TRUE', 'False'],
@@ -70,7 +69,7 @@ test.each([
 
 test('a variable of a config provider is not taken for a value', () => {
   const [providers, variable] = ['config.providers=env', ['$', '{env:DATA}'].join('')]
-  expect(() => load([providers, `log.dirs=${variable}`])).toThrow('names a variable of config.providers')
+  expect(() => load([providers, `log.dirs=${variable}`])).toThrow('has a variable that cannot be resolved')
   expect(() => load([providers, `ssl.key.password=${variable}`])).not.toThrow()
   expect(() => load([`log.dirs=${variable}`])).not.toThrow()
 })

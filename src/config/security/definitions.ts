@@ -14,7 +14,7 @@ export const SECURITY_DEFINITIONS = {
   'ssl.keystore.password': { documentation: 'The password of the keystore.' },
   'ssl.key.password': { documentation: 'The password of the private key, if it is not that of the keystore.' },
   'ssl.keystore.type': {
-    documentation: '`PEM`, `PKCS12` or `JKS`. The first bytes of the file decide how it is read.',
+    documentation: 'One of `PEM`, `PKCS12` and `JKS`. The first bytes of the file decide how it is read.',
   },
   'ssl.keystore.key': { documentation: 'The private key as PEM text, instead of a file.' },
   'ssl.keystore.certificate.chain': { documentation: 'The certificate chain of `ssl.keystore.key`, as PEM text.' },
@@ -24,7 +24,7 @@ export const SECURITY_DEFINITIONS = {
   },
   'ssl.truststore.password': { documentation: 'The password of the truststore.' },
   'ssl.truststore.type': {
-    documentation: '`PEM`, `PKCS12` or `JKS`. The first bytes of the file decide how it is read.',
+    documentation: 'One of `PEM`, `PKCS12` and `JKS`. The first bytes of the file decide how it is read.',
   },
   'ssl.truststore.certificates': { documentation: 'The trusted certificates as PEM text, instead of a file.' },
   'ssl.client.auth': {

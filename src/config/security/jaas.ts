@@ -87,6 +87,7 @@ class Tokens {
   }
 
   #unexpected(expected: string): Error {
+    if (this.#text[this.#at] === '#') return this.error('a comment begins with // and a value with # needs quotes')
     const isCurly = /[\u2018-\u201f]/.test(this.#text.charAt(this.#at))
     return this.error(isCurly ? 'expected a straight quote instead of the curly one' : `expected ${expected}`)
   }

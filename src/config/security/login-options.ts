@@ -6,7 +6,8 @@ import { type LoginModule, parseJaasFile, parseJaasText } from './jaas.ts'
 import type { Scope } from './scope.ts'
 import type { SaslMechanism } from './security-settings.ts'
 
-const FILE_OPTION = /(?:^|[\s"'])-Djava\.security\.auth\.login\.config==?["']?(?:file:(?:\/\/)?)?([^\s"']+)/g
+const FILE_OPTION = /^-Djava\.security\.auth\.login\.config==?(?:file:(?:\/\/)?)?(.+)$/s
+const WORDS = /(?:"[^"]*"|'[^']*'|\S)+/g
 const KERBEROS_MODULE = /\.Krb5LoginModule$/
 
 /**
@@ -19,7 +20,7 @@ export function loginOptionsOf(
   sections: readonly string[],
 ): ReadonlyMap<string, string> | null {
   const text = scope.innermost().get('sasl.jaas.config')
-  const file = [...(scope.environment.KAFKA_OPTS ?? '').matchAll(FILE_OPTION)].at(-1)?.[1]
+  const file = fileOf(scope.environment.KAFKA_OPTS ?? '')
   try {
     if (text !== null) return optionsOf(parseJaasText(text), mechanism)
     return file === undefined ? new Map() : optionsInFile(file, mechanism, sections)
@@ -28,6 +29,12 @@ export function loginOptionsOf(
     else scope.problems.add(`the JAAS file ${file} (KAFKA_OPTS) cannot be used: ${(error as Error).message}`)
     return null
   }
+}
+
+/** As in Java, the last option counts. */
+function fileOf(javaOptions: string): string | undefined {
+  const words = Array.from(javaOptions.matchAll(WORDS), ([word]) => word.replace(/(["'])(.*?)\1/gs, '$2'))
+  return words.flatMap((word) => FILE_OPTION.exec(word)?.[1] ?? []).at(-1)
 }
 
 function optionsInFile(
