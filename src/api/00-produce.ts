@@ -12,16 +12,21 @@ import type { TopicSettings } from '../config/topic-configs.ts'
 import { List } from '../lib/list.ts'
 import type { BrokersImage } from '../metadata/brokers.ts'
 import type { PartitionImage } from '../metadata/topics.ts'
+import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation, ResourceType } from '../security/authorizer.ts'
+import { QuotaKey } from '../model/quota.ts'
+import type { Quotas } from '../quota/quotas.ts'
+import type { Authorizer } from '../security/authorizer.ts'
 import type { PartitionRoute, Routes, TopicRoute } from '../storage/routes.ts'
 import {
   type PartitionProduceResponse,
   ProduceRequest,
   ProduceResponse,
+  produceApi,
   type TopicProduceData,
   writeProduceResponse,
 } from '../wire/generated/00-produce.ts'
+import { BATCH_HEADER_BYTES, batchIsTransactional } from '../wire/record-batch.ts'
 import { ROWS_KEPT_MAX } from '../wire/rows.ts'
 import type { Writer } from '../wire/writer.ts'
 import { Call } from './call.ts'
@@ -56,7 +61,8 @@ export class ProduceCall extends Call {
   readonly request = new ProduceRequest()
   readonly #response = new ProduceResponse()
   readonly #pool: CallPool<ProduceCall>
-  readonly #gate: Gate
+  readonly #authorizer: Authorizer
+  readonly #quotas: Quotas
   /** The response's partitions in request order. `rowIndex` indexes this list. */
   readonly #rows = new List<PartitionProduceResponse>()
   #context!: ProduceContext
@@ -70,7 +76,8 @@ export class ProduceCall extends Call {
   constructor(pool: CallPool<ProduceCall>, gate: Gate) {
     super()
     this.#pool = pool
-    this.#gate = gate
+    this.#authorizer = gate.authorizerOf(produceApi.key)
+    this.#quotas = gate.quotas
   }
 
   get acks(): number {
@@ -94,7 +101,9 @@ export class ProduceCall extends Call {
     this.#recordErrors = 0
     // The extra count is held until every append has started, because one may complete before the next starts.
     this.#pending = 1
-    for (let i = 0; i < request.topicData.count; i++) this.#startTopic(context, request.topicData.at(i))
+    if (this.#quotas.isActive) this.#quotas.charge(this.caller!, QuotaKey.Produce, this.frameBytes)
+    const isIdAllowed = this.#isTransactionalIdAllowed()
+    for (let i = 0; i < request.topicData.count; i++) this.#startTopic(context, request.topicData.at(i), isIdAllowed)
     this.#onPartitionDone()
   }
 
@@ -113,7 +122,7 @@ export class ProduceCall extends Call {
   }
 
   override encode(writer: Writer): void {
-    this.#response.throttleTimeMs = this.#gate.throttleTimeMs(this.caller!, this.apiKey)
+    this.#response.throttleTimeMs = this.#quotas.throttleTimeMs(this.caller!, this.apiKey)
     writeProduceResponse(writer, this.apiVersion, this.#response)
   }
 
@@ -123,13 +132,15 @@ export class ProduceCall extends Call {
     this.#pool.give(this)
   }
 
-  #startTopic(context: ProduceContext, data: TopicProduceData): void {
+  #startTopic(context: ProduceContext, data: TopicProduceData, isIdAllowed: boolean): void {
     const byId = this.apiVersion >= TOPIC_IDS_FROM
     const topic = byId ? context.routes.topicById(data.topicId) : context.routes.topicByName(data.name)
     const row = this.#response.responses.add()
     row.name = data.name
     row.topicId = data.topicId
-    const authorizationError = this.#authorize(data.name, topic)
+    const authorizationError = isIdAllowed
+      ? this.#authorize(data.name, topic)
+      : ErrorCode.TransactionalIdAuthorizationFailed
     for (let i = 0; i < data.partitionData.count; i++) {
       const { index, recordsOffset, recordsLength } = data.partitionData.at(i)
       const partition = row.partitionResponses.add()
@@ -149,18 +160,28 @@ export class ProduceCall extends Call {
     }
   }
 
+  /** Only a transactional batch needs the right to its id. Without an id, such a batch is rejected when it is appended. */
+  #isTransactionalIdAllowed(): boolean {
+    const { transactionalId, topicData } = this.request
+    if (transactionalId === null) return true
+    for (let i = 0; i < topicData.count; i++) {
+      const { partitionData } = topicData.at(i)
+      for (let j = 0; j < partitionData.count; j++) {
+        const { recordsOffset, recordsLength } = partitionData.at(j)
+        if (recordsLength < BATCH_HEADER_BYTES || !batchIsTransactional(this.#context.arena.view, recordsOffset))
+          continue
+        return this.#authorizer.allows(this.caller!, Operation.Write, ResourceType.TransactionalId, transactionalId)
+      }
+    }
+    return true
+  }
+
   /** Returns the authorization error for the topic, or ErrorCode.None. */
   #authorize(name: string, topic: TopicRoute | undefined): ErrorCode {
-    const { transactionalId } = this.request
-    const caller = this.caller!
-    const isIdAllowed =
-      transactionalId === null ||
-      this.#gate.authorizer.allows(caller, Operation.Write, ResourceType.TransactionalId, transactionalId)
-    if (!isIdAllowed) return ErrorCode.TransactionalIdAuthorizationFailed
     // An unknown topic id is no secret, and there is no name to authorize.
     if (topic === undefined && this.apiVersion >= TOPIC_IDS_FROM) return ErrorCode.None
-    const isAllowed = this.#gate.authorizer.allows(
-      caller,
+    const isAllowed = this.#authorizer.allows(
+      this.caller!,
       Operation.Write,
       ResourceType.Topic,
       topic?.image.name ?? name,

@@ -8,21 +8,26 @@
 // A request with a newer leader epoch than the local metadata waits for that metadata, because a new leader may get
 // requests before it knows that it leads.
 //
+// A fetch that finds its quota exhausted gets an empty response at once, and its session's partitions stay due.
+//
 //   v7   sessions (KIP-227)            v9   leader epoch check    v10  zstd
 //   v11  follower fetching (KIP-392)    v12  flexible, diverging epoch   v13  topic ids   v16  leader endpoint
 import { LIMITS } from '../config/limits.ts'
 import type { Timed } from '../lib/deadlines.ts'
 import { type FetchIsolation, HIGH_WATERMARK, LOG_END, TXN_COMMITTED } from '../log/read/commit-limit.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
-import { FetchRequest, FetchResponse, writeFetchResponse } from '../wire/generated/01-fetch.ts'
+import { QuotaKey } from '../model/quota.ts'
+import type { Quotas } from '../quota/quotas.ts'
+import type { Authorizer } from '../security/authorizer.ts'
+import { FetchRequest, FetchResponse, fetchApi, writeFetchResponse } from '../wire/generated/01-fetch.ts'
 import type { Writer } from '../wire/writer.ts'
 import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
 import type { FetchPart, PartOwner } from './fetch-part.ts'
 import { FetchParts, type PartsContext } from './fetch-parts.ts'
 import { fillResponse, type ResponseContext } from './fetch-response.ts'
-import { INITIAL_EPOCH } from './fetch-sessions.ts'
+import { INITIAL_EPOCH, NO_SESSION } from './fetch-sessions.ts'
 import type { Gate } from './gate.ts'
 import { READ_COMMITTED } from './isolation-level.ts'
 import { leaderEpochError } from './leader-error.ts'
@@ -77,7 +82,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
   readonly request = new FetchRequest()
   readonly #response = new FetchResponse()
   readonly #pool: CallPool<FetchCall>
-  readonly #gate: Gate
+  readonly #authorizer: Authorizer
+  readonly #quotas: Quotas
   readonly #parts = new FetchParts(this)
   #context!: FetchContext
   #state: State = 'idle'
@@ -94,6 +100,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
   #commitNewsDeadlineMs = -1
   /** The connection has closed: the call ends as soon as no read is in flight. */
   #isCancelled = false
+  /** The most bytes that the caller's quota lets one response have. */
+  #burstBytes = Number.POSITIVE_INFINITY
   /** The follower's broker id; -1 for a consumer. */
   replicaId = -1
   deadlineMs = 0
@@ -102,7 +110,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
   constructor(pool: CallPool<FetchCall>, gate: Gate) {
     super()
     this.#pool = pool
-    this.#gate = gate
+    this.#authorizer = gate.authorizerOf(fetchApi.key)
+    this.#quotas = gate.quotas
   }
 
   get supportsZstd(): boolean {
@@ -140,19 +149,35 @@ export class FetchCall extends Call implements Timed, PartOwner {
     return count * PART_BYTES
   }
 
-  start(context: FetchContext): void {
+  /** Returns `isExempt`, since the call may have ended by then. */
+  start(context: FetchContext): boolean {
     const { replicaId, replicaState } = this.request
     // Each version has only one of the two fields. Any negative id is a consumer.
     this.replicaId = Math.max(replicaId, replicaState.replicaId)
+    const isExempt = this.replicaId >= 0 && this.#mayRead('')
+    this.isExempt = isExempt
+    this.#begin(context)
+    return isExempt
+  }
+
+  #begin(context: FetchContext): void {
     this.#context = context
     this.#response.reset()
     this.#isLastRead = this.request.maxWaitMs <= 0
     this.#commitDeadlineMs = -1
     this.#commitNewsDeadlineMs = -1
     this.#isCancelled = false
-    const error = this.#parts.begin(context)
-    if (error !== ErrorCode.None) {
+    const isLimited = !this.isExempt && this.#quotas.isActive
+    this.#burstBytes = isLimited ? this.#quotas.burstOf(this.caller!, QuotaKey.Fetch) : Number.POSITIVE_INFINITY
+    const isOverQuota = isLimited && this.#quotas.charge(this.caller!, QuotaKey.Fetch, 0) > 0
+    // Only a session that exists survives an empty response. An unproven follower gets none, since it would evict consumers'.
+    const error = this.#parts.begin(context, !isOverQuota && (this.replicaId < 0 || this.isExempt))
+    if (error !== ErrorCode.None || isOverQuota) {
       this.#response.errorCode = error
+      const { session } = this.#parts
+      this.#response.sessionId = session?.id ?? NO_SESSION
+      session?.advance()
+      this.#parts.clear()
       this.#state = 'complete'
       this.ready()
       return
@@ -210,7 +235,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   }
 
   override encode(writer: Writer): void {
-    this.#response.throttleTimeMs = this.#gate.throttleTimeMs(this.caller!, this.apiKey)
+    this.#response.throttleTimeMs = this.isExempt ? 0 : this.#quotas.throttleTimeMs(this.caller!, this.apiKey)
     writeFetchResponse(writer, this.apiVersion, this.#response)
   }
 
@@ -283,8 +308,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
   /** Followers are other brokers: they may read every topic or none. */
   #mayRead(topic: string): boolean {
     return this.replicaId >= 0
-      ? this.#gate.authorizer.allows(this.caller!, Operation.ClusterAction, ResourceType.Cluster, CLUSTER_NAME)
-      : this.#gate.authorizer.allows(this.caller!, Operation.Read, ResourceType.Topic, topic)
+      ? this.#authorizer.allows(this.caller!, Operation.ClusterAction, ResourceType.Cluster, CLUSTER_NAME)
+      : this.#authorizer.allows(this.caller!, Operation.Read, ResourceType.Topic, topic)
   }
 
   #evaluate(): void {
@@ -306,7 +331,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
       return
     }
     if ((isDue && (bytes > 0 || !this.#awaitsCommit())) || hasNews) {
-      this.#respond()
+      this.#respond(bytes)
       return
     }
     if (this.#parts.hasCommitNews) {
@@ -348,7 +373,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   }
 
   #responseBytesMax(): number {
-    return Math.min(this.request.maxBytes, this.#context.fetchBytesMax)
+    return Math.min(this.request.maxBytes, this.#context.fetchBytesMax, this.#burstBytes)
   }
 
   /**
@@ -386,7 +411,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
     this.#parts.unwatch()
   }
 
-  #respond(): void {
+  #respond(bytes: number): void {
+    if (this.#burstBytes < Number.POSITIVE_INFINITY) this.#quotas.charge(this.caller!, QuotaKey.Fetch, bytes)
     this.#state = 'complete'
     fillResponse(this.#response, this.#parts, this.#context)
     this.#parts.settle(this.#context)

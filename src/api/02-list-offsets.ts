@@ -10,6 +10,7 @@ import {
   LOG_END,
   TXN_COMMITTED,
 } from '../log/read/commit-limit.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import {
   DURABLE,
@@ -23,7 +24,6 @@ import {
   REPLICA_SYNCED,
   SYNCED,
 } from '../model/offset-marks.ts'
-import { Operation } from '../security/authorizer.ts'
 import {
   type ListOffsetsPartition,
   type ListOffsetsPartitionResponse,

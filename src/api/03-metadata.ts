@@ -8,9 +8,9 @@
 
 import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
+import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
-import { Operation, ResourceType } from '../security/authorizer.ts'
 import {
   type MetadataRequest,
   type MetadataRequestTopic,
@@ -21,7 +21,7 @@ import { authorizedOperations, clusterOperations, OPERATIONS_OMITTED } from './a
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'
-import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
+import { hasClusterWide, isTopicAllowed, silently } from './permissions.ts'
 
 /** From this version on, a topic can be requested by id. */
 const TOPIC_ID_VERSION = 12
@@ -54,7 +54,7 @@ const noErrors: ReadonlyMap<string, ErrorCode> = new Map()
 /** A request for all topics leaves out those that the caller may not describe. */
 function* describable(context: ShardContext): Generator<TopicImage> {
   for (const topic of context.image.topics.all()) {
-    if (isTopicAllowed(context, Operation.Describe, topic.name)) yield topic
+    if (isTopicAllowed(silently(context), Operation.Describe, topic.name)) yield topic
   }
 }
 
@@ -78,11 +78,10 @@ async function createMissing(
   if (context.createTopics === null || !request.allowAutoTopicCreation) return noErrors
   const missing = new Set<string>()
   const denied = new Map<string, ErrorCode>()
-  const mayCreateAll = isClusterAllowed(context, Operation.Create)
   for (const { name, topicId } of requested) {
     if (name === null || topicId !== ZERO_UUID || context.image.topics.byName(name) !== undefined) continue
     if (validateTopicName(name) !== null || !isTopicAllowed(context, Operation.Describe, name)) continue
-    if (mayCreateAll || isTopicAllowed(context, Operation.Create, name)) missing.add(name)
+    if (hasClusterWide(context, Operation.Create) || isTopicAllowed(context, Operation.Create, name)) missing.add(name)
     else denied.set(name, ErrorCode.TopicAuthorizationFailed)
   }
   return missing.size === 0 ? denied : new Map([...denied, ...(await context.createTopics([...missing]))])

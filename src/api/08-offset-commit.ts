@@ -2,8 +2,9 @@
 // partitions and sends the rest to the group coordinator.
 //
 //   v6  leader epoch   v7  static members   v9  members of KIP-848   v10  topic ids
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { offsetCommitCodec } from '../wire/generated/08-offset-commit.ts'
 import { defineShardApi } from './define-api.ts'
 import { validatePartitions, withoutInvalid } from './group-topics.ts'

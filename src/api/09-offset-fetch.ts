@@ -2,9 +2,10 @@
 // group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
 //
 //   v2  all topics, and an error of the whole group   v8  several groups   v10  topic ids
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
-import { Operation } from '../security/authorizer.ts'
 import type { Unthrottled } from '../wire/codec.ts'
 import {
   type OffsetFetchRequest,
@@ -16,7 +17,7 @@ import {
 import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'
-import { isTopicAllowed } from './permissions.ts'
+import { isTopicAllowed, silently } from './permissions.ts'
 
 /** From this version on, the response has an error code for the whole group. */
 const GROUP_ERROR_VERSION = 2
@@ -105,7 +106,9 @@ function inOrder<Result extends NamedTopic>(
   context: ShardContext,
 ): Result[] {
   if (requested === null) {
-    return results.filter((topic) => validateTopic(topic, context) !== ErrorCode.TopicAuthorizationFailed)
+    return results.filter(
+      (topic) => validateTopic(topic, { ...context, ...silently(context) }) !== ErrorCode.TopicAuthorizationFailed,
+    )
   }
   let next = 0
   return requested.map(({ partitionIndexes, ...topic }, i) => {

@@ -5,10 +5,10 @@
 //
 //   v1  key types   v4  several keys   v6  share groups
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { coordinatorPartition } from '../model/coordinator-partition.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
-import { Operation } from '../security/authorizer.ts'
 import { type Coordinator, findCoordinatorCodec } from '../wire/generated/10-find-coordinator.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { groupDenied, isGroupAllowed, isTransactionalIdAllowed, transactionalIdDenied } from './permissions.ts'

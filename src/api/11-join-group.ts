@@ -3,7 +3,7 @@
 //
 //   v1  rebalance timeout   v4  MEMBER_ID_REQUIRED   v5  static members   v7  protocol type   v9  skip_assignment (KIP-814)
 
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import { joinGroupCodec } from '../wire/generated/11-join-group.ts'
 import { defineShardApi } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'

@@ -1,8 +1,8 @@
 // Heartbeat (key 12), versions 0-4: keeps a member's session alive. Runs on the connection's shard, which calls the
 // group coordinator.
 
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { heartbeatCodec } from '../wire/generated/12-heartbeat.ts'
 import { defineShardApi } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'

@@ -2,7 +2,7 @@
 // group coordinator.
 //
 //   v3  several members, static ones by their instance id   v5  reason
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import { leaveGroupCodec } from '../wire/generated/13-leave-group.ts'
 import { defineShardApi } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'

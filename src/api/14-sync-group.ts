@@ -2,7 +2,7 @@
 // connection's shard, which calls the group coordinator. The response waits for the leader's request.
 //
 //   v3  static members   v5  protocol type and name
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import { syncGroupCodec } from '../wire/generated/14-sync-group.ts'
 import { defineShardApi } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'

@@ -3,8 +3,8 @@
 //
 //   v3  authorized operations   v4  instance ids   v6  GROUP_ID_NOT_FOUND and a message
 
+import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation, ResourceType } from '../security/authorizer.ts'
 import { type DescribedGroup, describeGroupsCodec } from '../wire/generated/15-describe-groups.ts'
 import { authorizedOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
 import { callForEach } from './coordinator-calls.ts'

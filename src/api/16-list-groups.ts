@@ -2,11 +2,12 @@
 // calls every local coordinator.
 //
 //   v4  by state   v5  by type
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { listGroupsCodec } from '../wire/generated/16-list-groups.ts'
 import { defineShardApi } from './define-api.ts'
-import { isClusterAllowed, isGroupAllowed } from './permissions.ts'
+import { hasClusterWide, isGroupAllowed, silently } from './permissions.ts'
 
 export const listGroups = defineShardApi(listGroupsCodec, async (request, context) => {
   const results = await context.groups.sendToAll(listGroupsCodec, request)
@@ -16,7 +17,8 @@ export const listGroups = defineShardApi(listGroupsCodec, async (request, contex
   const failed = results.find(({ response }) => response !== null && response.errorCode !== ErrorCode.None)?.response
   if (failed) return failed
   const groups = results.flatMap(({ response }) => response?.groups ?? [])
-  const mayDescribe = ({ groupId }: { groupId: string }) => isGroupAllowed(context, Operation.Describe, groupId)
-  const mayDescribeAll = isClusterAllowed(context, Operation.Describe)
+  const mayDescribe = ({ groupId }: { groupId: string }) =>
+    isGroupAllowed(silently(context), Operation.Describe, groupId)
+  const mayDescribeAll = hasClusterWide(context, Operation.Describe)
   return { errorCode: ErrorCode.None, groups: mayDescribeAll ? groups : groups.filter(mayDescribe) }
 })

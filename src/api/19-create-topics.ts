@@ -4,9 +4,9 @@
 //   v7  the topic's id in the response
 
 import type { CreatedTopic, NewTopic } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
-import { Operation } from '../security/authorizer.ts'
 import {
   type CreatableTopic,
   type CreatableTopicResult,
@@ -15,12 +15,15 @@ import {
 import { type BrokerConfig, effectiveConfigs } from './broker-config.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
-import { divide, isClusterAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
+import { withinMutationQuota } from './mutation-quota.ts'
+import { divide, hasClusterWide, isTopicAllowed, silently, topicDenied } from './permissions.ts'
 import { topicConfigEntries } from './topic-config-entries.ts'
+
+const STRICT_QUOTA_VERSION = 6
 
 export const createTopics = defineControlApi(createTopicsCodec, async (request, context) => {
   const { validateOnly, timeoutMs } = request
-  const mayCreateAll = isClusterAllowed(context, Operation.Create)
+  const mayCreateAll = hasClusterWide(context, Operation.Create)
   const { allowed, denied } = divide(
     request.topics,
     ({ name }) => mayCreateAll || isTopicAllowed(context, Operation.Create, name),
@@ -28,12 +31,22 @@ export const createTopics = defineControlApi(createTopicsCodec, async (request, 
   const topics = allowed.map((topic) => newTopic(topic, context.newUuid()))
   const created =
     timeoutMs > 0
-      ? await context.submit('create-topics', { topics, validateOnly })
+      ? await withinMutationQuota(context, {
+          topics,
+          strictFrom: STRICT_QUOTA_VERSION,
+          partitionsOf: (topic) => partitionsOf(topic, context),
+          submit: (topics) => context.submit('create-topics', { topics, validateOnly }),
+        })
       : topics.map((topic) => ({ ...topic, error: noTimeLeft }))
   const results = [...created, ...denied.map(({ name }) => ({ name, error: topicDenied }))]
   const brokerConfigs = effectiveConfigs(context)
   return { topics: results.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
 })
+
+function partitionsOf({ partitionCount, assignments }: NewTopic, { brokerConfigs }: ControlContext): number {
+  if (partitionCount > 0) return partitionCount
+  return assignments.length || Number(brokerConfigs.find(({ name }) => name === 'num.partitions')?.value ?? 1)
+}
 
 function newTopic(topic: CreatableTopic, topicId: string): NewTopic {
   return {
@@ -57,7 +70,7 @@ function result(
   if (error !== null) return { name, topicId: ZERO_UUID, ...errorFields(error), ...withoutDetails }
   // With validateOnly no topic is created, so there is no id.
   const topicId = validateOnly ? ZERO_UUID : topic.topicId
-  if (!isTopicAllowed(context, Operation.DescribeConfigs, name)) {
+  if (!isTopicAllowed(silently(context), Operation.DescribeConfigs, name)) {
     const topicConfigErrorCode = ErrorCode.TopicAuthorizationFailed
     return { name, topicId, ...errorFields(null), ...withoutDetails, topicConfigErrorCode }
   }

@@ -3,14 +3,16 @@
 //   v5  messages       v6  topics by name or by id
 
 import type { DeletedTopic, TopicReference } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
-import { Operation } from '../security/authorizer.ts'
 import { type DeleteTopicsRequest, deleteTopicsCodec } from '../wire/generated/20-delete-topics.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
-import { isClusterAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
+import { withinMutationQuota } from './mutation-quota.ts'
+import { hasClusterWide, isTopicAllowed, topicDenied } from './permissions.ts'
 
+const STRICT_QUOTA_VERSION = 5
 const TOPIC_ID_VERSION = 6
 /** Before this version clients don't know TOPIC_DELETION_DISABLED. */
 const DELETION_DISABLED_VERSION = 3
@@ -21,7 +23,14 @@ export const deleteTopics = defineControlApi(deleteTopicsCodec, async (request, 
   const topics = requested.filter((_, i) => denials[i] === null)
   const deleted =
     request.timeoutMs > 0
-      ? await context.submit('delete-topics', { topics })
+      ? await withinMutationQuota(context, {
+          topics,
+          strictFrom: STRICT_QUOTA_VERSION,
+          partitionsOf: ({ name, topicId }) =>
+            (name === null ? context.image.topics.byId(topicId ?? ZERO_UUID) : context.image.topics.byName(name))
+              ?.partitions.length ?? 0,
+          submit: (topics) => context.submit('delete-topics', { topics }),
+        })
       : topics.map((topic) => ({ ...topic, error: noTimeLeft }))
   const results = [...deleted, ...denials.filter((denial) => denial !== null)]
   const responses = results.map(({ name, topicId, error }) => ({
@@ -42,7 +51,7 @@ function authorize(topic: TopicReference, context: ControlContext): DeletedTopic
   const { topics } = context.image
   const { topicId } = topic
   // The controller rejects an entry that has neither a name nor an id, or both.
-  if ((topic.name === null) === (topicId === null) || isClusterAllowed(context, Operation.Delete)) return null
+  if ((topic.name === null) === (topicId === null) || hasClusterWide(context, Operation.Delete)) return null
   const name = topic.name ?? topics.byId(topicId!)?.name
   if (name === undefined) return null
   const isDescribed = isTopicAllowed(context, Operation.Describe, name)

@@ -2,8 +2,8 @@
 // which calls the shards that own the partitions, and responds when each new log start offset is durable.
 import { isInternalTopic } from '../controller/topic-names.ts'
 import { forEachLimited } from '../lib/limited.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import {
   type DeleteRecordsPartition,
   type DeleteRecordsPartitionResult,

@@ -3,10 +3,15 @@
 // an earlier producer left open.
 //
 //   v3  the producer's current id and epoch (KIP-360); without a transactional id it still gets a new id
+
+import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation, ResourceType } from '../security/authorizer.ts'
 import type { Unthrottled } from '../wire/codec.ts'
-import { type InitProducerIdResponse, initProducerIdCodec } from '../wire/generated/22-init-producer-id.ts'
+import {
+  type InitProducerIdRequest,
+  type InitProducerIdResponse,
+  initProducerIdCodec,
+} from '../wire/generated/22-init-producer-id.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isClusterAllowed, isTransactionalIdAllowed } from './permissions.ts'
 
@@ -14,7 +19,7 @@ const NONE = -1
 
 export const initProducerId = defineShardApi(initProducerIdCodec, async (request, context) => {
   const { transactionalId, producerId, producerEpoch } = request
-  const authorizationError = authorize(transactionalId, context)
+  const authorizationError = authorize(request, context)
   if (authorizationError !== null) return errorResponse(authorizationError)
   if ((producerId === NONE) !== (producerEpoch === NONE)) return errorResponse(ErrorCode.InvalidRequest)
   if (transactionalId === null) {
@@ -28,14 +33,16 @@ export const initProducerId = defineShardApi(initProducerIdCodec, async (request
 })
 
 /** A caller that may write to any topic may do so idempotently. */
-function authorize(transactionalId: string | null, context: ShardContext): ErrorCode | null {
+function authorize({ transactionalId, enable2Pc }: InitProducerIdRequest, context: ShardContext): ErrorCode | null {
   if (transactionalId !== null) {
-    const isAllowed = isTransactionalIdAllowed(context, Operation.Write, transactionalId)
+    const isAllowed =
+      isTransactionalIdAllowed(context, Operation.Write, transactionalId) &&
+      (!enable2Pc || isTransactionalIdAllowed(context, Operation.TwoPhaseCommit, transactionalId))
     return isAllowed ? null : ErrorCode.TransactionalIdAuthorizationFailed
   }
   const isAllowed =
-    isClusterAllowed(context, Operation.IdempotentWrite) ||
-    context.authorizer.allowsSome(context.caller, Operation.Write, ResourceType.Topic)
+    context.authorizer.allowsSome(context.caller, Operation.Write, ResourceType.Topic) ||
+    isClusterAllowed(context, Operation.IdempotentWrite)
   return isAllowed ? null : ErrorCode.ClusterAuthorizationFailed
 }
 

@@ -3,8 +3,9 @@
 // partitions.
 //
 //   v3  replica id      v4  flexible encoding
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import {
   type EpochEndOffset,
   type OffsetForLeaderPartition,
@@ -12,7 +13,7 @@ import {
 } from '../wire/generated/23-offset-for-leader-epoch.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { validateLeader } from './leader-error.ts'
-import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
+import { hasClusterWide, isTopicAllowed } from './permissions.ts'
 
 export const offsetForLeaderEpoch = defineShardApi(offsetForLeaderEpochCodec, async (request, context) => {
   const topics = request.topics.map(async ({ topic, partitions }) => ({
@@ -42,7 +43,7 @@ async function validate(
   context: ShardContext,
 ): Promise<ErrorCode> {
   const isAllowed =
-    isClusterAllowed(context, Operation.ClusterAction) || isTopicAllowed(context, Operation.Describe, topic)
+    hasClusterWide(context, Operation.ClusterAction) || isTopicAllowed(context, Operation.Describe, topic)
   if (!isAllowed) return ErrorCode.TopicAuthorizationFailed
   return validateLeader(topic, partition, context, currentLeaderEpoch)
 }

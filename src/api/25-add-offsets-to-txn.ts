@@ -1,7 +1,8 @@
 // AddOffsetsToTxn (key 25), versions 0-4: adds a group's offset commits to a transaction. Runs on the connection's
 // shard, which calls the transaction coordinator.
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { addOffsetsToTxnCodec } from '../wire/generated/25-add-offsets-to-txn.ts'
 import { defineShardApi } from './define-api.ts'
 import { isGroupAllowed, isTransactionalIdAllowed } from './permissions.ts'

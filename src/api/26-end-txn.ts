@@ -2,7 +2,7 @@
 // transaction coordinator. It responds once the outcome is durable, before every partition has its marker.
 //
 //   v5  the response has the producer's next id and epoch
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import { endTxnCodec } from '../wire/generated/26-end-txn.ts'
 import { defineShardApi } from './define-api.ts'
 import { callTxnCoordinator } from './transaction-calls.ts'

@@ -4,8 +4,8 @@
 //
 //   v2  the transaction version, which decides how the marker's epoch is validated
 import { forEachLimited } from '../lib/limited.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import {
   type WritableTxnMarker,
   type WritableTxnMarkerResult,
@@ -13,7 +13,7 @@ import {
 } from '../wire/generated/27-write-txn-markers.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { leaderError } from './leader-error.ts'
-import { isClusterAllowed } from './permissions.ts'
+import { isClusterAllowed, silently } from './permissions.ts'
 
 const MARKERS_IN_FLIGHT_MAX = 64
 
@@ -63,7 +63,8 @@ async function write(
   marker: WritableTxnMarker,
   context: ShardContext,
 ): Promise<ErrorCode> {
-  const isAllowed = isClusterAllowed(context, Operation.Alter) || isClusterAllowed(context, Operation.ClusterAction)
+  const isAllowed =
+    isClusterAllowed(silently(context), Operation.ClusterAction) || isClusterAllowed(context, Operation.Alter)
   if (!isAllowed) return ErrorCode.ClusterAuthorizationFailed
   const notLeader = leaderError(topic, partition, context)
   if (notLeader !== ErrorCode.None) return notLeader

@@ -3,8 +3,9 @@
 // coordinator.
 //
 //   v2  leader epoch   v3  member and generation   v4  TRANSACTION_ABORTABLE   v5  adds the group to the transaction
+
+import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation, ResourceType } from '../security/authorizer.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitCodec } from '../wire/generated/28-txn-offset-commit.ts'
 import { defineShardApi, type RequestContext } from './define-api.ts'
 import { validatePartitions, withoutInvalid } from './group-topics.ts'

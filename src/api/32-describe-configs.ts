@@ -11,8 +11,8 @@ import { canonicalText, type KeyFacts, type ValueType } from '../config/values.t
 import type { ApiError } from '../controller/commands.ts'
 import { validateTopicName } from '../controller/topic-names.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import {
   type DescribeConfigsRequest,
   type DescribeConfigsResource,

@@ -1,8 +1,9 @@
 // DescribeLogDirs (key 35), versions 1-5. Runs on the control thread, which collects the log sizes from every shard.
 //
 //   v4  total and usable bytes       v5  cordoned directories: there are none
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import {
   type DescribeLogDirsRequest,
   type DescribeLogDirsResponse,

@@ -1,6 +1,6 @@
 // DeleteGroups (key 42), versions 0-2: deletes empty groups and their offsets. Runs on the connection's shard, which
 // calls each group's coordinator.
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import { deleteGroupsCodec } from '../wire/generated/42-delete-groups.ts'
 import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi } from './define-api.ts'

@@ -3,8 +3,8 @@
 //
 //   v1  election type, top-level error
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import type { Unthrottled } from '../wire/codec.ts'
 import {
   type ElectLeadersRequest,

@@ -4,7 +4,7 @@
 //   v1  whether the replication factor may change
 
 import type { ApiError } from '../controller/commands.ts'
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import {
   type AlterPartitionReassignmentsRequest,
   alterPartitionReassignmentsCodec,

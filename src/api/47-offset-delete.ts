@@ -1,7 +1,8 @@
 // OffsetDelete (key 47), version 0: deletes committed offsets. Runs on the connection's shard, which rejects unknown
 // partitions and sends the rest to the group coordinator.
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { offsetDeleteCodec } from '../wire/generated/47-offset-delete.ts'
 import { defineShardApi } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'

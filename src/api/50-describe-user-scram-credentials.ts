@@ -6,19 +6,24 @@ import {
   type DescribeUserScramCredentialsRequest,
   describeUserScramCredentialsCodec,
 } from '../wire/generated/50-describe-user-scram-credentials.ts'
-import { defineShardApi } from './define-api.ts'
+import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 
-export const describeUserScramCredentials = defineShardApi(
+export const describeUserScramCredentials = defineControlApi(
   describeUserScramCredentialsCodec,
   ({ users }, { image }) => {
     const known = image.security.users
     const isRepeated = new Map<string, boolean>()
-    for (const name of users?.length ? users.map(({ name }) => name) : known.keys()) isRepeated.set(name, isRepeated.has(name))
+    for (const name of users?.length ? users.map(({ name }) => name) : known.keys())
+      isRepeated.set(name, isRepeated.has(name))
     const results = Array.from(isRepeated, ([user, isTwice]) => {
       const error = isTwice ? repeatedUser(user) : known.has(user) ? null : unknownUser(user)
       const credentials = error === null ? [...known.get(user)!.values()] : []
-      return { user, ...errorFields(error), credentialInfos: credentials.map(({ mechanism, iterations }) => ({ mechanism, iterations })) }
+      return {
+        user,
+        ...errorFields(error),
+        credentialInfos: credentials.map(({ mechanism, iterations }) => ({ mechanism, iterations })),
+      }
     })
     return { ...errorFields(null), results }
   },

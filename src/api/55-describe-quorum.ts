@@ -2,10 +2,11 @@
 // the leader knows. Runs on the control thread.
 //
 //   v1  last fetch and caught-up timestamps       v2  directory ids, nodes, messages
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../model/ids.ts'
 import type { DescribedReplica, QuorumDescription } from '../raft/machine/quorum-description.ts'
-import { Operation } from '../security/authorizer.ts'
 import {
   type DescribeQuorumRequest,
   type DescribeQuorumResponse,

@@ -3,8 +3,8 @@
 //   v3  the broker epoch of each replica
 
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { type AlterPartitionRequest, alterPartitionCodec } from '../wire/generated/56-alter-partition.ts'
 import { defineControlApi } from './define-api.ts'
 

@@ -2,8 +2,8 @@
 //
 //   v1  safe and unsafe downgrades, validateOnly     v2  no results for single features
 import type { CommandOf, FeatureUpdate, ResultOf } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { updateFeaturesCodec } from '../wire/generated/57-update-features.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'

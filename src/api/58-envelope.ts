@@ -3,9 +3,10 @@
 //
 // The inner response is encoded as the client will get it. The envelope's own error is for the broker, which retries on
 // the active controller after NOT_CONTROLLER.
+
+import { Operation } from '../model/acl.ts'
 import type { Caller } from '../model/caller.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { DecodeError } from '../wire/errors.ts'
 import { type EnvelopeRequest, type EnvelopeResponse, envelopeCodec } from '../wire/generated/58-envelope.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
@@ -35,7 +36,7 @@ function callerOf(
   if (clientHost === null) return ErrorCode.InvalidRequest
   const principal = requestPrincipal === null ? null : decoded(() => readPrincipal(requestPrincipal))
   if (principal === null) return ErrorCode.PrincipalDeserializationFailure
-  return { principal, clientHost, listenerName: caller.listenerName }
+  return { ...principal, clientHost, listenerName: caller.listenerName }
 }
 
 function decoded<Result>(read: () => Result): Result | null {

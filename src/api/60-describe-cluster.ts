@@ -5,9 +5,9 @@
 //   v1  endpoint type       v2  fenced brokers may be included
 
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
-import { Operation } from '../security/authorizer.ts'
 import { describeClusterCodec } from '../wire/generated/60-describe-cluster.ts'
 import { clusterOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'

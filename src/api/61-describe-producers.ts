@@ -3,8 +3,8 @@
 // huge response.
 import type { ApiError } from '../controller/commands.ts'
 import { validateTopicName } from '../controller/topic-names.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { type DescribeProducersRequest, describeProducersCodec } from '../wire/generated/61-describe-producers.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'

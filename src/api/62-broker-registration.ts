@@ -3,8 +3,8 @@
 //   v2  log directories     v3  the previous broker epoch, if the last shutdown lost no data
 
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { brokerRegistrationCodec } from '../wire/generated/62-broker-registration.ts'
 import { defineControlApi } from './define-api.ts'
 

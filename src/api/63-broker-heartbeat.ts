@@ -4,8 +4,8 @@
 //   v1  offline log directories     v2  cordoned log directories
 
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { brokerHeartbeatCodec } from '../wire/generated/63-broker-heartbeat.ts'
 import { defineControlApi } from './define-api.ts'
 

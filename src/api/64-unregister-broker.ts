@@ -1,6 +1,6 @@
 // UnregisterBroker (key 64), version 0: removes the registration of a broker that will not return. Runs on the control
 // thread.
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import { unregisterBrokerCodec } from '../wire/generated/64-unregister-broker.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'

@@ -1,10 +1,10 @@
 // DescribeTransactions (key 65), version 0: the state of transactions, with the partitions that have no marker yet
 // (KIP-664). Runs on the connection's shard, which calls each transaction coordinator. Duplicate ids are dropped.
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import { describeTransactionsCodec, type TransactionState } from '../wire/generated/65-describe-transactions.ts'
 import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { isTopicAllowed } from './permissions.ts'
+import { isTopicAllowed, silently } from './permissions.ts'
 import { callTxnCoordinator } from './transaction-calls.ts'
 
 export const describeTransactions = defineShardApi(describeTransactionsCodec, async (request, context) => {
@@ -23,7 +23,10 @@ async function describe(transactionalId: string, context: ShardContext): Promise
   )
   if (response !== null) {
     const state = response.transactionStates[0]!
-    return { ...state, topics: state.topics.filter(({ topic }) => isTopicAllowed(context, Operation.Describe, topic)) }
+    return {
+      ...state,
+      topics: state.topics.filter(({ topic }) => isTopicAllowed(silently(context), Operation.Describe, topic)),
+    }
   }
   return {
     errorCode: error,

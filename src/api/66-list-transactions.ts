@@ -2,11 +2,12 @@
 // shard, which calls every local coordinator.
 //
 //   v1  by duration   v2  by a pattern
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { listTransactionsCodec } from '../wire/generated/66-list-transactions.ts'
 import { defineShardApi } from './define-api.ts'
-import { isTransactionalIdAllowed } from './permissions.ts'
+import { isTransactionalIdAllowed, silently } from './permissions.ts'
 
 const STATES: ReadonlySet<string> = new Set([
   'Empty',
@@ -29,7 +30,7 @@ export const listTransactions = defineShardApi(listTransactionsCodec, async (req
   if (failed) return failed
   const states = results.flatMap(({ response }) => response?.transactionStates ?? [])
   const transactionStates = states.filter(({ transactionalId }) =>
-    isTransactionalIdAllowed(context, Operation.Describe, transactionalId),
+    isTransactionalIdAllowed(silently(context), Operation.Describe, transactionalId),
   )
   return { errorCode: ErrorCode.None, unknownStateFilters, transactionStates }
 })

@@ -1,8 +1,8 @@
 // AllocateProducerIds (key 67), version 0: a broker gets a block of producer ids (KIP-730). Runs on the control thread.
 
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { allocateProducerIdsCodec } from '../wire/generated/67-allocate-producer-ids.ts'
 import { defineControlApi } from './define-api.ts'
 

@@ -1,6 +1,6 @@
 // ControllerRegistration (key 70), version 0: a controller registers its listeners and supported features (KIP-919).
 // Runs on the control thread.
-import { Operation } from '../security/authorizer.ts'
+import { Operation } from '../model/acl.ts'
 import { controllerRegistrationCodec } from '../wire/generated/70-controller-registration.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'

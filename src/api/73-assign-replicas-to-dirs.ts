@@ -2,8 +2,8 @@
 // control thread.
 
 import type { ApiError } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { assignReplicasToDirsCodec } from '../wire/generated/73-assign-replicas-to-dirs.ts'
 import { defineControlApi } from './define-api.ts'
 

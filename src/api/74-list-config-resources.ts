@@ -5,8 +5,8 @@
 //
 //   v0  client metrics subscriptions only       v1  any resource type; none means all
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
 import { listConfigResourcesCodec } from '../wire/generated/74-list-config-resources.ts'
 import { defineShardApi } from './define-api.ts'
 

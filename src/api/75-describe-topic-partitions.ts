@@ -2,9 +2,9 @@
 // (KIP-966). Runs on the connection's shard, from its image. It never creates a topic.
 import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
+import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
-import { Operation, ResourceType } from '../security/authorizer.ts'
 import {
   type Cursor,
   type DescribedTopic,
@@ -14,7 +14,7 @@ import {
 import { authorizedOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'
-import { isTopicAllowed } from './permissions.ts'
+import { isTopicAllowed, silently } from './permissions.ts'
 
 /** The default of Kafka's max.request.partition.size.limit. */
 const PARTITIONS_MAX = 2000
@@ -35,7 +35,7 @@ function namesFrom({ topics, cursor }: DescribeTopicPartitionsRequest, context: 
   const names = new Set<string>()
   for (const { name } of requested) {
     const isAhead = cursor === null || name >= cursor.topicName
-    if (isAhead && (!isForAll || isTopicAllowed(context, Operation.Describe, name))) names.add(name)
+    if (isAhead && (!isForAll || isTopicAllowed(silently(context), Operation.Describe, name))) names.add(name)
   }
   return [...names].sort()
 }

@@ -1,15 +1,12 @@
-// DescribeAcls, CreateAcls and DeleteAcls (keys 29-31), versions 1-3: all return SECURITY_DISABLED, because there is no
-// ACL store. Tools that copy ACLs, such as MirrorMaker, then skip them.
-//
-// ACLs that Apache Kafka stored in the metadata are kept for it, and are not enforced here.
-
+// DescribeAcls, CreateAcls and DeleteAcls (keys 29-31), versions 1-3. They run on the control thread. Without an authorizer they return
+// SECURITY_DISABLED, and tools that copy ACLs, such as MirrorMaker, skip them.
 import type { ApiError } from '../controller/commands.ts'
+import { isValidFilter, matchesFilter, Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { Operation } from '../security/authorizer.ts'
-import { describeAclsCodec } from '../wire/generated/29-describe-acls.ts'
+import { type DescribeAclsResource, describeAclsCodec } from '../wire/generated/29-describe-acls.ts'
 import { type CreateAclsRequest, createAclsCodec } from '../wire/generated/30-create-acls.ts'
 import { type DeleteAclsRequest, deleteAclsCodec } from '../wire/generated/31-delete-acls.ts'
-import { defineShardApi } from './define-api.ts'
+import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 
 const disabled: ApiError = { code: ErrorCode.SecurityDisabled, message: 'No Authorizer is configured.' }
@@ -22,18 +19,54 @@ const deleteError = (error: ApiError, { filters }: DeleteAclsRequest) => ({
   filterResults: filters.map(() => ({ ...errorFields(error), matchingAcls: [] })),
 })
 
-export const describeAcls = defineShardApi(
+export const describeAcls = defineControlApi(
   describeAclsCodec,
-  () => describeError({ ...disabled, message: 'No Authorizer is configured on the broker' }),
+  (filter, { image, hasAuthorizer }) => {
+    if (!hasAuthorizer) return describeError({ ...disabled, message: 'No Authorizer is configured on the broker' })
+    if (!isValidFilter(filter))
+      return describeError({ code: ErrorCode.InvalidRequest, message: 'The filter has an unknown element.' })
+    const resources = new Map<string, DescribeAclsResource>()
+    for (const acl of image.security.acls.all()) {
+      if (!matchesFilter(acl, filter)) continue
+      const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl
+      const pattern = `${resourceType} ${patternType} ${resourceName}`
+      const resource = resources.get(pattern) ?? { resourceType, resourceName, patternType, acls: [] }
+      resource.acls.push({ principal, host, operation, permissionType })
+      resources.set(pattern, resource)
+    }
+    return { ...errorFields(null), resources: [...resources.values()] }
+  },
   { clusterOperation: Operation.Describe, errorResponse: describeError },
 )
 
-export const createAcls = defineShardApi(createAclsCodec, (request) => createError(disabled, request), {
-  clusterOperation: Operation.Alter,
-  errorResponse: createError,
-})
+export const createAcls = defineControlApi(
+  createAclsCodec,
+  async (request, { hasAuthorizer, submit, newUuid }) => {
+    if (!hasAuthorizer) return createError(disabled, request)
+    const acls = request.creations.map(({ resourcePatternType: patternType, ...acl }) => ({
+      ...acl,
+      patternType,
+      id: newUuid(),
+    }))
+    return { results: (await submit('create-acls', { acls })).map(errorFields) }
+  },
+  {
+    clusterOperation: Operation.Alter,
+    errorResponse: createError,
+    // A node without an authorizer stops when the metadata has ACLs.
+    rejectForwarding: (request, { hasAuthorizer }) => (hasAuthorizer ? null : createError(disabled, request)),
+  },
+)
 
-export const deleteAcls = defineShardApi(deleteAclsCodec, (request) => deleteError(disabled, request), {
-  clusterOperation: Operation.Alter,
-  errorResponse: deleteError,
-})
+export const deleteAcls = defineControlApi(
+  deleteAclsCodec,
+  async (request, { hasAuthorizer, submit }) => {
+    if (!hasAuthorizer) return deleteError(disabled, request)
+    const filterResults = (await submit('delete-acls', request)).map(({ error, acls }) => ({
+      ...errorFields(error),
+      matchingAcls: acls.map((acl) => ({ ...acl, ...errorFields(null) })),
+    }))
+    return { filterResults }
+  },
+  { clusterOperation: Operation.Alter, errorResponse: deleteError },
+)

@@ -1,6 +1,6 @@
 // The operations that a client may perform on a resource, as a bit field of Kafka's operation numbers (KIP-430). Pure.
-import { CLUSTER_NAME, Operation, ResourceType } from '../security/authorizer.ts'
-import { type AuthorizationContext, isClusterAllowed } from './permissions.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../model/acl.ts'
+import { type AuthorizationContext, isClusterAllowed, silently } from './permissions.ts'
 
 /** The value in a response whose request did not include the operations. */
 export const OPERATIONS_OMITTED = -2147483648
@@ -38,11 +38,8 @@ const operations: ReadonlyMap<ResourceType, readonly Operation[]> = new Map([
   ],
 ])
 
-export function authorizedOperations(
-  { authorizer, caller }: AuthorizationContext,
-  type: ResourceType,
-  name: string,
-): number {
+export function authorizedOperations(context: AuthorizationContext, type: ResourceType, name: string): number {
+  const { authorizer, caller } = silently(context)
   let bits = 0
   for (const operation of operations.get(type)!) {
     if (authorizer.allows(caller, operation, type, name)) bits |= 1 << operation
@@ -56,6 +53,6 @@ export function clusterOperations(
   context: AuthorizationContext,
 ): number {
   if (!request.includeClusterAuthorizedOperations) return OPERATIONS_OMITTED
-  if (!isClusterAllowed(context, Operation.Describe)) return 0
+  if (!isClusterAllowed(silently(context), Operation.Describe)) return 0
   return authorizedOperations(context, ResourceType.Cluster, CLUSTER_NAME)
 }

@@ -33,6 +33,8 @@ export abstract class Call {
   isSilent = false
   /** The connection is closed instead of getting a response. */
   mustClose = false
+  /** The request comes from another node, or is part of a login, so no quota applies. */
+  isExempt = false
   /** The shard that owns all partitions of a Produce or Fetch; negative if there is no such shard. */
   shard = NO_SHARD
   /** The memory that the call takes while in flight: its frame, its decoded request and itself. */
@@ -45,6 +47,9 @@ export abstract class Call {
   next: Call | null = null
   /** The response may refer to records in memory or in files, which are held until they have been sent. */
   readonly lendsRecords: boolean = false
+
+  /** It is false for a SASL token after SaslHandshake version 0. */
+  hasHeader = true
 
   /** Writes the response body. */
   abstract encode(writer: Writer): void
@@ -86,6 +91,7 @@ export abstract class Call {
     this.isReady = false
     this.isSilent = false
     this.mustClose = false
+    this.isExempt = false
     this.shard = NO_SHARD
   }
 }

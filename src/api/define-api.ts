@@ -10,13 +10,17 @@ import type { SupportedFeature } from '../controller/features.ts'
 import type { ProducerIdPool } from '../controller/producer-id-pool.ts'
 import type { FetchIsolation } from '../log/read/commit-limit.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import type { Operation } from '../model/acl.ts'
 import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
+import type { Quotas } from '../quota/quotas.ts'
 import type { QuorumDescription } from '../raft/machine/quorum-description.ts'
 import type { ChangeVotersRequest, QuorumRequest, QuorumResponse } from '../raft/machine/quorum-messages.ts'
 import type { Cluster, ServedQuorumApi } from '../raft/messages/quorum-api.ts'
-import type { Authorizer, Operation } from '../security/authorizer.ts'
+import type { Login } from '../sasl/server/login.ts'
+import type { Authorizer } from '../security/authorizer.ts'
+import type { TokenSecrets } from '../security/delegation-tokens.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
 import type { Codec, Unthrottled } from '../wire/codec.ts'
 import type { Api } from '../wire/generated/apis.ts'
@@ -42,6 +46,8 @@ export interface RequestContext {
 }
 
 export interface ShardContext extends RequestContext {
+  /** The SASL state of the connection. It is null on a listener without SASL. */
+  readonly login: Login | null
   readonly routes: Routes
   readonly queries: PartitionQueries
   /** Whether Metadata responses list the broker. */
@@ -123,6 +129,12 @@ export interface ControlContext extends RequestContext {
   readonly clusterId: string
   submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>>
   newUuid(): Uuid
+  wallMs(): number
+  /** It is false without authorizer.class.name, and `authorizer` allows everything then. */
+  readonly hasAuthorizer: boolean
+  readonly quotas: Quotas
+  /** It is null without delegation.token.secret.key. */
+  readonly tokens: { readonly secrets: TokenSecrets; readonly lifetimeMsMax: number; readonly renewalMs: number } | null
   readonly producerIds: ProducerIdPool
   readonly brokerConfigs: readonly BrokerConfig[]
   /** The configs of the internal topics, by name. They also apply when a client's request creates one. */
@@ -144,7 +156,7 @@ export interface ControlContext extends RequestContext {
   serveForwarded(request: BareRequest): Promise<Uint8Array | ErrorCode>
 }
 
-export type ForwardingContext = Pick<ControlContext, 'nodeId' | 'brokerConfigs'>
+export type ForwardingContext = Omit<ControlContext, 'submit' | 'serveForwarded'>
 
 export interface PartitionName {
   readonly topic: string
@@ -233,7 +245,9 @@ export function defineShardApi<Request, Response>(
 export function defineControlApi<Request, Response>(
   codec: Codec<Request, Response>,
   handle: NoInfer<ControlApi<Request, Response>['handle']>,
-  options?: NoInfer<Guard<Request, Response> | Required<Pick<ControlApi<Request, Response>, 'rejectForwarding'>>>,
+  options?: NoInfer<
+    (Guard<Request, Response> | { clusterOperation?: never }) & Pick<ControlApi<Request, Response>, 'rejectForwarding'>
+  >,
 ): ControlApi<Request, Response> {
   return { ...codec, ...options, runsOn: 'control', handle }
 }

@@ -17,10 +17,12 @@ import { Writer } from '../wire/writer.ts'
 
 /**
  * The requests that any broker accepts and only the active controller serves: CreateTopics, DeleteTopics, CreateAcls, DeleteAcls,
- * AlterConfigs, CreatePartitions, ElectLeaders, IncrementalAlterConfigs, Alter- and ListPartitionReassignments,
+ * AlterConfigs, CreatePartitions, Create-, Renew- and ExpireDelegationToken, ElectLeaders, IncrementalAlterConfigs, Alter- and ListPartitionReassignments,
  * AlterClientQuotas, AlterUserScramCredentials, DescribeQuorum, UpdateFeatures, UnregisterBroker, AddRaftVoter, RemoveRaftVoter.
  */
-const FORWARDED: ReadonlySet<number> = new Set([19, 20, 30, 31, 33, 37, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81])
+const FORWARDED: ReadonlySet<number> = new Set([
+  19, 20, 30, 31, 33, 37, 38, 39, 40, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81,
+])
 
 export function isForwarded(apiKey: number): boolean {
   return FORWARDED.has(apiKey)
@@ -56,7 +58,7 @@ export function wrapRequest({ apiKey, apiVersion, caller, body }: BareRequest): 
   writer.writeRaw(body)
   return {
     requestData: writer.written(),
-    requestPrincipal: writePrincipal(caller.principal),
+    requestPrincipal: writePrincipal(caller),
     clientHostAddress: addressToBytes(caller.clientHost.slice(1)) ?? new Uint8Array(4),
   }
 }
@@ -103,22 +105,23 @@ export function readClientHost(bytes: Uint8Array): string | null {
 
 const PRINCIPAL_VERSION = 0
 
-function writePrincipal(principal: string): Uint8Array {
+function writePrincipal({ principal, isByToken = false }: Caller): Uint8Array {
   const colon = principal.indexOf(':')
   const writer = new Writer()
   writer.writeInt16(PRINCIPAL_VERSION)
   writer.writeString(principal.slice(0, colon), true)
   writer.writeString(principal.slice(colon + 1), true)
-  writer.writeBool(false)
+  writer.writeBool(isByToken)
   writer.writeUnsignedVarint(0)
   return writer.written()
 }
 
 /** Returns null for an unknown version. Throws a DecodeError. */
-export function readPrincipal(bytes: Uint8Array): string | null {
+export function readPrincipal(bytes: Uint8Array): Pick<Caller, 'principal' | 'isByToken'> | null {
   const reader = readerOf(bytes)
   if (reader.readInt16() !== PRINCIPAL_VERSION) return null
-  return `${reader.readString(true)}:${reader.readString(true)}`
+  const principal = `${reader.readString(true)}:${reader.readString(true)}`
+  return reader.readBool() ? { principal, isByToken: true } : { principal }
 }
 
 function readerOf(bytes: Uint8Array): Reader {

@@ -50,13 +50,16 @@ export class FetchParts {
   }
 
   /** Finds the partitions of the request. Returns the error for the whole request, or ErrorCode.None. */
-  begin({ sessions, nowMs }: PartsContext): ErrorCode {
+  begin({ sessions, nowMs }: PartsContext, mayCreateSession: boolean): ErrorCode {
     const { request, usesTopicIds: byId, replicaId } = this.#call
+    const { principal } = this.#call.caller!
     this.#count = 0
     this.session = null
     if (request.sessionEpoch === FINAL_EPOCH || request.sessionEpoch === INITIAL_EPOCH) {
-      if (request.sessionId !== NO_SESSION) sessions.remove(request.sessionId)
-      const session = request.sessionEpoch === INITIAL_EPOCH ? sessions.create(byId, nowMs, replicaId >= 0) : null
+      if (request.sessionId !== NO_SESSION && sessions.find(request.sessionId, principal, nowMs))
+        sessions.remove(request.sessionId)
+      const isNew = request.sessionEpoch === INITIAL_EPOCH && mayCreateSession
+      const session = isNew ? sessions.create(principal, byId, nowMs, replicaId >= 0) : null
       if (session === null) {
         this.#addRequested()
         return ErrorCode.None
@@ -70,7 +73,7 @@ export class FetchParts {
       else this.#use(session)
       return ErrorCode.None
     }
-    const session = sessions.find(request.sessionId, nowMs)
+    const session = sessions.find(request.sessionId, principal, nowMs)
     if (session === undefined) return ErrorCode.FetchSessionIdNotFound
     const isNext = session.epoch === request.sessionEpoch && session.user === null
     if (!isNext || session.isFollower !== replicaId >= 0) return ErrorCode.InvalidFetchSessionEpoch

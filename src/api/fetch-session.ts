@@ -57,6 +57,8 @@ export class SessionPartition extends PartitionWatcher {
 
 export class FetchSession {
   readonly id: number
+  /** No other principal can use or close the session. */
+  readonly principal: string
   /** Whether topics are identified by id (v13+) rather than by name. */
   readonly byId: boolean
   /** The session is a follower's. A consumer's session never evicts it while it is in use. */
@@ -77,8 +79,9 @@ export class FetchSession {
   measuredBytes = 0
   usedMs = 0
 
-  constructor(id: number, byId: boolean, isFollower: boolean) {
+  constructor(id: number, principal: string, byId: boolean, isFollower: boolean) {
     this.id = id
+    this.principal = principal
     this.byId = byId
     this.isFollower = isFollower
   }

@@ -32,23 +32,27 @@ export class FetchSessions {
   }
 
   /** Also marks the session as used. */
-  find(id: number, nowMs: number): FetchSession | undefined {
+  find(id: number, principal: string, nowMs: number): FetchSession | undefined {
     const session = this.#sessions.get(id)
-    if (session !== undefined) {
-      session.usedMs = nowMs
-      this.#sessions.delete(id)
-      this.#sessions.set(id, session)
-    }
+    if (session?.principal !== principal) return undefined
+    session.usedMs = nowMs
+    this.#sessions.delete(id)
+    this.#sessions.set(id, session)
     return session
   }
 
+  /** Has every partition read again, and so authorized again. */
+  wakeAll(): void {
+    for (const session of this.#sessions.values()) for (const member of session.partitions()) member.onGrown()
+  }
+
   /** Returns null if the cache is full or disabled. The client then sends full fetches. */
-  create(byId: boolean, nowMs: number, isFollower = false): FetchSession | null {
+  create(principal: string, byId: boolean, nowMs: number, isFollower = false): FetchSession | null {
     if (this.#sessions.size >= this.#sessionsMax && !this.#makeRoom(nowMs, isFollower)) return null
     let id: number
     do id = this.#random.uint32() & 0x7fffffff
     while (id === NO_SESSION || this.#sessions.has(id))
-    const session = new FetchSession(id, byId, isFollower)
+    const session = new FetchSession(id, principal, byId, isFollower)
     session.usedMs = nowMs
     this.#sessions.set(id, session)
     return session

@@ -1,6 +1,7 @@
 // Calls a group coordinator, if the request's caller is authorized.
+
+import type { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import type { Operation } from '../security/authorizer.ts'
 import type { Codec } from '../wire/codec.ts'
 import type { CoordinatorResult } from './coordinator-calls.ts'
 import type { ShardContext } from './define-api.ts'

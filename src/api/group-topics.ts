@@ -1,8 +1,9 @@
 // Validates the partitions in requests about a group's offsets. Those that do not exist, or that the caller may not
 // read, are rejected before the coordinator is called. Pure.
+
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
-import { Operation } from '../security/authorizer.ts'
 import type { RequestContext } from './define-api.ts'
 import { isTopicAllowed } from './permissions.ts'
 

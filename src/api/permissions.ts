@@ -1,8 +1,8 @@
 // Authorization of single resources, for a handler and its request's caller. Pure.
 import type { ApiError } from '../controller/commands.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
+import { CLUSTER_NAME, type Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { CLUSTER_NAME, type Operation, ResourceType } from '../security/authorizer.ts'
 import type { RequestContext } from './define-api.ts'
 
 export type AuthorizationContext = Pick<RequestContext, 'authorizer' | 'caller'>
@@ -22,6 +22,16 @@ export const clusterDenied: ApiError = {
 export const transactionalIdDenied: ApiError = {
   code: ErrorCode.TransactionalIdAuthorizationFailed,
   message: 'Transactional Id authorization failed.',
+}
+
+/** The same rights without the audit log, for checks that only filter a list or that have an alternative. */
+export function silently({ authorizer, caller }: AuthorizationContext): AuthorizationContext {
+  return { authorizer: authorizer.silent ?? authorizer, caller }
+}
+
+/** A right on the cluster that replaces the rights on single resources. Only its use is logged, and its absence is not. */
+export function hasClusterWide(context: AuthorizationContext, operation: Operation): boolean {
+  return isClusterAllowed(silently(context), operation) && isClusterAllowed(context, operation)
 }
 
 export function isTopicAllowed(

@@ -2,8 +2,9 @@
 // EndQuorumEpoch (54), FetchSnapshot (59), AddRaftVoter (80), RemoveRaftVoter (81) and UpdateRaftVoter (82).
 //
 // They have no handler: raft/messages translates them for the quorum's driver. As in Kafka, they are never throttled.
+
+import { Operation } from '../model/acl.ts'
 import { servedQuorumApis } from '../raft/messages/quorum-apis.ts'
-import { Operation } from '../security/authorizer.ts'
 import { addRaftVoterApi } from '../wire/generated/80-add-raft-voter.ts'
 import { removeRaftVoterApi } from '../wire/generated/81-remove-raft-voter.ts'
 import type { QuorumApi } from './define-api.ts'

@@ -3,10 +3,11 @@
 //
 // Any broker accepts and forwards them. Those sent straight to the controller listener go to the quorum instead: see
 // quorum.ts.
+
+import { Operation } from '../model/acl.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { ChangeVotersRequest } from '../raft/machine/quorum-messages.ts'
 import { voterToAdd, voterToRemove } from '../raft/messages/change-voters.ts'
-import { Operation } from '../security/authorizer.ts'
 import { addRaftVoterCodec } from '../wire/generated/80-add-raft-voter.ts'
 import { removeRaftVoterCodec } from '../wire/generated/81-remove-raft-voter.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'

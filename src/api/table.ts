@@ -36,7 +36,9 @@ import { alterPartitionReassignments } from './45-alter-partition-reassignments.
 import { listPartitionReassignments } from './46-list-partition-reassignments.ts'
 import { offsetDelete } from './47-offset-delete.ts'
 import { describeClientQuotas } from './48-describe-client-quotas.ts'
+import { alterClientQuotas } from './49-alter-client-quotas.ts'
 import { describeUserScramCredentials } from './50-describe-user-scram-credentials.ts'
+import { alterUserScramCredentials } from './51-alter-user-scram-credentials.ts'
 import { describeQuorum } from './55-describe-quorum.ts'
 import { alterPartition } from './56-alter-partition.ts'
 import { updateFeatures } from './57-update-features.ts'
@@ -55,10 +57,34 @@ import { listConfigResources } from './74-list-config-resources.ts'
 import { describeTopicPartitions } from './75-describe-topic-partitions.ts'
 import { createAcls, deleteAcls, describeAcls } from './acls.ts'
 import type { AdvertisedApi, ColdApi, QuorumApi } from './define-api.ts'
+import {
+  createDelegationToken,
+  describeDelegationToken,
+  expireDelegationToken,
+  renewDelegationToken,
+} from './delegation-tokens.ts'
 import { quorumApis } from './quorum.ts'
 import { addRaftVoter, removeRaftVoter } from './raft-voters.ts'
+import { saslAuthenticate, saslHandshake } from './sasl.ts'
+
+/** Both kinds of listener serve these. */
+const ofSecurity: readonly ColdApi[] = [
+  saslHandshake,
+  saslAuthenticate,
+  describeAcls,
+  createAcls,
+  deleteAcls,
+  describeUserScramCredentials,
+  alterUserScramCredentials,
+  alterClientQuotas,
+  createDelegationToken,
+  renewDelegationToken,
+  expireDelegationToken,
+  describeDelegationToken,
+]
 
 const coldOfBroker: readonly ColdApi[] = [
+  ...ofSecurity,
   listOffsets,
   offsetForLeaderEpoch,
   metadata,
@@ -85,16 +111,12 @@ const coldOfBroker: readonly ColdApi[] = [
   describeGroups,
   listGroups,
   deleteGroups,
-  describeAcls,
-  createAcls,
-  deleteAcls,
   electLeaders,
   alterPartitionReassignments,
   listPartitionReassignments,
   updateFeatures,
   unregisterBroker,
   describeClientQuotas,
-  describeUserScramCredentials,
   describeQuorum,
   describeProducers,
   addPartitionsToTxn,
@@ -111,6 +133,7 @@ const coldOfBroker: readonly ColdApi[] = [
 
 /** The requests that brokers send or forward to the active controller. AddRaftVoter and RemoveRaftVoter come here inside an Envelope. */
 const coldOfController: readonly ColdApi[] = [
+  ...ofSecurity,
   apiVersions,
   envelope,
   alterPartition,
@@ -130,9 +153,6 @@ const coldOfController: readonly ColdApi[] = [
   alterConfigs,
   incrementalAlterConfigs,
   describeConfigs,
-  describeAcls,
-  createAcls,
-  deleteAcls,
   describeQuorum,
   describeControllers,
   addRaftVoter,

@@ -44,6 +44,7 @@ import { needsValidation } from './metadata-guard.ts'
 import { NodeConnector } from './node-connector.ts'
 import { lastRunOf, registrationOf } from './registration.ts'
 import type { RunningNode } from './running-node.ts'
+import { NodeSecurity } from './security/node-security.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
 import { shardCount } from './threads/shard-handle.ts'
@@ -101,6 +102,7 @@ class LocalBroker implements EngineBroker {
   readonly shared: SharedMemory
   readonly #counters: Counters[]
   readonly #listenerNames: readonly string[]
+  readonly #security: NodeSecurity
   readonly #listeners: Listeners
   readonly #shards: BrokerShards
   readonly #connector: NodeConnector
@@ -143,11 +145,15 @@ class LocalBroker implements EngineBroker {
         resolve(error)
       }
     })
+    const { budgets } = this.shared
+    const counters = this.#counters.at(-1)!
+    this.#security = new NodeSecurity({ settings, env: this.#env, log, clientLog: this.#clientLog, counters, budgets })
     const configured = engine === null ? brokerListeners(settings) : []
     this.#listenerNames = configured.map(({ name }) => name)
     this.#listeners = new Listeners({
       configured,
       settings,
+      security: this.#security,
       native: this.#native,
       shared: this.shared,
       counters: this.#counters,
@@ -178,7 +184,7 @@ class LocalBroker implements EngineBroker {
         logDirs: this.#directories!.onlineIds,
         ...lastRunOf(this.#run!.last),
       })
-    this.#connector = new NodeConnector(this.#native.resolveName, this.#env.clock)
+    this.#connector = new NodeConnector(this.#native.resolveName, this.#env.clock, () => this.#security.toControllers)
     const { connect } = this.#connector
     this.#membership =
       settings.cluster === null
@@ -226,6 +232,7 @@ class LocalBroker implements EngineBroker {
       plane,
       directories,
       requests: this.#controlRequests(plane, directories),
+      security: this.#security,
       runEpoch,
       recoveryPoints,
       lossMs: run.lossMs,
@@ -304,6 +311,7 @@ class LocalBroker implements EngineBroker {
     this.#strays?.close()
     this.#http?.close()
     this.#listeners.close()
+    this.#security.close()
   }
 
   #bindListeners(): Promise<void> {
@@ -354,7 +362,14 @@ class LocalBroker implements EngineBroker {
     const onProblem = (what: string) =>
       this.#clientLog.writeSeldom('quorum', 'warn', () => ({ component: 'quorum' }), what)
     if (settings.cluster !== null && settings['process.roles'].includes('controller')) {
-      const options = { env: this.#env, settings, metadata, connector: this.#connector, log: this.#log }
+      const options = {
+        env: this.#env,
+        settings,
+        metadata,
+        connector: this.#connector,
+        security: this.#security,
+        log: this.#log,
+      }
       this.#controllers = await ControllerListeners.open({ ...options, onProblem, onFatal: this.#fail })
     }
     if (settings.cluster !== null) await this.#snapshots.load()
@@ -373,6 +388,7 @@ class LocalBroker implements EngineBroker {
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane
+    this.#security.follow(plane, metadata.clusterId)
     plane.failed.then((error) => this.#fail(error))
     await this.#controllers?.serve(plane, this.#controlRequests(plane, directories))
     return plane
@@ -402,6 +418,7 @@ class LocalBroker implements EngineBroker {
         settings: this.#settings,
         plane,
         directories,
+        security: this.#security,
         shards: this.#shards,
         allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
       }),
@@ -423,6 +440,7 @@ class LocalBroker implements EngineBroker {
       counters: this.#counters.slice(0, this.shared.shards),
       listenerNames: this.#listenerNames,
       directories,
+      certificates: this.#security.certificates,
       failure: () => this.#failure,
       log: this.#log,
     })

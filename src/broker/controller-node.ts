@@ -12,6 +12,7 @@ import { createHistogramsMemory } from '../observe/histograms.ts'
 import type { HttpPort } from '../observe/http.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
+import { createBudgetsMemory } from '../quota/budgets.ts'
 import { locateMetadata } from '../raft/store/metadata-location.ts'
 import { controlContext } from './control/control-context.ts'
 import { ControlPlane } from './control/control-plane.ts'
@@ -24,6 +25,7 @@ import { openMetricsPort } from './http/metrics-port.ts'
 import type { BoundListener } from './listeners.ts'
 import { NodeConnector } from './node-connector.ts'
 import type { RunningNode } from './running-node.ts'
+import { NodeSecurity } from './security/node-security.ts'
 import { warnOfMetadataElsewhere } from './stored-settings.ts'
 
 export async function startController(settings: Settings, log: Log): Promise<RunningNode> {
@@ -46,6 +48,7 @@ class ControllerNode implements RunningNode {
   readonly #hold = new ProcessHold()
   #fail: (error: Error) => void = () => undefined
   #directories: DataDirectories | null = null
+  #security: NodeSecurity | null = null
   #listeners: ControllerListeners | null = null
   readonly #snapshots: SnapshotThread
   #plane: ControlPlane | null = null
@@ -89,12 +92,23 @@ class ControllerNode implements RunningNode {
     const linesMax = settings['millrace.log.client.lines.max']
     const log = new LimitedLog(this.#log, linesMax, () => this.#env.clock.nowMs())
     const onProblem = (what: string) => log.writeSeldom('quorum', 'warn', () => ({ component: 'quorum' }), what)
-    const connector = new NodeConnector(native.resolveName, this.#env.clock)
+    const [env, counters] = [this.#env, this.#counters]
+    const security = new NodeSecurity({
+      settings,
+      env,
+      log: this.#log,
+      clientLog: log,
+      counters,
+      budgets: createBudgetsMemory(),
+    })
+    this.#security = security
+    const connector = new NodeConnector(native.resolveName, env.clock, () => security.toControllers)
     const listeners = await ControllerListeners.open({
       env: this.#env,
       settings,
       metadata: directories.metadata,
       connector,
+      security,
       log: this.#log,
       onProblem,
       onFatal: this.#fail,
@@ -111,22 +125,22 @@ class ControllerNode implements RunningNode {
       onProblem,
     })
     this.#plane = plane
+    security.follow(plane, directories.metadata.clusterId)
     plane.forgetDeletions()
     plane.failed.then((error) => this.#fail(error))
     const noProducers = () => Promise.reject(new Error('a controller has no producers'))
-    const env = this.#env
     const shared = controlContext({
       env,
       settings,
       plane,
       directories,
+      security,
       shards: null,
       allocateProducerIds: noProducers,
     })
     const errorCounts = createErrorCountsMemory(1)
     const errors = new ErrorCounts(errorCounts, 0)
     const { clock } = env
-    const counters = this.#counters
     await listeners.serve(plane, new ControlRequests({ clock, shared, forwarding: null, counters, errors, log }))
     this.#http = await openMetricsPort({
       settings,
@@ -137,6 +151,7 @@ class ControllerNode implements RunningNode {
       counters: [],
       listenerNames: [],
       directories,
+      certificates: security.certificates,
       failure: () => this.#failure,
       log: this.#log,
     })
@@ -149,6 +164,7 @@ class ControllerNode implements RunningNode {
   shutDown(): Promise<void> {
     return this.#hold.during(async () => {
       this.#http?.close()
+      this.#security?.close()
       await this.#plane?.close()
       await this.#listeners?.close()
       await this.#snapshots.close()
@@ -160,6 +176,7 @@ class ControllerNode implements RunningNode {
   abandon(): Promise<void> {
     return this.#hold.during(async () => {
       this.#http?.close()
+      this.#security?.close()
       await this.#plane?.halt()
       await this.#listeners?.close()
       await this.#snapshots.close()

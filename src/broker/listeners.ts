@@ -15,6 +15,7 @@ import type { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
 import { SleepFlags } from '../ring/sleep.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
+import type { NodeSecurity } from './security/node-security.ts'
 import { Acceptors } from './threads/acceptors.ts'
 import type { ShardHandle } from './threads/shard-handle.ts'
 
@@ -24,6 +25,7 @@ const EVERY_ADDRESS = '::'
 export interface ListenersOptions {
   configured: readonly Listener[]
   settings: Settings
+  security: NodeSecurity
   native: Native
   shared: SharedMemory
   /** The counters of each shard. */
@@ -98,10 +100,12 @@ export class Listeners {
   }
 
   async #accept(): Promise<Acceptors> {
-    const { settings, native, shared, counters, clock, clientLog } = this.#options
+    const { configured, settings, security, native, shared, counters, clock, clientLog } = this.#options
     const doorbells = new Int32Array(shared.doorbells)
     return new Acceptors({
       native,
+      security,
+      listenerNames: configured.map(({ name }) => name),
       rings: shared.rings[shared.shards]!.slice(0, shared.shards) as SharedArrayBuffer[],
       sleep: new SleepFlags(shared.sleep),
       wake: (shard) => native.ringDoorbell(Atomics.load(doorbells, shard) - 1),

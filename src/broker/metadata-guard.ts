@@ -6,6 +6,7 @@
 import { validateFeatureLevels } from '../controller/features.ts'
 import { type MetadataBatch, MetadataImage } from '../metadata/image.ts'
 import { type JudgedSettings, mayProtect, validateProtections } from '../metadata/protections.ts'
+import { isSecurityRecord } from '../metadata/security.ts'
 import type { RecoveredMetadata } from '../raft/store/recovery.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
@@ -19,10 +20,12 @@ export function needsValidation({ records }: MetadataBatch): boolean {
   return records.some(isValidated)
 }
 
-/** Builds an image with only what `requireSupported` reads. It has no partitions, so it is cheap. */
+/** Builds an image with only what `requireSupported` and logins read. It has no partitions, so it is cheap. */
 export function outlineOf({ snapshot, batches }: Pick<RecoveredMetadata, 'snapshot' | 'batches'>): MetadataImage {
   const parts = [snapshot?.outline ?? [], ...batches.map(({ batch }) => batch.records)]
-  const records = parts.flatMap((part) => part.filter((record) => isValidated(record) || FRAMING.has(record.type)))
+  const records = parts.flatMap((part) =>
+    part.filter((record) => isValidated(record) || isSecurityRecord(record) || FRAMING.has(record.type)),
+  )
   const image = new MetadataImage()
   image.apply({ offset: 0, epoch: 0, records })
   return image

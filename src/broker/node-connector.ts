@@ -6,6 +6,7 @@ import { isIP, Socket } from 'node:net'
 import { Client } from '../client/client.ts'
 import { type Address, Connection, ConnectionError } from '../client/connection.ts'
 import { connectByName } from '../client/name-lookup.ts'
+import type { ClientSecurity } from '../client/security.ts'
 import { formatAddress } from '../config/listeners.ts'
 import type { Clock } from '../lib/env.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
@@ -20,12 +21,15 @@ const PROBE_MS_MAX = 1000
 export class NodeConnector {
   readonly resolveName: ResolveName
   readonly #clock: Clock
+  readonly #security: () => ClientSecurity | undefined
   /** Each entry is an IP address with its port. */
   readonly #reached = new Set<string>()
   /** The bound addresses of this node's listeners, by their advertised addresses. */
   readonly #local = new Map<string, Address>()
 
-  constructor(resolveName: ResolveName, clock: Clock) {
+  /** `security` returns the identity with which `connect` reaches controllers now. Probes only open a socket. */
+  constructor(resolveName: ResolveName, clock: Clock, security: () => ClientSecurity | undefined = () => undefined) {
+    this.#security = security
     this.resolveName = resolveName
     this.#clock = clock
   }
@@ -41,8 +45,9 @@ export class NodeConnector {
 
   /** Rejects with a ConnectionError. */
   connect = async (address: Address, clientId: string, timeoutMs: number): Promise<Client> => {
-    const { connection } = await this.#open(address, clientId, timeoutMs)
-    return Client.over(address, connection)
+    const security = this.#security()
+    const { connection } = await this.#open(address, clientId, timeoutMs, security)
+    return Client.over(address, connection, security)
   }
 
   /** Resolves to the IP address that accepted a connection, or to null. */
@@ -65,13 +70,13 @@ export class NodeConnector {
       (error) => error instanceof ConnectionError && error.isRefused,
     )
 
-  async #open(address: Address, clientId: string, timeoutMs: number) {
+  async #open(address: Address, clientId: string, timeoutMs: number, security?: ClientSecurity) {
     const { host, port } = this.#local.get(formatAddress(address)) ?? address
     if (port < 1 || port > 65_535) throw new ConnectionError(`cannot connect to ${host}:${port}: that is no port`)
     const socket = new Socket()
     const tried = connectByName(socket, host, port, this.resolveName)
     try {
-      const connection = await Connection.over(socket, address, clientId, timeoutMs)
+      const connection = await Connection.over(socket, address, clientId, timeoutMs, security)
       const reached = { host: socket.remoteAddress ?? host, port }
       this.#remember(reached)
       if (isIP(host) === 0) this.#closeWhenMoved(socket, host, reached.host)

@@ -8,8 +8,8 @@ import { advertisedOf, type BoundListener } from './listeners.ts'
 
 export type Registration = Omit<BrokerRegistrationRequest, 'isMigratingZkBroker'>
 
-/** The id of the security protocol PLAINTEXT in a registration. */
-const PLAINTEXT = 0
+/** A registration names a security protocol by its index here. */
+const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 
 export function registrationOf(
   settings: Settings,
@@ -45,7 +45,10 @@ export function registeredListeners(
   settings: Settings,
   listeners: readonly BoundListener[],
 ): Registration['listeners'] {
-  return advertisedOf(settings, listeners).map((listener) => ({ ...listener, securityProtocol: PLAINTEXT }))
+  return advertisedOf(settings, listeners).map((listener) => ({
+    ...listener,
+    securityProtocol: PROTOCOLS.indexOf(settings['listener.security.protocol.map'][listener.name]!),
+  }))
 }
 
 /** The features of this release, as a controller's registration names them. */

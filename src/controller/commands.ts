@@ -1,14 +1,20 @@
 // Defines the controller's commands and their results. Plain data.
 import type { Acl, AclFilter } from '../model/acl.ts'
-import type { QuotaEntity } from '../model/quota.ts'
-import type { AlterClientQuotasRequest } from '../wire/generated/49-alter-client-quotas.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
+import type { QuotaEntity } from '../model/quota.ts'
 import type { Uuid } from '../model/uuid.ts'
+import type { AlterClientQuotasRequest } from '../wire/generated/49-alter-client-quotas.ts'
 import type { AlterPartitionRequest, ResponseTopic } from '../wire/generated/56-alter-partition.ts'
 import type { BrokerHeartbeatRequest } from '../wire/generated/63-broker-heartbeat.ts'
 import type { ControllerRegistrationRequest } from '../wire/generated/70-controller-registration.ts'
 import type { AssignReplicasToDirsRequest, ResponseDirectory } from '../wire/generated/73-assign-replicas-to-dirs.ts'
-import type { BrokerEndpoint, BrokerFeature, DelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord } from '../wire/generated/metadata-records.ts'
+import type {
+  BrokerEndpoint,
+  BrokerFeature,
+  DelegationTokenRecord,
+  RemoveUserScramCredentialRecord,
+  UserScramCredentialRecord,
+} from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
 /** An error is a value: Kafka's error code and a message. In a result, null means success. */

@@ -12,10 +12,6 @@
 import { assert } from '../lib/assert.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
-import { createAcls, deleteAcls } from './security/acls.ts'
-import { alterClientQuotas } from './security/client-quotas.ts'
-import { changeTokenExpiry, createToken, removeExpiredTokens } from './security/delegation-tokens.ts'
-import { alterScramCredentials } from './security/scram-credentials.ts'
 import { alterBrokerConfigs } from './alter-broker-configs.ts'
 import { alterPartition } from './alter-partition.ts'
 import { alterTopicConfigs } from './alter-topic-configs.ts'
@@ -34,6 +30,10 @@ import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts
 import { allocateProducerIds } from './producer-ids.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker } from './registration.ts'
+import { createAcls, deleteAcls } from './security/acls.ts'
+import { alterClientQuotas } from './security/client-quotas.ts'
+import { changeTokenExpiry, createToken, removeExpiredTokens } from './security/delegation-tokens.ts'
+import { alterScramCredentials } from './security/scram-credentials.ts'
 import {
   type ControllerSettings,
   type ControllerState,

@@ -28,3 +28,10 @@ export function addressFromBytes(bytes: Uint8Array): string | null {
   if (bytes.length !== 2 * GROUPS) return null
   return Array.from({ length: GROUPS }, (_, i) => ((bytes[2 * i]! << 8) | bytes[2 * i + 1]!).toString(16)).join(':')
 }
+
+/** Writes an address as Java does, which is how ACLs and quotas name it. An IPv4-mapped address is unwrapped, and any other text stays. */
+export function javaAddress(text: string): string {
+  const plain = text.replace(/^::ffff:(?=\d+\.)/i, '')
+  const bytes = plain.includes(':') ? addressToBytes(plain) : null
+  return bytes === null ? plain : addressFromBytes(bytes)!
+}

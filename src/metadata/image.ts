@@ -158,10 +158,12 @@ export class MetadataImage {
     if (offset <= this.appliedOffset) {
       throw new MetadataError(`metadata up to offset ${offset} comes after ${this.appliedOffset}`)
     }
+    const aclsVersion = this.security.acls.version
     for (const record of records) {
       this.applyRecord(record)
       if (repeats?.has(record)) this.repeat(record as AboutPartition, repeats.get(record)!)
     }
+    if (this.security.acls.version !== aclsVersion) this.notices.aclsChanged()
     this.batchCount++
     if (!isPart) {
       this.appliedOffset = offset

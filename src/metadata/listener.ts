@@ -15,13 +15,22 @@ export interface ImageListener {
   partitionChanged?(topic: TopicImage, partition: number): void
   /** This may be called several times for one resource. */
   configsChanged?(resourceType: number, resourceName: string): void
+  /** This is called once for a batch that has changed ACLs. */
+  aclsChanged?(): void
   /** This is called once for each batch, after the others. The image has everything up to this offset. */
   batchApplied?(offset: number): void
 }
 
 type Notice = (listener: ImageListener) => void
 
-const KINDS = ['topicCreated', 'topicDeleted', 'partitionAdded', 'partitionChanged', 'configsChanged'] as const
+const KINDS = [
+  'topicCreated',
+  'topicDeleted',
+  'partitionAdded',
+  'partitionChanged',
+  'configsChanged',
+  'aclsChanged',
+] as const
 
 /** Collects a batch's notices and delivers them. A kind that nobody listens to costs nothing. */
 export class Notices {
@@ -59,6 +68,10 @@ export class Notices {
   configsChanged(resourceType: number, resourceName: string): void {
     if (!this.heard.has('configsChanged')) return
     this.pending.push((listener) => listener.configsChanged?.(resourceType, resourceName))
+  }
+
+  aclsChanged(): void {
+    if (this.heard.has('aclsChanged')) this.pending.push((listener) => listener.aclsChanged?.())
   }
 
   /** Notifies the listeners as if each topic had just been created. */

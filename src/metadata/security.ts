@@ -75,7 +75,8 @@ export class SecurityImage {
     for (const credentials of this.users.values()) yield* credentials.values()
     yield* this.tokens.values()
     for (const { entity, values } of this.quotas.values()) {
-      for (const [key, value] of values) yield { type: 'ClientQuotaRecord', entity: [...entity], key, value, remove: false }
+      for (const [key, value] of values)
+        yield { type: 'ClientQuotaRecord', entity: [...entity], key, value, remove: false }
     }
   }
 

@@ -42,7 +42,11 @@ export function* loadSnapshot(image: MetadataImage, snapshot: MetadataSnapshot):
   }
   image.replaceKept(snapshot.outline.filter((record) => record.type === 'KeptRecord'))
   // These changes are one batch, so that no request sees an allow without the deny that came with it.
-  const last = { offset, epoch, records: records.concat(image.security.changesTo(snapshot.outline.filter(isSecurityRecord))) }
+  const last = {
+    offset,
+    epoch,
+    records: records.concat(image.security.changesTo(snapshot.outline.filter(isSecurityRecord))),
+  }
   image.apply(last)
   yield last
 }

@@ -55,7 +55,12 @@ export interface AclFilter {
   readonly permissionType: number
 }
 
-export function isValidFilter({ resourceTypeFilter, patternTypeFilter, operation, permissionType }: AclFilter): boolean {
+export function isValidFilter({
+  resourceTypeFilter,
+  patternTypeFilter,
+  operation,
+  permissionType,
+}: AclFilter): boolean {
   const isWithin = (value: number, last: number) => value >= ANY && value <= last
   return (
     isWithin(resourceTypeFilter, ResourceType.User) &&
@@ -79,7 +84,8 @@ export function matchesFilter(acl: Acl, filter: AclFilter): boolean {
 
 function matchesPattern({ patternType, resourceName }: Acl, filter: AclFilter): boolean {
   const { patternTypeFilter: wanted, resourceNameFilter: name } = filter
-  if (wanted !== PatternType.Match) return (wanted === ANY || wanted === patternType) && (name ?? resourceName) === resourceName
+  if (wanted !== PatternType.Match)
+    return (wanted === ANY || wanted === patternType) && (name ?? resourceName) === resourceName
   if (name === null) return true
   return patternType === PatternType.Prefixed ? name.startsWith(resourceName) : [name, WILDCARD].includes(resourceName)
 }

@@ -6,6 +6,8 @@ export const ANONYMOUS = 'User:ANONYMOUS'
 export interface Caller {
   /** Type and name, as Kafka writes them. */
   readonly principal: string
+  /** A delegation token has authenticated the principal. */
+  readonly isByToken?: boolean
   /** Empty if the client names none. */
   readonly clientId: string
   /** As Kafka shows it: "/127.0.0.1". */

@@ -26,7 +26,10 @@ import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
 /** The add-on's exports. */
 export interface Addon
-  extends Pick<Native, 'crc32c' | 'ringDoorbell' | 'pinThread' | 'nameThread' | 'lockFile' | 'resolveName' | 'attachNote' | 'takeNote'> {
+  extends Pick<
+    Native,
+    'crc32c' | 'ringDoorbell' | 'pinThread' | 'nameThread' | 'lockFile' | 'resolveName' | 'attachNote' | 'takeNote'
+  > {
   readonly constants: Readonly<Record<string, number>>
   readonly Reactor: new (tables: ReactorTables, onTick: OnTick) => Reactor
   readonly Acceptor: new (onAccepted: OnAccepted) => Acceptor

@@ -1,20 +1,27 @@
-// A connection that this shard opens to another broker, and reopens whenever it ends. It sends ApiVersions first. Then
-// its user's requests go out, and their responses come back in order.
+// A connection that this shard opens to another broker, and reopens whenever it ends. After its TLS handshake it sends
+// ApiVersions and logs in. Then its user's requests go out, and their responses come back in order.
 //
-// Owner: the shard's loop, through BrokerConnections. Everything happens within a tick.
+// Owner: the shard's loop, through BrokerConnections. Its user hears from it only within a tick.
 import { isIP } from 'node:net'
+import type { ClientApi } from '../client/apis.ts'
+import { AuthenticationError } from '../client/connection.ts'
+import { Session } from '../client/login.ts'
 import { LIMITS } from '../config/limits.ts'
+import type { LoginSettings } from '../config/security/security-settings.ts'
 import type { Arena } from '../memory/arena.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import type { ResolveName } from '../native/contract.ts'
 import type { ApiVersionRange, BrokerLink, LinkUser } from '../shard/inter-broker/broker-links.ts'
 import { DecodeError } from '../wire/errors.ts'
+import { saslHandshakeApi } from '../wire/generated/17-sasl-handshake.ts'
 import { apiVersionsApi, readApiVersionsResponse, writeApiVersionsRequest } from '../wire/generated/18-api-versions.ts'
+import { saslAuthenticateApi } from '../wire/generated/36-sasl-authenticate.ts'
 import { requestHeaderVersion, responseHeaderVersion } from '../wire/generated/apis.ts'
 import type { Reader } from '../wire/reader.ts'
 import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../wire/request-header.ts'
 import type { Writer } from '../wire/writer.ts'
 import { AddressWatch } from './address-watch.ts'
+import type { OutboundTls } from './outbound-tls.ts'
 import { NoMemoryError, type Output } from './output.ts'
 
 /** Every broker that can be followed supports this version. */
@@ -36,14 +43,17 @@ export interface ConnectionHost {
   /** The request timeout. */
   readonly requestTimeoutMs: number
   readonly resolveName: ResolveName
+  readonly security: { readonly tls: OutboundTls | null; readonly login: LoginSettings | null }
   nowMs(): number
   /** Returns the socket's number. Throws if no socket is available. */
   connect(address: string, port: number, connection: BrokerConnection): number
+  /** Works like `connect`, for a socket that has completed its TLS handshake. */
+  adopt(descriptor: number, connection: BrokerConnection): number
   /** Closes the socket and ignores its remaining events. */
   drop(socket: number): void
   forget(connection: BrokerConnection): void
-  /** `where` is the broker's address. */
-  onFailed(where: string, why: string): void
+  /** `where` is the broker's address. `isRejected` means that a certificate or a login has failed, which no retry mends. */
+  onFailed(where: string, why: string, isRejected: boolean): void
   /** Schedules a tick. */
   wake(): void
 }
@@ -69,6 +79,15 @@ export class BrokerConnection implements BrokerLink {
   #addressWatch: AddressWatch | null = null
   /** The API key and version of each request in flight, oldest first. */
   readonly #inFlight: number[] = []
+  /** Counts the sockets, so that a handshake or a login that ends late finds out that its socket is gone. */
+  #attempt = 0
+  /** Takes the response to the login's request in flight. */
+  #onLoginResponse: ((reader: Reader) => void) | null = null
+  /** The end of a login, which the next tick acts on: null, or its error. */
+  #loginEnd: { readonly error: Error | null } | null = null
+  #isLoggingIn = false
+  /** The SASL session of the socket. It is null on a listener without SASL. */
+  #session: Session | null = null
   #nextRequest = 0
   #nextResponse = 0
   /** The length of a response that is longer than a block, until it has its memory. */
@@ -95,6 +114,11 @@ export class BrokerConnection implements BrokerLink {
   }
 
   send(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean {
+    if (!this.#isLoggingIn && this.#session?.isDue) this.#logIn(this.#session)
+    return !this.#isLoggingIn && this.#write(apiKey, apiVersion, writeBody)
+  }
+
+  #write(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean {
     const { output, requestTimeoutMs } = this.#connections
     if (!output.hasRoom) return false
     const firstRow = output.rowCount
@@ -127,6 +151,7 @@ export class BrokerConnection implements BrokerLink {
 
   /** Called once a tick. Returns false while there is no memory for a response. */
   run(nowMs: number): boolean {
+    if (this.#loginEnd !== null) this.#endLogin(this.#loginEnd.error)
     if (nowMs >= this.deadlineMs) {
       if (this.#state === 'backoff') this.#open(nowMs)
       else this.#fail('the request timed out')
@@ -156,7 +181,8 @@ export class BrokerConnection implements BrokerLink {
       this.#inFlight.shift()
       this.deadlineMs =
         this.#inFlight.length === 0 ? Number.POSITIVE_INFINITY : this.#connections.nowMs() + requestTimeoutMs
-      if (this.#state === 'opening') this.#onVersions(reader)
+      if (apiKey === saslHandshakeApi.key || apiKey === saslAuthenticateApi.key) this.#onLoginResponse!(reader)
+      else if (this.#state === 'opening') this.#onVersions(reader)
       else {
         this.#backoffMs = BACKOFF_MS_MIN
         this.#user.onResponse(reader, arena.blockOf(offset))
@@ -191,14 +217,45 @@ export class BrokerConnection implements BrokerLink {
   #open(nowMs: number): void {
     const address = isIP(this.#host) === 0 ? this.#resolve(nowMs) : this.#host
     if (address === null) return
+    const { tls } = this.#connections.security
+    const attempt = this.#attempt
+    this.#state = 'opening'
+    // The handshake has a timeout of its own.
+    this.deadlineMs = Number.POSITIVE_INFINITY
+    this.#withSocket(() => {
+      if (tls === null) this.#greet(this.#connections.connect(address, this.#port, this))
+      else
+        tls.open(
+          address,
+          this.#port,
+          this.#host,
+          (...result) => attempt === this.#attempt && this.#onHandshake(...result),
+        )
+    })
+  }
+
+  #onHandshake(descriptor: number, error: string): true {
+    if (descriptor >= 0) this.#withSocket(() => this.#greet(this.#connections.adopt(descriptor, this)))
+    else
+      this.#fail(
+        `the TLS handshake has failed: ${error || 'the broker closed the connection'}`,
+        /certificate|alert|TLS/.test(error),
+      )
+    this.#connections.wake()
+    return true
+  }
+
+  #withSocket(open: () => void): void {
     try {
-      this.#socket = this.#connections.connect(address, this.#port, this)
+      open()
     } catch (error) {
       this.#fail((error as Error).message)
-      return
     }
-    this.#state = 'opening'
-    const isSent = this.send(apiVersionsApi.key, API_VERSIONS_VERSION, (writer) =>
+  }
+
+  #greet(socket: number): void {
+    this.#socket = socket
+    const isSent = this.#write(apiVersionsApi.key, API_VERSIONS_VERSION, (writer) =>
       writeApiVersionsRequest(writer, API_VERSIONS_VERSION, SOFTWARE),
     )
     if (isSent) this.deadlineMs = this.#connections.nowMs() + OPEN_MS_MAX
@@ -229,17 +286,58 @@ export class BrokerConnection implements BrokerLink {
     reader.position -= 2
     const { apiKeys } = readApiVersionsResponse(reader, API_VERSIONS_VERSION)
     this.#versions = new Map(apiKeys.map((api) => [api.apiKey, api]))
+    const { login } = this.#connections.security
+    this.#session = login && new Session(login, `${this.#host}:${this.#port}`)
+    if (this.#session === null) this.#becomeReady()
+    else this.#logIn(this.#session)
+  }
+
+  #becomeReady(): void {
     this.#state = 'ready'
     this.#user.onReady()
   }
 
-  #fail(why: string): void {
+  /** Logs in, or re-authenticates behind the requests in flight. The user's next requests wait for that. */
+  #logIn(session: Session): void {
+    const { wake } = this.#connections
+    const attempt = this.#attempt
+    const end = (error: Error | null) => {
+      if (attempt !== this.#attempt) return
+      this.#loginEnd = { error }
+      wake()
+    }
+    this.#isLoggingIn = true
+    const request = <Request, Response>(api: ClientApi<Request, Response>, body: Request) =>
+      new Promise<Response>((resolve, reject) => {
+        const version = this.versionOf(api)
+        if (
+          attempt !== this.#attempt ||
+          version < 0 ||
+          !this.#write(api.key, version, (writer) => api.write(writer, version, body))
+        ) {
+          reject(new Error(`${api.name} cannot be sent`))
+          return
+        }
+        this.#onLoginResponse = (reader) => resolve(api.read(reader, version))
+        wake()
+      })
+    session.logIn(request).then(() => end(null), end)
+  }
+
+  #endLogin(error: Error | null): void {
+    this.#loginEnd = null
+    this.#isLoggingIn = false
+    if (error !== null) this.#fail(error.message, error instanceof AuthenticationError)
+    else if (this.#state === 'opening') this.#becomeReady()
+  }
+
+  #fail(why: string, isRejected = false): void {
     if (this.#state === 'closed') return
     const { isReady } = this
     if (!isReady) this.#failedCount++
     this.#dropSocket()
     this.#backOff()
-    this.#connections.onFailed(`${this.#host}:${this.#port}`, why)
+    this.#connections.onFailed(`${this.#host}:${this.#port}`, why, isRejected)
     this.#connections.wake()
     if (isReady) this.#user.onLost()
   }
@@ -251,6 +349,10 @@ export class BrokerConnection implements BrokerLink {
   }
 
   #dropSocket(): void {
+    this.#attempt++
+    this.#isLoggingIn = false
+    this.#loginEnd = null
+    this.#session = null
     this.#addressWatch = null
     if (this.#socket !== NO_SOCKET) this.#connections.drop(this.#socket)
     this.#socket = NO_SOCKET

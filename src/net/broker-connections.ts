@@ -2,17 +2,36 @@
 // arena, so that clients who fill the rest do not stall replication.
 //
 // Owner: the shard's loop. A socket's number belongs to its connection until the reactor is told to forget it.
+
+import type { LoginSettings } from '../config/security/security-settings.ts'
 import type { Clock } from '../lib/env.ts'
 import type { Arena } from '../memory/arena.ts'
-import { EVENT_CLOSED, EVENT_FRAME, EVENT_NEED, type Reactor, type ResolveName } from '../native/contract.ts'
+import {
+  ADD_OUTBOUND,
+  ADD_TLS,
+  ADD_TRUSTED,
+  EVENT_CLOSED,
+  EVENT_FRAME,
+  EVENT_NEED,
+  type Reactor,
+  type ResolveName,
+} from '../native/contract.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
 import type { BrokerLink, BrokerLinks, LinkUser } from '../shard/inter-broker/broker-links.ts'
 import { BrokerConnection, type ConnectionHost } from './broker-connection.ts'
 import { brokerClosedReason } from './closed-reason.ts'
+import type { OutboundTls } from './outbound-tls.ts'
 import type { Output } from './output.ts'
 import { ReceiveWindow } from './receive-window.ts'
 
+/** The security of the inter-broker listener. Both are null for PLAINTEXT. */
+export interface LinkSecurity {
+  readonly tls: OutboundTls | null
+  readonly login: LoginSettings | null
+}
+
 export interface BrokerConnectionsOptions {
+  security: LinkSecurity
   clientId: string
   requestTimeoutMs: number
   arena: Arena
@@ -30,6 +49,7 @@ export class BrokerConnections implements BrokerLinks, ConnectionHost {
   readonly clientId: string
   readonly requestTimeoutMs: number
   readonly resolveName: ResolveName
+  readonly security: LinkSecurity
   readonly wake: () => void
   readonly window: ReceiveWindow
   readonly #clock: Clock
@@ -45,6 +65,7 @@ export class BrokerConnections implements BrokerLinks, ConnectionHost {
     this.clientId = options.clientId
     this.requestTimeoutMs = options.requestTimeoutMs
     this.resolveName = options.resolveName
+    this.security = options.security
     this.wake = options.wake
     this.#clock = options.clock
     this.#log = options.log
@@ -73,6 +94,17 @@ export class BrokerConnections implements BrokerLinks, ConnectionHost {
     return socket
   }
 
+  adopt(descriptor: number, connection: BrokerConnection): number {
+    const socket = this.#reactor!.add(descriptor, ADD_TRUSTED | ADD_TLS | ADD_OUTBOUND)
+    this.#bySocket[socket] = connection
+    return socket
+  }
+
+  /** The shard is ending. */
+  close(): void {
+    this.security.tls?.close()
+  }
+
   drop(socket: number): void {
     this.#bySocket[socket] = null
     this.output.close(socket)
@@ -83,9 +115,14 @@ export class BrokerConnections implements BrokerLinks, ConnectionHost {
     this.#all.delete(connection)
   }
 
-  onFailed(where: string, why: string): void {
+  onFailed(where: string, why: string, isRejected: boolean): void {
     const message = 'a connection to another broker has failed, and will be retried'
-    this.#log.writeSeldom(`connection to ${where}`, 'info', () => ({ broker: where, why }), message)
+    this.#log.writeSeldom(
+      `connection to ${where} ${isRejected}`,
+      isRejected ? 'warn' : 'info',
+      () => ({ broker: where, why }),
+      message,
+    )
   }
 
   /** Handles an event of a socket that was opened here. Returns false for any other socket. */

@@ -16,6 +16,9 @@ import type { Connection } from './connection.ts'
 /** Many clients disconnect with these errors, so they are not logged. */
 const ROUTINE_ERRORS = new Set(['ECONNRESET', 'EPIPE'])
 
+/** A TLS client begins with these two bytes, which read as the upper half of a length. */
+const TLS_HANDSHAKE_RECORD = 0x1603
+
 /** `detail` is that of EVENT_CLOSED. */
 export function logClosed(
   log: LimitedLog,
@@ -25,6 +28,14 @@ export function logClosed(
   frameBytesMax: number,
 ): void {
   const fields = () => ({ clientSoftware: connection.clientSoftware, peer: connection.peer })
+  if (reason === CLOSED_BAD_FRAME_LENGTH && !connection.isTrusted && detail >> 16 === TLS_HANDSHAKE_RECORD) {
+    log.write(
+      'warn',
+      fields,
+      `a client speaks TLS on ${connection.listenerName}, which has none: the connection is closed`,
+    )
+    return
+  }
   if (reason === CLOSED_BAD_FRAME_LENGTH && detail > frameBytesMax) {
     const limit = `socket.request.max.bytes (${frameBytesMax})`
     const message = `a request of ${detail} bytes is longer than ${limit}: the connection is closed`
@@ -54,7 +65,7 @@ function closedReason(reason: number, detail: number): string | null {
     case CLOSED_OUTPUT_OVERFLOW:
       return 'the client does not read its responses: the connection is closed'
     case CLOSED_NO_REQUEST:
-      return 'no valid request within millrace.first.request.timeout.ms: the connection is closed'
+      return 'no valid request or login within millrace.first.request.timeout.ms: the connection is closed'
     case CLOSED_SLOW_FRAME:
       return 'a partly received request has stalled (millrace.request.progress.timeout.ms): the connection is closed'
     case CLOSED_SLOW_READER:
@@ -68,5 +79,6 @@ function closedReason(reason: number, detail: number): string | null {
 
 function failure(errno: number): string | null {
   const name = errno > 0 ? getSystemErrorName(-errno) : 'unknown error'
+  if (name === 'EPROTO') return 'the client has broken the TLS protocol, or sent an alert: the connection is closed'
   return ROUTINE_ERRORS.has(name) ? null : `the connection failed: ${name}`
 }

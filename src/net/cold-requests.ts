@@ -75,12 +75,13 @@ export class ShardRequests implements ColdRequests {
     return (writer) => writer.writeRaw(body)
   }
 
-  #context({ apiVersion, caller, call }: ColdRequest): ShardContext {
+  #context({ apiKey, apiVersion, caller, connection, call }: ColdRequest): ShardContext {
     const { settings, clusterId, nodeId } = this.#data
     return {
       apiVersion,
       caller,
-      authorizer: this.#gate.authorizer,
+      authorizer: this.#gate.authorizerOf(apiKey),
+      login: connection.login,
       image: this.#shard.image,
       nodeId,
       isAlone: settings.cluster === null,

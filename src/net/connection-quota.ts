@@ -4,10 +4,12 @@
 // descriptors first.
 import { isIP } from 'node:net'
 import { connectionsWithin } from '../config/limits.ts'
-import type { Settings } from '../config/settings.ts'
+import { brokerListeners, type Settings } from '../config/settings.ts'
 
 export interface ConnectionQuota {
   connectionsMax: number
+  /** The limit for the inter-broker listener, so that clients on other listeners cannot keep brokers out. */
+  brokerConnectionsMax: number
   perAddressMax: number
   /** By IP address. */
   overrides: ReadonlyMap<string, number>
@@ -20,8 +22,11 @@ export async function connectionQuota(
   descriptors: number,
   lookUp: (host: string) => Promise<string>,
 ): Promise<ConnectionQuota> {
+  const possible = connectionsWithin(descriptors, shards)
+  const connectionsMax = Math.min(settings['max.connections'], possible)
   return {
-    connectionsMax: Math.min(settings['max.connections'], connectionsWithin(descriptors, shards)),
+    connectionsMax,
+    brokerConnectionsMax: brokerListeners(settings).length > 1 ? possible : connectionsMax,
     ...(await addressLimits(settings, lookUp)),
   }
 }

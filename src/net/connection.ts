@@ -3,6 +3,8 @@
 // Owner: the shard's loop. Produce and Fetch requests run concurrently. Any other request has the connection to itself,
 // as in Kafka, so that the next request sees its effects. Frames that arrive too early wait in the arena.
 import type { Call, CallOwner } from '../api/call.ts'
+import type { Timed } from '../lib/deadlines.ts'
+import type { Login } from '../sasl/server/login.ts'
 import { Session } from '../security/session.ts'
 import type { ConnectionHome } from './connection-home.ts'
 
@@ -16,7 +18,7 @@ export interface ConnectionLoop {
   onCallGone(connection: Connection): void
 }
 
-export class Connection implements CallOwner {
+export class Connection implements CallOwner, Timed {
   readonly number: number
   readonly listener: number
   readonly listenerName: string
@@ -31,7 +33,12 @@ export class Connection implements CallOwner {
   inFlight = 0
   /** The memory that they take. */
   inFlightBytes = 0
-  /** The client has sent a valid request. */
+  /** The SASL state. It is null on a listener without SASL. */
+  login: Login | null = null
+  /** The end of a quota's pause, and the place among the muted connections (throttles.ts). */
+  deadlineMs = 0
+  heapIndex = -1
+  /** The client has sent a valid request, and has logged in where it must. */
   isTrusted = false
   /** The call that has the connection to itself, if any. */
   exclusive: Call | null = null
@@ -69,20 +76,35 @@ export class Connection implements CallOwner {
     this.home = home
   }
 
-  /** Created with the first request. It stays behind when the connection moves to another shard. */
+  /** On a plaintext listener it is created with the first request. */
   get session(): Session {
-    this.#session ??= new Session(this.listenerName, addressOf(this.peer))
+    this.#session ??= new Session(this.listenerName, this.address)
     return this.#session
+  }
+
+  set session(session: Session) {
+    this.#session = session
+    this.login = session.login
+  }
+
+  get isMuted(): boolean {
+    return this.heapIndex >= 0
+  }
+
+  get address(): string {
+    return addressOf(this.peer)
   }
 
   pin(): void {
     this.home.pin()
   }
 
-  /** The connection is open and has nothing in flight. */
+  /** The connection is open, and has nothing in flight: no request, no pause and no login. */
   get isQuiet(): boolean {
     const isOpen = !this.isClosed && !this.isEnding && !this.isClosing
-    return isOpen && this.inFlight === 0 && this.deferred.length === 0 && !this.isPaused
+    return (
+      isOpen && this.login?.isComplete !== false && this.inFlight === 0 && this.deferred.length === 0 && !this.isPaused
+    )
   }
 
   /** The remote address and port, for log lines. */

@@ -3,9 +3,10 @@
 //
 // Owner: the shard's loop. A number belongs to one connection until the reactor is told to forget it.
 
-import { ADD_TRUSTED, type Reactor } from '../native/contract.ts'
+import { ADD_TLS, ADD_TRUSTED, type Native, type Reactor } from '../native/contract.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
+import type { KnownIdentity, Sessions } from '../security/sessions.ts'
 import { Connection, type ConnectionLoop } from './connection.ts'
 import { ConnectionHome } from './connection-home.ts'
 import type { Output } from './output.ts'
@@ -15,6 +16,9 @@ export interface ConnectionsOptions {
   loop: ConnectionLoop
   /** By listener number. */
   listenerNames: readonly string[]
+  native: Native
+  /** It is null if all listeners are plaintext. */
+  sessions: Sessions | null
   reactor: Reactor
   output: Output
   counters: Counters
@@ -39,13 +43,19 @@ export class Connections {
 
   /** Takes over an accepted socket. `isKnown` means that it moves here from another shard, which has served it before. */
   accept(descriptor: number, listener: number, addressSlot: number, isKnown = false): void {
-    const { shardIndex, loop, listenerNames, reactor, counters, log, mayMove } = this.#options
+    const { shardIndex, loop, listenerNames, native, sessions, reactor, counters, log, mayMove } = this.#options
+    const listenerName = listenerNames[listener]!
+    const hasTls = sessions?.hasTls(listenerName) === true
+    const isSecured = sessions?.isSecured(listenerName) === true
     // The other shard has counted it as ended, which it has not.
     if (isKnown) counters.add(COUNTER.connectionsEnded, -1)
     try {
-      const number = reactor.add(descriptor, isKnown ? ADD_TRUSTED : 0)
+      // A handshake leaves a note, and so does a shard that passes a secured connection on. No other note is this socket's.
+      const note = hasTls || (isKnown && isSecured) ? native.takeNote(descriptor) : '{}'
+      const number = reactor.add(descriptor, (isKnown ? ADD_TRUSTED : 0) | (hasTls ? ADD_TLS : 0))
       const home = new ConnectionHome(shardIndex, isKnown || !mayMove)
-      const connection = new Connection(loop, number, listener, listenerNames[listener]!, addressSlot, home)
+      const connection = new Connection(loop, number, listener, listenerName, addressSlot, home)
+      if (isSecured) connection.session = sessions.open(listenerName, connection.address, JSON.parse(note))
       this.#byNumber[number] = connection
       connection.isTrusted = isKnown
       connection.isIntroduced = isKnown
@@ -74,15 +84,35 @@ export class Connections {
 
   /** Takes the connection out of the reactor and returns its file descriptor, or -1 if the reactor has I/O in flight for it. */
   release(connection: Connection): number {
-    const { reactor, counters } = this.#options
+    const { native, sessions, reactor, counters } = this.#options
     const descriptor = reactor.release(connection.number)
     if (descriptor < 0) return -1
+    if (sessions?.isSecured(connection.listenerName)) {
+      const { principal, login } = connection.session
+      const identity: KnownIdentity = login === null ? { principal } : { login: login.result! }
+      native.attachNote(descriptor, JSON.stringify(identity))
+    }
     connection.isClosed = true
     this.#byNumber[connection.number] = undefined
     counters.add(COUNTER.openConnections, -1)
     counters.add(COUNTER.connectionsEnded, 1)
     counters.add(COUNTER.connectionsMoved, 1)
     return descriptor
+  }
+
+  /** Lifts the limits on the size and the time of a connection's first requests. */
+  trust(connection: Connection): void {
+    connection.isTrusted = true
+    this.#options.output.trust(connection.number)
+  }
+
+  /** A response has been queued, which may have been a step of the connection's login. */
+  followLogin(connection: Connection): void {
+    const login = connection.login!
+    if (connection.isClosed) return
+    if (login.hasFailed) this.close(connection)
+    else if (login.expectsRawToken) this.#options.output.expectToken(connection.number)
+    else if (login.isComplete && !connection.isTrusted) this.trust(connection)
   }
 
   close(connection: Connection): void {

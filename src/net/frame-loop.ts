@@ -7,20 +7,11 @@ import type { Call } from '../api/call.ts'
 import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
 import type { Clock } from '../lib/env.ts'
-import { fromWords } from '../lib/int64.ts'
 import { List, removeFirst } from '../lib/list.ts'
 import type { Arena, ArenaView } from '../memory/arena.ts'
 import { Pieces } from '../memory/pieces.ts'
 import {
   CLOSED_BY_PEER,
-  COUNTER_COLD_READ_BYTES,
-  COUNTER_COLD_READS,
-  COUNTER_COPIED_OUTPUT_BYTES,
-  COUNTER_MOVED_INPUT_BYTES,
-  COUNTER_RECEIVED_BYTES,
-  COUNTER_SENDFILE_BYTES,
-  COUNTER_SENT_BYTES,
-  COUNTER_TICKS,
   COUNTER_WORDS,
   EVENT_CLOSED,
   EVENT_FRAME,
@@ -36,11 +27,12 @@ import {
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { ErrorCounts } from '../observe/error-counts.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
+import type { Sessions } from '../security/sessions.ts'
 import type { ShardState } from '../shard/reports/shard-state.ts'
 import type { Shard } from '../shard/shard.ts'
 import { responseHeaderVersion } from '../wire/generated/apis.ts'
 import { ResponseHeader, writeResponseHeader } from '../wire/request-header.ts'
-import { BrokerConnections } from './broker-connections.ts'
+import { BrokerConnections, type LinkSecurity } from './broker-connections.ts'
 import { logClosed } from './closed-reason.ts'
 import type { Connection } from './connection.ts'
 import type { ConnectionLimits } from './connection-limits.ts'
@@ -49,8 +41,10 @@ import { Connections } from './connections.ts'
 import { Leases } from './leases.ts'
 import { LongFrames } from './long-frames.ts'
 import { NoMemoryError, Output } from './output.ts'
+import { publishReactorCounters } from './reactor-counters.ts'
 import { ReceiveWindow } from './receive-window.ts'
 import type { Requests } from './requests.ts'
+import { Throttles } from './throttles.ts'
 
 /** A timer of the stand-in may fire this much early. */
 const TIMER_SLACK_MS = 2
@@ -79,6 +73,9 @@ export interface FrameLoopOptions {
   clientId: string
   requestTimeoutMs: number
   log: LimitedLog
+  /** Without them, every listener and every connection to another broker is plaintext. */
+  sessions?: Sessions
+  linkSecurity?: LinkSecurity
   /** Returns a shard's number of connections. Absent if there is only one shard. */
   openCountOf?: (shard: number) => number
   /** A connection has ended, and no longer counts towards its address's limit. */
@@ -115,6 +112,7 @@ export class FrameLoop {
   #onSettled: (() => void) | null = null
   #shard: Shard | null = null
   #requests: Requests | null = null
+  #throttles!: Throttles
   #armedMs = Number.POSITIVE_INFINITY
   /** Frames wait for memory. */
   #isShort = false
@@ -144,6 +142,7 @@ export class FrameLoop {
       resolveName: options.native.resolveName,
       clock: options.clock,
       log,
+      security: options.linkSecurity ?? { tls: null, login: null },
       wake: () => this.#wakeSelf(),
     })
     const tables = {
@@ -173,6 +172,8 @@ export class FrameLoop {
       shardIndex,
       loop: this,
       listenerNames: options.listenerNames,
+      native,
+      sessions: options.sessions ?? null,
       reactor: this.#reactor,
       output: this.#output,
       counters,
@@ -191,6 +192,15 @@ export class FrameLoop {
   attach(shard: Shard, requests: Requests): void {
     this.#shard = shard
     this.#requests = requests
+    const { clock, counters } = this.#options
+    const onUnmuted = (connection: Connection) => this.#unblocked.push(connection)
+    this.#throttles = new Throttles({
+      quotas: requests.quotas,
+      clock,
+      counters,
+      onMuted: (each) => this.#pause(each),
+      onUnmuted,
+    })
   }
 
   /** The remote address and port, for a log line. */
@@ -213,6 +223,7 @@ export class FrameLoop {
 
   close(): void {
     this.#isClosed = true
+    this.links.close()
     this.#reactor.close()
   }
 
@@ -269,6 +280,7 @@ export class FrameLoop {
       shard.sleep.awake(shardIndex)
       const nowMs = clock.nowMs()
       shard.beginTick(nowMs)
+      this.#throttles.beginTick(nowMs)
       this.#handleEvents(eventCount)
       // A timer that was due has fired, or is about to. It is armed again if its deadline still applies.
       if (this.#armedMs <= nowMs + TIMER_SLACK_MS) this.#armedMs = Number.NaN
@@ -281,9 +293,10 @@ export class FrameLoop {
       const isServed = this.#longFrames.serve(nowMs)
       this.#isShort = !this.#window.refill() || !isServed || !isLinkServed
       if (this.#isShort) this.#relieve(shard, nowMs)
-      this.#count()
+      publishReactorCounters(this.#counters, shard.counters)
       if (this.#options.log.hasLeftOut) this.#options.log.logLeftOut(nowMs)
       this.#flush()
+      this.#throttles.endTick(nowMs)
       if (this.#moves !== null) this.#moveOne(shard, this.#moves)
       if (this.#onSettled !== null && shard.isQuiet) this.#onSettled()
       shard.sleep.fallAsleep(shardIndex)
@@ -329,13 +342,16 @@ export class FrameLoop {
     this.#options.counters.add(COUNTER.frames, 1)
     if (connection.deferred.length > 0 || !this.#mayBegin(connection, offset)) {
       connection.deferred.push(this.#setAside(offset, length), length, this.nowMicros())
-      if (!connection.isPaused && !connection.isClosed && !connection.isEnding) {
-        connection.isPaused = true
-        this.#output.pause(connection.number)
-      }
+      this.#pause(connection)
       return
     }
     this.#begin(connection, offset, length, this.nowMicros())
+  }
+
+  #pause(connection: Connection): void {
+    if (connection.isPaused || connection.isClosed || connection.isEnding) return
+    connection.isPaused = true
+    this.#output.pause(connection.number)
   }
 
   /** Copies a short deferred frame out of its receive block, which it would otherwise keep from being reused. */
@@ -349,10 +365,11 @@ export class FrameLoop {
   }
 
   /** Responses leave in order, so a request that needs the connection to itself loses nothing by waiting for earlier ones. */
-  #mayBegin({ exclusive, inFlight, inFlightBytes }: Connection, offset: number): boolean {
+  #mayBegin({ exclusive, inFlight, inFlightBytes, isMuted, isTrusted }: Connection, offset: number): boolean {
     const { requestsMax, requestBytesMax } = this.#options.limits
+    if (isMuted) return false
     if (inFlight === 0) return true
-    if (exclusive !== null || inFlight >= requestsMax || inFlightBytes >= requestBytesMax) return false
+    if (exclusive !== null || !isTrusted || inFlight >= requestsMax || inFlightBytes >= requestBytesMax) return false
     return brokerApis.hot.has(this.#options.arena.view.getInt16(offset))
   }
 
@@ -361,12 +378,12 @@ export class FrameLoop {
     connection.arrivedAt = arrivedAt
     const isWanted = !connection.isClosed && !connection.isClosing && !this.#isStopping
     if (isWanted) {
-      const isBegun = this.#requests!.begin(connection, offset, length, this.#hasRequestRoom())
-      if (!isBegun) this.connections.close(connection)
-      else if (!connection.isTrusted) {
-        connection.isTrusted = true
-        this.#output.trust(connection.number)
-      }
+      const requests = this.#requests!
+      const startedMs = this.#throttles.isActive ? this.#options.clock.nowMs() : -1
+      if (!requests.begin(connection, offset, length, this.#hasRequestRoom())) this.connections.close(connection)
+      else if (!connection.isTrusted && connection.login === null) this.connections.trust(connection)
+      if (startedMs >= 0 && requests.charged !== null)
+        this.#throttles.onBegun(connection, requests.charged, requests.apiKey, startedMs)
     }
     arena.release(arena.blockOf(offset))
   }
@@ -389,7 +406,7 @@ export class FrameLoop {
       this.connections.forgetIfIdle(connection)
       const { requestsMax, requestBytesMax } = this.#options.limits
       const isLight = connection.inFlight <= requestsMax / 2 && connection.inFlightBytes <= requestBytesMax / 2
-      const isCalm = deferred.length === 0 && isLight
+      const isCalm = deferred.length === 0 && isLight && !connection.isMuted
       if (connection.isPaused && isCalm && !connection.isClosed && !connection.isEnding) {
         connection.isPaused = false
         this.#output.resume(connection.number)
@@ -411,7 +428,11 @@ export class FrameLoop {
     this.#relieveAtMs = nowMs + SHORT_RETRY_MS
     shard.relieveMemory()
     shard.channels.publish()
-    if (nowMs >= this.#evictAtMs) this.connections.hurry(this.nowMicros() - LIMITS.slowReaderMs * 1000)
+    if (nowMs >= this.#evictAtMs) {
+      this.connections.hurry(this.nowMicros() - LIMITS.slowReaderMs * 1000)
+      // A muted connection may hold memory for its next requests. Their use is charged, so its next pause is longer.
+      this.#throttles.unmuteDue(Number.POSITIVE_INFINITY)
+    }
     this.evictSlowReaders(nowMs)
   }
 
@@ -435,9 +456,11 @@ export class FrameLoop {
     try {
       output.begin(connection.number, call.apiKey)
       this.#header.correlationId = call.correlationId
-      writeResponseHeader(output, responseHeaderVersion(call.apiKey, call.apiVersion), this.#header)
+      if (call.hasHeader) writeResponseHeader(output, responseHeaderVersion(call.apiKey, call.apiVersion), this.#header)
       call.encode(output)
-      if (output.finish(token)) {
+      const isLent = output.finish(token)
+      if (this.#throttles.isActive && !call.isExempt) this.#throttles.muteIfOver(connection, call.caller!, call.apiKey)
+      if (isLent) {
         this.#leases.lend(token, call, connection, this.#options.clock.nowMs())
         return
       }
@@ -474,6 +497,7 @@ export class FrameLoop {
     this.#shard!.histograms.observeRequest(apiKey, arrivedAt, begunAt, readyAt, this.nowMicros())
     connection.home.onServed(call.shard, call.costBytes)
     call.finish(true)
+    if (connection.login !== null) this.connections.followLogin(connection)
     this.#moves?.onResponse(connection)
   }
 
@@ -487,6 +511,7 @@ export class FrameLoop {
   #onClosed(connection: Connection, reason: number, detail: number): void {
     const { log, limits } = this.#options
     logClosed(log, connection, reason, detail, limits.frameBytesMax)
+    this.#throttles.forget(connection)
     // A client may close its side after its last requests. Only calls that wait for more records are cancelled.
     if (reason === CLOSED_BY_PEER) {
       connection.isEnding = true
@@ -532,6 +557,7 @@ export class FrameLoop {
   #waitMs(): number {
     let deadlineMs = this.#shard?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY
     deadlineMs = Math.min(deadlineMs, this.links.nextDeadlineMs())
+    if (this.#shard !== null) deadlineMs = Math.min(deadlineMs, this.#throttles.nextDeadlineMs())
     // Other threads release their holds silently, so the loop polls while memory is short.
     if (this.#isShort) deadlineMs = Math.min(deadlineMs, this.#relieveAtMs)
     if (deadlineMs === this.#armedMs) return WAIT_UNCHANGED
@@ -541,20 +567,5 @@ export class FrameLoop {
     if (waitMs <= TIMER_MS_MAX) return waitMs
     this.#armedMs = Number.NaN
     return TIMER_MS_MAX
-  }
-
-  #count(): void {
-    const { counters } = this.#shard!
-    const words = this.#counters
-    counters.set(COUNTER.ticks, words[COUNTER_TICKS]! >>> 0)
-    counters.set(COUNTER.receivedBytes, fromWords(words[COUNTER_RECEIVED_BYTES]!, words[COUNTER_RECEIVED_BYTES + 1]!))
-    counters.set(COUNTER.sentBytes, fromWords(words[COUNTER_SENT_BYTES]!, words[COUNTER_SENT_BYTES + 1]!))
-    counters.set(COUNTER.sendfileBytes, fromWords(words[COUNTER_SENDFILE_BYTES]!, words[COUNTER_SENDFILE_BYTES + 1]!))
-    counters.set(COUNTER.coldReads, words[COUNTER_COLD_READS]! >>> 0)
-    counters.set(COUNTER.coldReadBytes, fromWords(words[COUNTER_COLD_READ_BYTES]!, words[COUNTER_COLD_READ_BYTES + 1]!))
-    const movedInputBytes = fromWords(words[COUNTER_MOVED_INPUT_BYTES]!, words[COUNTER_MOVED_INPUT_BYTES + 1]!)
-    counters.set(COUNTER.movedInputBytes, movedInputBytes)
-    const copiedOutputBytes = fromWords(words[COUNTER_COPIED_OUTPUT_BYTES]!, words[COUNTER_COPIED_OUTPUT_BYTES + 1]!)
-    counters.set(COUNTER.copiedOutputBytes, copiedOutputBytes)
   }
 }

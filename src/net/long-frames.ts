@@ -11,6 +11,8 @@ import type { Arena } from '../memory/arena.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
 import type { Connection } from './connection.ts'
 
+const STRANGERS_MAX = 4
+
 interface Need {
   readonly connection: Connection
   readonly length: number
@@ -28,6 +30,8 @@ export interface LongFramesHost {
 export class LongFrames {
   readonly #host: LongFramesHost
   #needs: Need[] = []
+  /** The connections that got blocks before their login. */
+  #strangers: Connection[] = []
 
   constructor(host: LongFramesHost) {
     this.#host = host
@@ -37,7 +41,7 @@ export class LongFrames {
   enqueue(connection: Connection, length: number, key: number, nowMs: number): void {
     const apiKey = key >> 16
     const apiVersion = (key << 16) >> 16
-    if (connection.isTrusted || brokerApis.serves(apiKey, apiVersion)) {
+    if (connection.isTrusted || connection.login !== null || brokerApis.serves(apiKey, apiVersion)) {
       connection.awaitsMemory = true
       this.#needs.push({ connection, length, deadlineMs: nowMs + LIMITS.longRequestWaitMsMax })
       return
@@ -60,6 +64,11 @@ export class LongFrames {
         need.deadlineMs = nowMs + LIMITS.longRequestWaitMsMax
         return true
       }
+      if (!connection.isTrusted && connection.login !== null) {
+        // A request that was sent right behind a login waits for its end.
+        if (connection.inFlight > 0 || connection.deferred.length > 0) return true
+        if (!this.#admitStranger(connection, length)) return false
+      }
       const offset = isOut ? -1 : this.#host.arena.allocate(length)
       if (offset >= 0) {
         connection.awaitsMemory = false
@@ -74,5 +83,25 @@ export class LongFrames {
       return false
     })
     return !isOut
+  }
+
+  /** Before its login a connection gets blocks only for a token, and only a few connections do at a time. */
+  #admitStranger(connection: Connection, length: number): boolean {
+    this.#strangers = this.#strangers.filter(
+      (each) => each !== connection && !each.isTrusted && !each.isClosed && !each.isEnding,
+    )
+    const isTooLong = length > connection.login!.frameBytesMax
+    if (!isTooLong && this.#strangers.length < STRANGERS_MAX) {
+      this.#strangers.push(connection)
+      return true
+    }
+    const why = isTooLong ? 'is longer than sasl.server.max.receive.size' : 'finds no memory'
+    this.#host.log.write(
+      'warn',
+      () => ({ peer: connection.peer }),
+      `a request of ${length} bytes before a login ${why}: the connection is closed`,
+    )
+    this.#host.close(connection)
+    return false
   }
 }

@@ -14,6 +14,7 @@ import {
   SEND_BYTES,
   SEND_CLOSE,
   SEND_EVICT,
+  SEND_EXPECT_TOKEN,
   SEND_FILE,
   SEND_FORGET,
   SEND_LEASED,
@@ -32,8 +33,8 @@ const SIZE_BYTES = 4
 const ROOM_MIN = 64 << 10
 /** The rows that one response may take: a fetch's slices (api/01-fetch.ts), and the bytes between them. */
 const ROWS_SPARE = 8192
-/** The commands that one connection may get between two flushes: one of each kind. */
-const COMMANDS_PER_CONNECTION = 7
+/** The commands that one connection may get between two flushes: one of each kind, and a second pause. */
+const COMMANDS_PER_CONNECTION = 9
 
 export class NoMemoryError extends Error {
   override name = 'NoMemoryError'
@@ -140,6 +141,10 @@ export class Output extends Writer {
 
   trust(connection: number): void {
     this.#command(SEND_TRUST, connection, 0)
+  }
+
+  expectToken(connection: number): void {
+    this.#command(SEND_EXPECT_TOKEN, connection, 0)
   }
 
   /** Closes the connection if none of its output has been sent for `ms`. */

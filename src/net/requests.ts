@@ -10,14 +10,20 @@ import type { Call } from '../api/call.ts'
 import { CallPool } from '../api/call-pool.ts'
 import { ColdCall } from '../api/cold-call.ts'
 import type { Gate } from '../api/gate.ts'
+import { isClusterAllowed, silently } from '../api/permissions.ts'
 import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
+import { Operation } from '../model/acl.ts'
 import type { Caller } from '../model/caller.ts'
+import { ErrorCode } from '../model/error-codes.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
+import type { Quotas } from '../quota/quotas.ts'
 import type { Shard } from '../shard/shard.ts'
 import { DecodeError } from '../wire/errors.ts'
 import { produceApi, readProduceRequest } from '../wire/generated/00-produce.ts'
 import { fetchApi, readFetchRequest } from '../wire/generated/01-fetch.ts'
+import { saslHandshakeApi } from '../wire/generated/17-sasl-handshake.ts'
+import { saslAuthenticateApi } from '../wire/generated/36-sasl-authenticate.ts'
 import { Reader } from '../wire/reader.ts'
 import { RequestHeader, readRequestHeader, shownClientId } from '../wire/request-header.ts'
 import type { Writer } from '../wire/writer.ts'
@@ -52,6 +58,13 @@ const KEPT_CALLS = { callsMax: LIMITS.callsKeptMax, bytesMax: LIMITS.callBytesKe
 /** The limit on a client id in a log line. */
 const SHOWN_CHARACTERS_MAX = 100
 
+/** Brokers send these too: OffsetForLeaderEpoch, AddPartitionsToTxn and WriteTxnMarkers. By key, the first such version. */
+const OF_BROKERS: ReadonlyMap<number, number> = new Map([
+  [23, 0],
+  [24, 4],
+  [27, 0],
+])
+
 /** The control thread could not decode the request. */
 export class MalformedRequestError extends Error {
   override name = 'MalformedRequestError'
@@ -70,6 +83,8 @@ export class Requests {
   /** The frame size and the decode budget of the current request. */
   #frameBytes = 0
   #budgetBytes = 0
+  /** The caller whose quotas apply to the request that has just begun; null if none do. */
+  charged: Caller | null = null
 
   constructor({ shard, cold, gate, log }: RequestsOptions) {
     this.#shard = shard
@@ -80,6 +95,15 @@ export class Requests {
     this.#produces = new CallPool(() => new ProduceCall(this.#produces, gate), KEPT_CALLS)
     this.#fetches = new CallPool(() => new FetchCall(this.#fetches, gate), KEPT_CALLS)
     this.#reader = new Reader(shard.names, shard.topicIds)
+  }
+
+  get quotas(): Quotas {
+    return this.#gate.quotas
+  }
+
+  /** The API key of the request that has just begun. */
+  get apiKey(): number {
+    return this.#header.requestApiKey
   }
 
   /**
@@ -93,11 +117,15 @@ export class Requests {
     this.#budgetBytes = connection.isTrusted ? LIMITS.requestDecodeBytesMax : LIMITS.firstRequestDecodeBytesMax
     reader.reset(arena.bytes, arena.view, offset, offset + length, this.#budgetBytes)
     const header = this.#header
+    this.charged = null
+    if (connection.login?.expectsRawToken)
+      return hasRoom && this.#beginRawToken(connection, reader.bytes.slice(offset, offset + length))
     try {
       readRequestHeader(reader, header)
       if (!hasRoom) return this.#reject(connection, 'millrace.shard.request.bytes.max are in flight')
       const caller = this.#gate.authenticate(connection.session, brokerApis, reader, header)
-      if (caller === null) return this.#rejectVersion(connection)
+      // The audit log has the reason why a login has failed.
+      if (caller === null) return !connection.login?.hasFailed && this.#rejectVersion(connection)
       this.#start(connection, caller, arena.blockOf(offset))
       if (!connection.isIntroduced) this.#introduce(connection)
       return true
@@ -138,6 +166,7 @@ export class Requests {
     }
     this.#charge(call)
     connection.add(call)
+    this.charged = caller
     call.start(this.#shard.produces)
   }
 
@@ -157,7 +186,8 @@ export class Requests {
     }
     this.#charge(call, call.partBytes(this.#shard.fetches))
     connection.add(call)
-    call.start(this.#shard.fetches)
+    const isExempt = call.start(this.#shard.fetches)
+    if (!isExempt) this.charged = caller
   }
 
   #beginCold(connection: Connection, caller: Caller): void {
@@ -169,6 +199,8 @@ export class Requests {
     call.apiVersion = apiVersion
     call.correlationId = correlationId
     call.caller = caller
+    call.isExempt = this.#isExempt(connection, request)
+    if (!call.isExempt) this.charged = caller
     this.#charge(call)
     connection.exclusive = call
     connection.add(call)
@@ -181,6 +213,35 @@ export class Requests {
         this.#log.write('warn', () => fields, `${error.message}: the connection is closed`)
       } else this.#log.write('error', () => ({ err: error, ...fields }), 'a request could not be handled')
     })
+  }
+
+  /** No quota applies to a login, or to a broker's request. */
+  #isExempt({ login }: Connection, { apiKey, apiVersion, caller }: ColdRequest): boolean {
+    if (login?.isComplete === false || apiKey === saslHandshakeApi.key || apiKey === saslAuthenticateApi.key)
+      return true
+    const context = silently({ authorizer: this.#gate.authorizerOf(apiKey), caller })
+    return (
+      apiVersion >= (OF_BROKERS.get(apiKey) ?? Number.POSITIVE_INFINITY) &&
+      isClusterAllowed(context, Operation.ClusterAction)
+    )
+  }
+
+  /** After SaslHandshake version 0 a token has no header, and neither has its response. A failure only closes the connection. */
+  #beginRawToken(connection: Connection, token: Uint8Array): boolean {
+    const login = connection.login!
+    if (!login.admits(saslAuthenticateApi.key, true, token.length)) return false
+    const call = Object.assign(new ColdCall(), { apiKey: saslAuthenticateApi.key, hasHeader: false, isExempt: true })
+    const response = login.authenticate(token).then(({ errorCode, authBytes }) => {
+      call.mustClose = errorCode !== ErrorCode.None
+      return (writer: Writer) => writer.writeRaw(authBytes)
+    })
+    this.#charge(call)
+    connection.exclusive = call
+    connection.add(call)
+    call.start(response, (error) =>
+      this.#log.write('error', () => ({ err: error }), 'a SASL token could not be handled'),
+    )
+    return true
   }
 
   /** This is logged as a warning: such a client does not work, and its own log seldom says why. */

@@ -64,6 +64,16 @@ export const COUNTER_NAMES = [
   'cleanerWrittenBytes',
   /** The bytes of the requests that shards passed to the control thread, which sees nothing else of what clients send. */
   'controlRequestBytes',
+  'tlsHandshakes',
+  'tlsHandshakeFailures',
+  /** The SASL logins, re-authentications included. */
+  'logins',
+  'loginFailures',
+  /** The operations that the authorizer has denied. One request may have several. */
+  'deniedRequests',
+  /** The pauses that quotas have imposed, and their total length. */
+  'throttledRequests',
+  'throttledMs',
 ] as const
 
 export type CounterName = (typeof COUNTER_NAMES)[number]

@@ -4,7 +4,13 @@
 //   SCRAM-SHA-256=[name=alice,password=alice-secret]
 //   SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",saltedpassword="YCE="]
 import { pbkdf2Sync } from 'node:crypto'
-import { ITERATIONS_MAX, ITERATIONS_MIN, SCRAM_MECHANISMS, type ScramMechanism, scramMechanism } from '../model/scram.ts'
+import {
+  ITERATIONS_MAX,
+  ITERATIONS_MIN,
+  SCRAM_MECHANISMS,
+  type ScramMechanism,
+  scramMechanism,
+} from '../model/scram.ts'
 import type { UserScramCredentialRecord } from '../wire/generated/metadata-records.ts'
 import { keysOf, printable, RANDOM_BYTES } from './scram.ts'
 
@@ -16,7 +22,10 @@ export class ScramError extends Error {
   override name = 'ScramError'
 }
 
-export function parseScramCredential(text: string, randomBytes: (count: number) => Uint8Array): UserScramCredentialRecord {
+export function parseScramCredential(
+  text: string,
+  randomBytes: (count: number) => Uint8Array,
+): UserScramCredentialRecord {
   const [, mechanismName = '', inner] = /^\s*([^=]*)=\[(.*)\]\s*$/s.exec(text) ?? []
   if (inner === undefined) throw new ScramError('it is not MECHANISM=[name=…,password=…]')
   const mechanism = scramMechanism(mechanismName)

@@ -7,7 +7,12 @@ import type { ScramKeys, ScramMechanism } from '../model/scram.ts'
 export const RANDOM_BYTES = 16
 
 /** It takes milliseconds, so it runs on Node's thread pool. */
-export function saltPassword({ hash, keyBytes }: ScramMechanism, password: string, salt: Uint8Array, iterations: number): Promise<Buffer> {
+export function saltPassword(
+  { hash, keyBytes }: ScramMechanism,
+  password: string,
+  salt: Uint8Array,
+  iterations: number,
+): Promise<Buffer> {
   return promisify(pbkdf2)(password, salt, iterations, keyBytes, hash)
 }
 
@@ -19,9 +24,16 @@ export function digestOf({ hash }: ScramMechanism, bytes: Uint8Array): Buffer {
   return createHash(hash).update(bytes).digest()
 }
 
-export function keysOf(mechanism: ScramMechanism, saltedPassword: Uint8Array): Pick<ScramKeys, 'storedKey' | 'serverKey'> & { clientKey: Uint8Array } {
+export function keysOf(
+  mechanism: ScramMechanism,
+  saltedPassword: Uint8Array,
+): Pick<ScramKeys, 'storedKey' | 'serverKey'> & { clientKey: Uint8Array } {
   const clientKey = hmacOf(mechanism, saltedPassword, 'Client Key')
-  return { clientKey, storedKey: digestOf(mechanism, clientKey), serverKey: hmacOf(mechanism, saltedPassword, 'Server Key') }
+  return {
+    clientKey,
+    storedKey: digestOf(mechanism, clientKey),
+    serverKey: hmacOf(mechanism, saltedPassword, 'Server Key'),
+  }
 }
 
 export function xor(one: Uint8Array, other: Uint8Array): Buffer {

@@ -2,7 +2,10 @@
 //
 // A request allocates nothing here unless the client id or the principal has changed. A very long client id is never cached, so that an
 // idle connection holds little memory.
+
+import { javaAddress } from '../lib/ip-address.ts'
 import { ANONYMOUS, type Caller } from '../model/caller.ts'
+import type { Login, LoginResult } from '../sasl/server/login.ts'
 import { sameBytes } from '../wire/intern.ts'
 import type { Reader } from '../wire/reader.ts'
 import type { RequestHeader } from '../wire/request-header.ts'
@@ -10,17 +13,26 @@ import type { RequestHeader } from '../wire/request-header.ts'
 const CACHED_ID_BYTES_MAX = 256
 
 export class Session {
-  /** Every listener is plaintext, so every client is anonymous. */
+  /** A client is anonymous unless a certificate or a login names it. */
   principal = ANONYMOUS
+  /** It is null on a listener without SASL. */
+  login: Login | null = null
+  #isByToken = false
   /** As Kafka shows it: "/127.0.0.1". */
   readonly clientHost: string
-  readonly #listenerName: string
+  readonly listenerName: string
   /** The last caller, and the encoded form of its client id. */
   #cached: { readonly caller: Caller; readonly clientId: DataView } | null = null
 
   constructor(listenerName: string, address: string) {
-    this.clientHost = `/${address}`
-    this.#listenerName = listenerName
+    this.clientHost = `/${javaAddress(address)}`
+    this.listenerName = listenerName
+  }
+
+  become({ principal, isByToken }: LoginResult): void {
+    this.principal = principal
+    this.#isByToken = isByToken
+    this.#cached = null
   }
 
   /** The caller of the request whose header was just read. */
@@ -34,7 +46,8 @@ export class Session {
       principal: this.principal,
       clientId: length === 0 ? '' : reader.textAt(clientIdOffset, length),
       clientHost: this.clientHost,
-      listenerName: this.#listenerName,
+      listenerName: this.listenerName,
+      ...(this.#isByToken && { isByToken: true }),
     }
     if (length <= CACHED_ID_BYTES_MAX) {
       const clientId = new DataView(new ArrayBuffer(length))

@@ -7,6 +7,7 @@ import { createDescriptorHoldsMemory } from '../memory/descriptor-holds.ts'
 import { createCountersMemory } from '../observe/counters.ts'
 import { createErrorCountsMemory } from '../observe/error-counts.ts'
 import { createHistogramsMemory } from '../observe/histograms.ts'
+import { createBudgetsMemory } from '../quota/budgets.ts'
 import { createRingMemory } from '../ring/descriptor.ts'
 import { createSleepMemory } from '../ring/sleep.ts'
 
@@ -29,6 +30,8 @@ export interface SharedMemory {
   histograms: SharedArrayBuffer
   /** The counts of closed connections, by the slot of the client's address (net/address-counts.ts). */
   addresses: SharedArrayBuffer
+  /** The use of client quotas (quota/budgets.ts). */
+  budgets: SharedArrayBuffer
   /** Each thread's doorbell + 1, or 0 before it has one. */
   doorbells: SharedArrayBuffer
 }
@@ -61,6 +64,7 @@ export function createSharedMemory(
     errors: createErrorCountsMemory(threads),
     histograms: createHistogramsMemory(shards),
     addresses: new SharedArrayBuffer(LIMITS.addressesMax * 4),
+    budgets: createBudgetsMemory(),
     doorbells: new SharedArrayBuffer(threads * 4),
   }
 }

@@ -13,6 +13,7 @@ import type { BrokersImage } from '../../src/metadata/brokers.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ANONYMOUS } from '../../src/model/caller.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { noQuotas } from '../../src/quota/quotas.ts'
 import { type Authorizer, allowAll } from '../../src/security/authorizer.ts'
 import { Routes } from '../../src/storage/routes.ts'
 import { FetchResponse, readFetchResponse } from '../../src/wire/generated/01-fetch.ts'
@@ -60,7 +61,8 @@ class World implements FetchContext {
   held = 0
   readonly resuming: FetchCall[] = []
   readonly pool: CallPool<FetchCall> = new CallPool(
-    () => new FetchCall(this.pool, new Gate(this.authorizer, () => this.throttleTimeMs)),
+    () =>
+      new FetchCall(this.pool, new Gate(this.authorizer, { ...noQuotas, throttleTimeMs: () => this.throttleTimeMs })),
     {
       callsMax: 10,
       bytesMax: 1 << 20,

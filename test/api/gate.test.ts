@@ -4,6 +4,7 @@ import { Gate, openGate } from '../../src/api/gate.ts'
 import { brokerApis, controllerApis } from '../../src/api/table.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { noQuotas } from '../../src/quota/quotas.ts'
 import { allowAll } from '../../src/security/authorizer.ts'
 import { Session } from '../../src/security/session.ts'
 import { Reader } from '../../src/wire/reader.ts'
@@ -29,7 +30,10 @@ test('only served versions get a caller, and ApiVersions in any version', () => 
 })
 
 test('the gate sets the throttle time, also in a response from a coordinator', async () => {
-  const gate = new Gate(allowAll, ({ clientId }, apiKey) => (clientId === 'shop' ? 100 + apiKey : 0))
+  const gate = new Gate(allowAll, {
+    ...noQuotas,
+    throttleTimeMs: ({ clientId }, apiKey) => (clientId === 'shop' ? 100 + apiKey : 0),
+  })
   const groups = { send: async () => ({ response: { throttleTimeMs: 0, errorCode: 0 }, error: null }) } as never
   const request = { groupId: 'team', generationId: 1, memberId: 'm', groupInstanceId: null }
   const response = await gate.serve(heartbeat, request, shardContext(new MetadataImage(), { groups }))

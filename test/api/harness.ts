@@ -18,6 +18,7 @@ import type { ControllerSettings } from '../../src/controller/state.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { randomUuid } from '../../src/model/uuid.ts'
+import { noQuotas } from '../../src/quota/quotas.ts'
 import { allowAll } from '../../src/security/authorizer.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { Reader } from '../../src/wire/reader.ts'
@@ -151,6 +152,10 @@ export async function controlContext(
     clusterId: 'test',
     submit: (type, command) => plane.submit(type, command),
     newUuid: () => randomUuid((count) => env.random.bytes(count)),
+    wallMs: () => env.clock.wallMs(),
+    hasAuthorizer: false,
+    quotas: noQuotas,
+    tokens: null,
     producerIds: new ProducerIdPool(() => plane.submit('allocate-producer-ids', { brokerId: 1, brokerEpoch })),
     brokerConfigs: [],
     internalTopics: new Map(),

@@ -15,7 +15,6 @@ import type { ControlApi, ShardApi } from '../../src/api/define-api.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { parseScramCredential } from '../../src/sasl/scram-credentials.ts'
-import { scramRecord } from '../../src/security/scram-records.ts'
 import type { ElectLeadersResponse } from '../../src/wire/generated/43-elect-leaders.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { client, controlContext, controlOf, imageOf, shardContext, versionsOf } from './harness.ts'
@@ -102,7 +101,7 @@ describe('without an authorizer', () => {
 test('users that the cluster was formatted with are described', async () => {
   const image = new MetadataImage()
   const credential = parseScramCredential('SCRAM-SHA-512=[name=alice,password=a]', (count) => new Uint8Array(count))
-  image.apply({ offset: 0, epoch: 1, records: [scramRecord(credential)] })
+  image.apply({ offset: 0, epoch: 1, records: [credential] })
   const call = client(describeUserScramCredentials)
   const alice = { user: 'alice', errorCode: 0, credentialInfos: [{ mechanism: 2, iterations: 4096 }] }
   const { results } = await call(0, { users: null }, { ...context, image })

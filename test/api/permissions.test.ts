@@ -1,13 +1,13 @@
 // With an authorizer that denies: what each API checks, and what the client gets. Both are as in Apache Kafka.
 import { describe, expect, test } from 'vitest'
 import type { ColdApi } from '../../src/api/define-api.ts'
-import { brokerApis } from '../../src/api/table.ts'
+import { brokerApis, controllerApis } from '../../src/api/table.ts'
 import type { ApiError } from '../../src/controller/commands.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
 import type { Authorizer } from '../../src/security/authorizer.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
-import { controlContext, imageOf, serve, shardContext } from './harness.ts'
+import { caller, controlContext, imageOf, serve, shardContext } from './harness.ts'
 import { Strict } from './strict-authorizer.ts'
 
 const {
@@ -41,7 +41,12 @@ async function handle(key: number, request: object, authorizer: Authorizer, coor
           takeProducerId: async () => 0,
           apiVersion: api.maxVersion,
         })
-      : await controlContext({ authorizer, image, apiVersion: api.maxVersion })
+      : await controlContext({
+          authorizer,
+          image,
+          apiVersion: api.maxVersion,
+          caller: { ...caller, principal: 'User:alice' },
+        })
   return serve(api, request, context)
 }
 
@@ -126,7 +131,7 @@ const cases: Record<number, [request: object, checks: string[], response: object
   ],
   22: [
     { transactionalId: null, producerId: -1, producerEpoch: -1 },
-    ['IdempotentWrite Cluster kafka-cluster', 'Write Topic of any name'],
+    ['Write Topic of any name', 'IdempotentWrite Cluster kafka-cluster'],
     { ...denied(CLUSTER), producerId: -1 },
   ],
   23: [
@@ -212,6 +217,17 @@ const cases: Record<number, [request: object, checks: string[], response: object
     ['Describe TransactionalId pay'],
     { transactionStates: [{ transactionalId: 'pay', ...denied(TRANSACTIONAL_ID), topics: [] }] },
   ],
+  38: [
+    { ownerPrincipalType: 'User', ownerPrincipalName: 'bob', renewers: [], maxLifetimeMs: -1 },
+    ['CreateTokens User User:bob'],
+    denied(ErrorCode.DelegationTokenAuthorizationFailed),
+  ],
+  49: [{ entries: [{ entity: [], ops: [] }] }, ['AlterConfigs Cluster kafka-cluster'], { entries: [denied(CLUSTER)] }],
+  51: [
+    { deletions: [{ name: 'bob' }], upsertions: [] },
+    ['Alter Cluster kafka-cluster'],
+    { results: [denied(CLUSTER)] },
+  ],
   74: [{ resourceTypes: [] }, ['DescribeConfigs Cluster kafka-cluster'], { ...denied(CLUSTER), configResources: [] }],
   75: [
     { topics: [{ name: 'orders' }], responsePartitionLimit: 10, cursor: null },
@@ -232,9 +248,18 @@ describe('an authorizer that denies everything', () => {
     expect(authorizer.asked).toEqual(checks)
   })
 
-  test('is consulted by every API except those that are open to all or that filter a list', () => {
+  test('is consulted by every API except those that are open to all or that filter a list or go by ownership', () => {
     const others = [...brokerApis.cold.values()].filter(({ key }) => cases[key] === undefined)
-    expect(others.map(({ name }) => name).sort()).toEqual(['ApiVersions', 'ListGroups', 'ListTransactions'])
+    expect(others.map(({ name }) => name).sort()).toEqual([
+      ...['ApiVersions', 'DescribeDelegationToken', 'ExpireDelegationToken', 'ListGroups', 'ListTransactions'],
+      ...['RenewDelegationToken', 'SaslAuthenticate', 'SaslHandshake'],
+    ])
+  })
+
+  test('is consulted by the gate for every API that only the controller listener has', () => {
+    const own = [...controllerApis.cold.values()].filter((api) => brokerApis.cold.get(api.key) !== api)
+    const unguarded = [...own, ...controllerApis.quorum.values()].filter((api) => api.clusterOperation === undefined)
+    expect([own.length > 0, unguarded]).toEqual([true, []])
   })
 })
 

@@ -15,6 +15,7 @@ import { ANONYMOUS } from '../../src/model/caller.ts'
 import { Codec } from '../../src/model/codec.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { noQuotas } from '../../src/quota/quotas.ts'
 import { type Authorizer, allowAll } from '../../src/security/authorizer.ts'
 import { type PartitionRoute, Routes } from '../../src/storage/routes.ts'
 import { type ProduceRequest, ProduceResponse, readProduceResponse } from '../../src/wire/generated/00-produce.ts'
@@ -48,7 +49,8 @@ class World implements ProduceContext {
   readonly appends: Append[] = []
   readonly ready: Call[] = []
   readonly pool: CallPool<ProduceCall> = new CallPool(
-    () => new ProduceCall(this.pool, new Gate(this.authorizer, () => this.throttleTimeMs)),
+    () =>
+      new ProduceCall(this.pool, new Gate(this.authorizer, { ...noQuotas, throttleTimeMs: () => this.throttleTimeMs })),
     {
       callsMax: 10,
       bytesMax: 1 << 20,

@@ -1,4 +1,5 @@
-import { type Authorizer, Operation, ResourceType } from '../../src/security/authorizer.ts'
+import { Operation, ResourceType } from '../../src/model/acl.ts'
+import type { Authorizer } from '../../src/security/authorizer.ts'
 
 /** Allows only what is in `allowed`, and records each check, such as "Read Topic orders". */
 export class Strict implements Authorizer {

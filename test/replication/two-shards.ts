@@ -82,7 +82,13 @@ export class TwoShards {
       const unused = () => Promise.reject(new Error('a shard calls the control thread, and there is none here'))
       this.#shards.push(
         new ShardHandle(thread, {
-          ...{ handleRequest: unused, createTopics: unused, takeProducerId: unused, cleanLog: unused },
+          ...{
+            verifyJwt: unused,
+            handleRequest: unused,
+            createTopics: unused,
+            takeProducerId: unused,
+            cleanLog: unused,
+          },
           ...{ onApplied: ignore, onTimeTrusted: ignore, onDisk: ignore, onDirectoryLost: ignore },
           // These shards never restart, so nothing has to be stored.
           storeLogStarts: async () => undefined,
@@ -102,6 +108,7 @@ export class TwoShards {
         runEpoch: 1,
         settings,
         listenerNames: ['PLAINTEXT'],
+        tls: { listeners: {}, toBrokers: null, toControllers: null, http: null },
         shared,
         image: this.#image.copy(),
         recoveryPoints: [],

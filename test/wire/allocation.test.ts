@@ -121,7 +121,7 @@ test('passing the gate, once the session knows the client id', () => {
   const reader = readerOver(writer)()
   readRequestHeader(reader, header)
   const session = new Session('PLAINTEXT', '10.0.0.7')
-  const pass = () => openGate.throttleTimeMs(openGate.authenticate(session, brokerApis, reader, header)!, 0)
+  const pass = () => openGate.quotas.throttleTimeMs(openGate.authenticate(session, brokerApis, reader, header)!, 0)
   expect(openGate.authenticate(session, brokerApis, reader, header)?.clientId).toBe('shop')
   expect(allocatedBytesPerRun(pass)).toBeLessThan(NOTHING)
 })

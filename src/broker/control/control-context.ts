@@ -2,7 +2,7 @@
 //
 // Owner: the control thread.
 import type { ControlContext, PartitionName } from '../../api/define-api.ts'
-import { type Gate, openGate } from '../../api/gate.ts'
+import type { Gate } from '../../api/gate.ts'
 import { describeSettings } from '../../config/describe.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ApiError } from '../../controller/commands.ts'
@@ -12,8 +12,10 @@ import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { randomUuid } from '../../model/uuid.ts'
 import type { ChangeVotersResponse } from '../../raft/machine/quorum-messages.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
+import type { AuditLog } from '../../security/audit-log.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import { internalTopics } from '../internal-topics.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 /** The queries that admin requests send to the shards. */
@@ -27,20 +29,34 @@ export interface ControlContextOptions {
   readonly settings: Settings
   readonly plane: ControlPlane
   readonly directories: DataDirectories
+  readonly security: NodeSecurity
   /** Null on a node without shards. */
   readonly shards: ShardQueries | null
   readonly allocateProducerIds: Allocate
 }
 
 /** The context that all requests share, and the gate that they pass. */
-export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'serveForwarded'> & { readonly gate: Gate }
+export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'authorizer' | 'serveForwarded'> & {
+  readonly gate: Gate
+  readonly audit: AuditLog
+}
 
 export function controlContext(options: ControlContextOptions): SharedContext {
-  const { env, settings, plane, directories, shards, allocateProducerIds } = options
+  const { env, settings, plane, directories, security, shards, allocateProducerIds } = options
+  const { gate, audit, quotas, tokens: secrets } = security.thread
   const { nodeId, clusterId } = directories.metadata
   return {
-    gate: openGate,
-    authorizer: openGate.authorizer,
+    gate,
+    audit,
+    quotas,
+    hasAuthorizer: settings.security.authorizer !== null,
+    certificates: security.certificates,
+    tokens: secrets && {
+      secrets,
+      lifetimeMsMax: settings['delegation.token.max.lifetime.ms'],
+      renewalMs: settings['delegation.token.expiry.time.ms'],
+    },
+    wallMs: () => env.clock.wallMs(),
     image: plane.image,
     nodeId,
     clusterId,

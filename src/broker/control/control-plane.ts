@@ -20,6 +20,7 @@ import type { Env } from '../../lib/env.ts'
 import { nextTurn } from '../../lib/timers.ts'
 import { type MetadataBatch, MetadataImage } from '../../metadata/image.ts'
 import type { JudgedSettings } from '../../metadata/protections.ts'
+import { isSecurityRecord, SecurityImage } from '../../metadata/security.ts'
 import { loadSnapshot, type MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
@@ -99,6 +100,8 @@ export class ControlPlane {
   #dueMs = Number.POSITIVE_INFINITY
   /** The bootstrap records, for a cluster whose metadata log is still empty. */
   #firstRecords: readonly AnyMetadataRecord[] = []
+  /** The users of the local log, committed or not, or of the bootstrap records. */
+  #localUsers: SecurityImage | null = null
   /** Null on a node that is no controller. */
   #producerIds: ProducerIdMark | null = null
   #isRescued = false
@@ -162,6 +165,20 @@ export class ControlPlane {
     return this.#term !== null
   }
 
+  /** Whether the image has had all that the quorum has committed. */
+  get isCurrent(): boolean {
+    return this.#resolveCurrent === null
+  }
+
+  /**
+   * The users that may log in. Controllers must log in to each other before they have a quorum, and so before their images are current.
+   * Until then they go by what is on their own disks.
+   */
+  get loginMetadata(): SecurityImage {
+    if (this.isCurrent && this.image.features.size > 0) this.#localUsers = null
+    return this.#localUsers ?? this.image.security
+  }
+
   get quorum(): QuorumDriver {
     if (this.#quorum === null) throw new Error('the control plane has not started')
     return this.#quorum
@@ -215,6 +232,8 @@ export class ControlPlane {
     const hasBegun = cluster === null ? outline.features.size > 0 : recovered.snapshot !== null
     if (!hasBegun) this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c)
     if (cluster?.isVoter === false) return
+    if (cluster !== null)
+      this.#localUsers = outline.features.size > 0 ? outline.security : securityOf(this.#firstRecords)
     this.#producerIds = await ProducerIdMark.open(env.disk, logDirectory, recovered.log.endOffset)
     this.#isRescued = await hasRescueNote(env.disk, logDirectory)
   }
@@ -363,4 +382,10 @@ export class ControlPlane {
     this.#dueMs = nowMs + delayMs
     this.#alarm.set(this.#dueMs)
   }
+}
+
+function securityOf(records: readonly AnyMetadataRecord[]): SecurityImage {
+  const image = new SecurityImage()
+  for (const record of records.filter(isSecurityRecord)) image.apply(record)
+  return image
 }

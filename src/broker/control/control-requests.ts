@@ -3,6 +3,7 @@
 //
 // Owner: the control thread. It never sees a record batch.
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
+import { summarizeChange } from '../../api/change-summaries.ts'
 import type { ColdApi } from '../../api/define-api.ts'
 import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
 import type { ApiTable } from '../../api/table.ts'
@@ -11,12 +12,13 @@ import { isInternalTopic } from '../../controller/topic-names.ts'
 import type { Clock } from '../../lib/env.ts'
 import { OffsetWaiter } from '../../metadata/offset-waiter.ts'
 import type { Caller } from '../../model/caller.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
+import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { ResponseWriter } from '../../net/response-writer.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { ErrorCounts } from '../../observe/error-counts.ts'
 import type { LimitedLog } from '../../observe/limited-log.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
+import { shown } from '../../security/audit-log.ts'
 import { DecodeError } from '../../wire/errors.ts'
 import { describeQuorumApi } from '../../wire/generated/55-describe-quorum.ts'
 import { Reader } from '../../wire/reader.ts'
@@ -36,6 +38,9 @@ export interface ControlRequestsOptions {
   readonly errors: ErrorCounts
   readonly log: LimitedLog
 }
+
+/** An audit line lists this many items of a request. */
+const AUDITED_ITEMS_MAX = 20
 
 const NO_RESPONSE = new Uint8Array(0)
 
@@ -99,7 +104,8 @@ export class ControlRequests {
     // A request that will be forwarded is decoded too, so that a malformed one stops here.
     const decoded = api.readRequest(reader, apiVersion)
     const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
-    const rejection = isForController ? (api.rejectForwarding?.(decoded, shared) ?? null) : null
+    const context = { ...shared, apiVersion, caller, authorizer: shared.gate.authorizerOf(apiKey) }
+    const rejection = isForController ? (api.rejectForwarding?.(decoded, context) ?? null) : null
     if (isForController && rejection === null) {
       const responseBody = await forwarding.forward(request)
       // The state of the quorum is not in the metadata.
@@ -108,11 +114,30 @@ export class ControlRequests {
     }
     const serveForwarded = (inner: BareRequest) => this.#serveForwarded(apis, inner)
     const submit = apis.kind === 'controller' ? notControllerSubmit(shared.submit) : shared.submit
-    const response =
-      rejection ?? (await shared.gate.serve(api, decoded, { ...shared, submit, apiVersion, caller, serveForwarded }))
+    const response = rejection ?? (await shared.gate.serve(api, decoded, { ...context, submit, serveForwarded }))
     const writer = new ResponseWriter(errors, apiKey)
     api.writeResponse(writer, apiVersion, response)
+    if (shared.audit.logsChanges) this.#audit(api.name, request, decoded, response, writer.errorCodes)
     return writer.written()
+  }
+
+  /** The node that carries a change out logs it, which in a cluster is the active controller. */
+  #audit(
+    api: string,
+    { apiKey, caller }: BareRequest,
+    request: object,
+    response: unknown,
+    errorCodes: ReadonlySet<number>,
+  ): void {
+    const items = summarizeChange(apiKey, request, response)
+    if (items === null || ('validateOnly' in request && request.validateOnly)) return
+    const errors = Array.from(errorCodes, errorName)
+    const fields = { api, items: items.slice(0, AUDITED_ITEMS_MAX).map(shown), itemCount: items.length, errors }
+    this.#options.shared.audit.allowed(
+      caller,
+      fields,
+      `${shown(caller.principal)} has sent ${api}${errors.length > 0 ? ', with errors' : ''}`,
+    )
   }
 
   /**

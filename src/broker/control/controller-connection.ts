@@ -1,16 +1,19 @@
-// One connection to the controller listener. Its requests are handled concurrently, and the responses leave in request order.
+// One connection to the controller listener. Its requests are handled concurrently, and the responses leave in request order. Only the
+// steps of a SASL login hold the requests behind them back.
 //
-// The client is untrusted: its first request must be short, every request has a size limit, and the socket is not read while the client
-// leaves its responses unread. Owner: the control thread.
+// The client is untrusted: its frames must be short until it has logged in and sent a valid request, every request has a size limit, and
+// the socket is not read while the client leaves its responses unread. Owner: the control thread.
 import type { Socket } from 'node:net'
 import { Frames } from '../../client/frames.ts'
 import { LIMITS } from '../../config/limits.ts'
-import { Session } from '../../security/session.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { Login } from '../../sasl/server/login.ts'
+import type { Session } from '../../security/session.ts'
 import { responseHeaderVersion } from '../../wire/generated/apis.ts'
 import { Reader } from '../../wire/reader.ts'
 import { RequestHeader, ResponseHeader, readRequestHeader, writeResponseHeader } from '../../wire/request-header.ts'
 import { Writer } from '../../wire/writer.ts'
-import { type ControllerServices, dispatch, type WriteBody } from './controller-dispatch.ts'
+import { type ControllerServices, dispatch, isLoginStep, isNode, type WriteBody } from './controller-dispatch.ts'
 
 const SIZE_BYTES = 4
 /** The limit on one connection's requests in flight. */
@@ -18,7 +21,7 @@ const REQUESTS_MAX = 32
 /** The limit on response bytes that the client has not read yet. */
 const UNSENT_BYTES_MAX = 16 << 20
 
-/** Hears when a client connects and disconnects. The client id is that of the connection's first request. */
+/** Hears when a node connects and disconnects. The client id is that of its first request. */
 export interface ClientWatch {
   opened(clientId: string): void
   closed(clientId: string): void
@@ -38,6 +41,8 @@ interface Port {
   readonly options: ControllerConnectionOptions
   countInFlight(bytes: number): void
   hasRoom(connection: ControllerConnection): boolean
+  /** The client has logged in, where it must, and has sent a valid request. */
+  onTrusted(connection: ControllerConnection): void
   forget(connection: ControllerConnection): void
 }
 
@@ -53,14 +58,17 @@ export class ControllerConnection {
   readonly #frames = new Frames(LIMITS.firstFrameBytesMax)
   readonly #slots: Slot[] = []
   readonly #session: Session
-  /** Null before the first request. */
+  /** The frames that wait for a step of the login. It is null while no step is in flight. */
+  #heldFrames: Buffer[] | null = null
+  /** It is null until the client has shown to be a node. */
   #clientId: string | null = null
+  #isTrusted = false
   #isClosed = false
 
-  constructor(port: Port, socket: Socket) {
+  constructor(port: Port, socket: Socket, session: Session) {
     this.#port = port
     this.#socket = socket
-    this.#session = new Session(port.options.cluster.listenerName, socket.remoteAddress ?? '')
+    this.#session = session
     socket.setTimeout(port.options.idleMsMax, () => this.#idle())
     socket.on('data', (bytes) => this.#onData(bytes))
     socket.on('drain', () => this.resume())
@@ -80,7 +88,7 @@ export class ControllerConnection {
   /** Resumes reading if there is room for more requests. */
   resume(): void {
     const isSlow = this.#socket.writableLength > UNSENT_BYTES_MAX
-    if (this.#isClosed || isSlow || this.#slots.length >= REQUESTS_MAX) return
+    if (this.#isClosed || isSlow || this.#heldFrames !== null || this.#slots.length >= REQUESTS_MAX) return
     if (this.#port.hasRoom(this)) this.#socket.resume()
   }
 
@@ -89,41 +97,67 @@ export class ControllerConnection {
   }
 
   #onData(bytes: Buffer): void {
-    try {
-      this.#frames.take(bytes, (frame) => this.#onFrame(frame))
-    } catch (error) {
-      this.#reject((error as Error).message)
-    }
+    this.#guarded(() => this.#frames.take(bytes, (frame) => this.#onFrame(frame)))
     this.#socket.pause()
     this.resume()
   }
 
   #onFrame(frame: Buffer): void {
     if (this.#isClosed) return
+    const { login } = this.#session
+    if (this.#heldFrames !== null) this.#heldFrames.push(frame)
+    else if (login?.expectsRawToken) this.#serve(frame, rawResponse(login, frame), true)
+    else this.#onRequest(frame)
+  }
+
+  #onRequest(frame: Buffer): void {
     const reader = new Reader()
     const view = new DataView(frame.buffer, frame.byteOffset, frame.length)
-    reader.reset(frame, view, 0, frame.length, LIMITS.requestDecodeBytesMax)
+    reader.reset(
+      frame,
+      view,
+      0,
+      frame.length,
+      this.#isTrusted ? LIMITS.requestDecodeBytesMax : LIMITS.firstRequestDecodeBytesMax,
+    )
     const header = new RequestHeader()
     readRequestHeader(reader, header)
     const { options } = this.#port
+    const { login } = this.#session
     const caller = options.gate.authenticate(this.#session, options.apis, reader, header)
+    // The audit log has the reason why a login has failed.
+    if (caller === null && login?.hasFailed) {
+      this.close()
+      return
+    }
     if (caller === null)
       throw new Error(`API ${header.requestApiKey} is not served here in version ${header.requestApiVersion}`)
-    if (this.#clientId === null) {
-      this.#clientId = caller.clientId
-      options.clients?.opened(caller.clientId)
+    if (login === null || login.isComplete) {
+      this.#trust()
+      if (this.#clientId === null && isNode(options, caller)) {
+        this.#clientId = caller.clientId
+        options.clients?.opened(caller.clientId)
+      }
     }
+    const response = dispatch(options, caller, header, reader, login).then((writeBody) =>
+      responseFrame(header, writeBody),
+    )
+    this.#serve(frame, response, login !== null && isLoginStep(header.requestApiKey))
+  }
+
+  #serve(frame: Buffer, response: Promise<Uint8Array>, isOfLogin: boolean): void {
     const slot: Slot = { response: null, byteLength: Math.max(frame.length, LIMITS.requestBytesMin) }
     this.#slots.push(slot)
     this.#port.countInFlight(slot.byteLength)
-    dispatch(options, caller, header, reader)
-      .then((writeBody) => responseFrame(header, writeBody))
-      .then(
-        (response) => this.#onResponse(slot, response),
-        (error: Error) => this.#reject(error.message),
-      )
-    // The client speaks the protocol, so the limit on first requests is lifted.
-    this.#frames.bytesMax = options.requestBytesMax
+    if (isOfLogin) this.#heldFrames = []
+    response.then(
+      (bytes) => {
+        this.#onResponse(slot, bytes)
+        if (isOfLogin) this.#afterLoginStep()
+        this.resume()
+      },
+      (error: Error) => this.#reject(error.message),
+    )
   }
 
   #onResponse(slot: Slot, response: Uint8Array): void {
@@ -135,7 +169,36 @@ export class ControllerConnection {
       this.#socket.write(next!)
       this.#port.countInFlight(-byteLength)
     }
-    this.resume()
+  }
+
+  #afterLoginStep(): void {
+    const login = this.#session.login!
+    if (this.#isClosed) return
+    if (login.hasFailed) {
+      this.#socket.destroySoon()
+      return
+    }
+    if (login.isComplete) this.#trust()
+    const held = this.#heldFrames!
+    this.#heldFrames = null
+    this.#guarded(() => {
+      for (const frame of held) this.#onFrame(frame)
+    })
+  }
+
+  #trust(): void {
+    if (this.#isTrusted) return
+    this.#isTrusted = true
+    this.#frames.bytesMax = this.#port.options.requestBytesMax
+    this.#port.onTrusted(this)
+  }
+
+  #guarded(work: () => void): void {
+    try {
+      work()
+    } catch (error) {
+      this.#reject((error as Error).message)
+    }
   }
 
   #reject(why: string): void {
@@ -143,6 +206,14 @@ export class ControllerConnection {
     this.#port.options.onProblem(`the connection from ${this.#session.clientHost} to the controller was closed: ${why}`)
     this.close()
   }
+}
+
+/** A failed login gets no bytes, because a token without a header cannot carry an error. */
+async function rawResponse(login: Login, token: Buffer): Promise<Uint8Array> {
+  const { errorCode, authBytes } = await login.authenticate(token)
+  const writer = new Writer()
+  if (errorCode === ErrorCode.None) writer.writeBytes(authBytes, false)
+  return writer.written()
 }
 
 /** A whole response, including its size field. */

@@ -1,15 +1,21 @@
-// Routes a request on the controller listener that the gate has authenticated. The quorum's requests go to its driver, ApiVersions is
-// served here, even while the node is still starting, and all other requests go to their handlers. Owner: the control thread.
+// Routes a request on the controller listener that the gate has authenticated. The quorum's requests go to its driver, ApiVersions and the
+// SASL login are served here, even while the node is still starting, and all other requests go to their handlers. Owner: the control thread.
 import { apiVersionsResponse, type Features, writeUnsupportedApiVersions } from '../../api/18-api-versions.ts'
 import type { QuorumApi } from '../../api/define-api.ts'
 import type { BareRequest, BareResponse } from '../../api/envelope.ts'
 import type { Gate } from '../../api/gate.ts'
+import { isClusterAllowed, silently } from '../../api/permissions.ts'
+import { authenticate, shakeHands } from '../../api/sasl.ts'
 import type { ApiTable } from '../../api/table.ts'
+import { Operation } from '../../model/acl.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { QuorumRequest, QuorumResponse } from '../../raft/machine/quorum-messages.ts'
 import type { Cluster } from '../../raft/messages/quorum-api.ts'
+import type { Login } from '../../sasl/server/login.ts'
+import { saslHandshakeCodec } from '../../wire/generated/17-sasl-handshake.ts'
 import { apiVersionsCodec } from '../../wire/generated/18-api-versions.ts'
+import { saslAuthenticateCodec } from '../../wire/generated/36-sasl-authenticate.ts'
 import type { Reader } from '../../wire/reader.ts'
 import type { RequestHeader } from '../../wire/request-header.ts'
 import type { Writer } from '../../wire/writer.ts'
@@ -32,9 +38,11 @@ export async function dispatch(
   caller: Caller,
   header: RequestHeader,
   reader: Reader,
+  login: Login | null,
 ): Promise<WriteBody> {
   const { requestApiKey: apiKey, requestApiVersion: apiVersion } = header
-  if (apiKey === apiVersionsCodec.key) return serveApiVersions(services, caller, apiVersion)
+  if (apiKey === apiVersionsCodec.key) return serveApiVersions(services, apiVersion)
+  if (isLoginStep(apiKey)) return serveLogin(login, apiKey, apiVersion, reader)
   const quorumApi = services.apis.quorum.get(apiKey)
   if (quorumApi !== undefined) return serveQuorum(services, quorumApi, caller, apiVersion, reader)
   const { body, decodeError } = await services.handle({
@@ -47,11 +55,31 @@ export async function dispatch(
   return (writer) => writer.writeRaw(body)
 }
 
-function serveApiVersions({ apis, gate, features }: ControllerServices, caller: Caller, version: number): WriteBody {
+export function isLoginStep(apiKey: number): boolean {
+  return apiKey === saslHandshakeCodec.key || apiKey === saslAuthenticateCodec.key
+}
+
+/** Whether the caller may act as a node of the cluster. */
+export function isNode({ gate }: ControllerServices, caller: Caller): boolean {
+  return isClusterAllowed(
+    silently({ authorizer: gate.authorizerOf(apiVersionsCodec.key), caller }),
+    Operation.ClusterAction,
+  )
+}
+
+async function serveLogin(login: Login | null, apiKey: number, apiVersion: number, reader: Reader): Promise<WriteBody> {
+  if (apiKey === saslHandshakeCodec.key) {
+    const response = await shakeHands(saslHandshakeCodec.readRequest(reader, apiVersion), { login, apiVersion })
+    return (writer) => saslHandshakeCodec.writeResponse(writer, apiVersion, response)
+  }
+  const response = await authenticate(saslAuthenticateCodec.readRequest(reader, apiVersion), { login, apiVersion })
+  return (writer) => saslAuthenticateCodec.writeResponse(writer, apiVersion, response)
+}
+
+function serveApiVersions({ apis, features }: ControllerServices, version: number): WriteBody {
   if (!apis.serves(apiVersionsCodec.key, version)) return writeUnsupportedApiVersions
   const response = apiVersionsResponse(version, apis.advertised, features())
-  const throttleTimeMs = gate.throttleTimeMs(caller, apiVersionsCodec.key)
-  return (writer) => apiVersionsCodec.writeResponse(writer, version, { ...response, throttleTimeMs })
+  return (writer) => apiVersionsCodec.writeResponse(writer, version, response)
 }
 
 async function serveQuorum(

@@ -4,7 +4,6 @@
 // Owner: the control thread.
 import { lookup } from 'node:dns/promises'
 import type { Features } from '../../api/18-api-versions.ts'
-import { openGate } from '../../api/gate.ts'
 import { controllerApis } from '../../api/table.ts'
 import { isWildcard } from '../../config/listeners.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -21,11 +20,13 @@ import { listenAddress } from '../listen-address.ts'
 import { advertisedOf, type BoundListener, cannotListen } from '../listeners.ts'
 import type { NodeConnector } from '../node-connector.ts'
 import { featureRanges, registeredListeners } from '../registration.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
 import type { ControlPlane } from './control-plane.ts'
 import type { ControlRequests } from './control-requests.ts'
 import { ControllerChannel } from './controller-channel.ts'
 import { ControllerPort } from './controller-port.ts'
 import { ControllerRegistrar } from './controller-registrar.ts'
+import { sessionOpener } from './controller-tls.ts'
 import { DeadBrokers } from './dead-brokers.ts'
 import { ReachedBrokers } from './reached-brokers.ts'
 import { RivalQuorums } from './rival-quorums.ts'
@@ -47,6 +48,7 @@ export interface ControllerListenersOptions {
   /** The directory that holds the metadata log. */
   readonly metadata: LogDirectory
   readonly connector: NodeConnector
+  readonly security: NodeSecurity
   readonly log: Log
   /** Called if this node must stop. */
   readonly onFatal: (error: Error) => void
@@ -179,13 +181,15 @@ export class ControllerListeners {
   }
 
   async #listen(listenerName: string, address: { host?: string; port: number }): Promise<ControllerPort> {
-    const { settings, metadata, onProblem } = this.#options
+    const { settings, metadata, security, onProblem } = this.#options
     const { perAddressMax, overrides } = await addressLimits(settings, async (host) => (await lookup(host)).address)
     return ControllerPort.listen(address, {
       cluster: { clusterId: metadata.clusterId, listenerName },
       quorum: { handle: async (request) => (await this.#serving).plane.quorum.handle(request) },
       apis: controllerApis,
-      gate: openGate,
+      gate: security.thread.gate,
+      openSession: sessionOpener(security, listenerName),
+      strangerMsMax: settings['millrace.first.request.timeout.ms'],
       features: () => this.#features(),
       clients: this.#deadBrokers,
       handle: async (request) => (await this.#serving).requests.serve(controllerApis, request),

@@ -1,9 +1,20 @@
 // The controller listener, on which other controllers, brokers and tools reach this node's controller. It uses Node's own sockets and
 // needs nothing from the shards, so it responds while they are busy. Owner: the control thread.
 import { createServer, type Server, type Socket } from 'node:net'
+import { clearTimeout, setTimeout } from '../../lib/timers.ts'
+import { Session } from '../../security/session.ts'
 import { ControllerConnection, type ControllerConnectionOptions } from './controller-connection.ts'
 
+const STRANGER_MS_MAX = 30_000
+
+/** Resolves to the socket that carries the requests, and its session. It resolves to null, and never rejects, if a handshake has failed. */
+export type OpenSession = (socket: Socket, address: string) => Promise<{ socket: Socket; session: Session } | null>
+
 export interface ControllerPortOptions extends ControllerConnectionOptions {
+  /** Without it, every client is anonymous. */
+  readonly openSession?: OpenSession
+  /** A connection is closed unless it has logged in, where it must, and sent a valid request within this time. */
+  readonly strangerMsMax?: number
   readonly connectionsMax: number
   /** Whether an IP address may not connect at all. */
   readonly isShutOut?: (address: string) => boolean
@@ -14,7 +25,11 @@ export interface ControllerPortOptions extends ControllerConnectionOptions {
 export class ControllerPort {
   readonly options: ControllerPortOptions
   readonly #server: Server
-  readonly #connections = new Set<ControllerConnection>()
+  /** Each connection, with the socket that was accepted. */
+  readonly #connections = new Map<ControllerConnection, Socket>()
+  /** The accepted sockets that are not trusted yet, oldest first, with their timeouts. */
+  readonly #strangers = new Map<Socket, NodeJS.Timeout>()
+  #socketCount = 0
   /** Connections that are not read from until there is room again. */
   readonly #waiting = new Set<ControllerConnection>()
   #bytesInFlight = 0
@@ -62,6 +77,10 @@ export class ControllerPort {
     return false
   }
 
+  onTrusted(connection: ControllerConnection): void {
+    this.#endTimeout(this.#connections.get(connection)!)
+  }
+
   forget(connection: ControllerConnection): void {
     this.#connections.delete(connection)
     this.#waiting.delete(connection)
@@ -70,25 +89,48 @@ export class ControllerPort {
   /** Closes all connections. Close the quorum's driver first, because its last messages need them. */
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
-    for (const connection of this.#connections) connection.close()
+    for (const connection of this.#connections.keys()) connection.close()
+    for (const socket of this.#strangers.keys()) socket.destroy()
     await closed
   }
 
-  #accept(socket: Socket): void {
+  async #accept(accepted: Socket): Promise<void> {
+    const { openSession, cluster, strangerMsMax = STRANGER_MS_MAX, onProblem } = this.options
     // A listener on all interfaces sees IPv4 addresses in their IPv6 form.
-    const address = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
+    const address = (accepted.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
     const reason = this.#rejectionReason(address)
-    if (reason === null) this.#connections.add(new ControllerConnection(this, socket))
-    else {
-      this.options.onProblem(`a connection from ${address} was rejected: ${reason}`)
-      socket.destroy()
+    if (reason !== null) {
+      onProblem(`a connection from ${address} was rejected: ${reason}`)
+      accepted.destroy()
+      return
     }
+    this.#socketCount++
+    this.#strangers.set(accepted, setTimeout(() => accepted.destroy(), strangerMsMax).unref())
+    accepted.on('error', () => undefined)
+    accepted.once('close', () => {
+      this.#socketCount--
+      this.#endTimeout(accepted)
+    })
+    const opened = openSession
+      ? await openSession(accepted, address)
+      : { socket: accepted, session: new Session(cluster.listenerName, address) }
+    if (opened === null || accepted.destroyed) accepted.destroy()
+    else this.#connections.set(new ControllerConnection(this, opened.socket, opened.session), accepted)
   }
 
   #rejectionReason(address: string): string | null {
     if (this.options.isShutOut?.(address)) return 'max.connections.per.ip is 0 for it'
-    return this.#connections.size >= this.options.connectionsMax
-      ? `the limit of ${this.#connections.size} connections is reached`
-      : null
+    if (this.#socketCount < this.options.connectionsMax) return null
+    // Strangers must not keep the cluster's nodes out, so the oldest one makes room.
+    const [oldest] = this.#strangers.keys()
+    if (oldest === undefined) return `the limit of ${this.options.connectionsMax} connections is reached`
+    this.#endTimeout(oldest)
+    oldest.destroy()
+    return null
+  }
+
+  #endTimeout(socket: Socket): void {
+    clearTimeout(this.#strangers.get(socket))
+    this.#strangers.delete(socket)
   }
 }

@@ -4,13 +4,19 @@
 
 import type { InternalTopics } from '../../api/define-api.ts'
 import type { BareRequest } from '../../api/envelope.ts'
-import { createTopics, describeQuorum } from '../../client/apis.ts'
+import { describeQuorum } from '../../client/apis.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Allocate } from '../../controller/producer-id-pool.ts'
+import { isInternalTopic } from '../../controller/topic-names.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
+import {
+  type CreateTopicsRequest,
+  type CreateTopicsResponse,
+  createTopicsApi,
+} from '../../wire/generated/19-create-topics.ts'
 import { allocateProducerIdsApi } from '../../wire/generated/67-allocate-producer-ids.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
@@ -20,6 +26,15 @@ const CREATION_MS_MAX = 10_000
 const PRODUCER_IDS_MS_MAX = 2000
 /** The limit on the decoded size of a CreateTopics response. */
 const RESPONSE_BYTES_MAX = 32 << 20
+
+/** The channel retries a response whose error is NOT_CONTROLLER, and CreateTopics has its errors with the topics. */
+const createTopicsAtController = {
+  ...createTopicsApi,
+  read(reader: Reader, version: number) {
+    const { topics } = createTopicsApi.read(reader, version)
+    return { topics, errorCode: topics[0]?.errorCode ?? ErrorCode.None }
+  },
+}
 
 export interface ForwardingOptions {
   readonly clock: Clock
@@ -50,21 +65,26 @@ export class Forwarding {
     )
   }
 
-  /** Auto-creates topics for a client, with this broker's defaults. Resolves to the errors of the topics that still do not exist. */
+  /**
+   * Auto-creates topics, with this broker's defaults. Resolves to the errors of the topics that still do not exist. An internal topic is
+   * created in this node's name, since a client that needs one has no right to create it. Any other is created in the client's.
+   */
   async createTopics(names: readonly string[], caller: Caller): Promise<Map<string, ErrorCode>> {
-    const apiVersion = createTopics.maxVersion
-    const writer = new Writer()
-    const topics = names.map((name) => this.#newTopic(name))
-    createTopics.write(writer, apiVersion, { topics, timeoutMs: CREATION_MS_MAX, validateOnly: false })
+    const { channel } = this.#options
+    const request = (isInternal: boolean) => {
+      const topics = names.filter((name) => isInternalTopic(name) === isInternal).map((name) => this.#newTopic(name))
+      return { topics, timeoutMs: CREATION_MS_MAX, validateOnly: false }
+    }
+    const [internal, others] = [request(true), request(false)]
     const errors = new Map<string, ErrorCode>()
     try {
-      const body = await this.forward({ apiKey: createTopics.key, apiVersion, caller, body: writer.written() })
-      const reader = new Reader()
-      const view = new DataView(body.buffer, body.byteOffset, body.length)
-      reader.reset(body, view, 0, body.length, RESPONSE_BYTES_MAX)
-      for (const { name, errorCode } of createTopics.read(reader, apiVersion).topics) {
-        const exists = errorCode === ErrorCode.None || errorCode === ErrorCode.TopicAlreadyExists
-        if (name !== null && !exists) errors.set(name, errorCode as ErrorCode)
+      const results = [
+        ...(internal.topics.length === 0 ? [] : (await channel.request(createTopicsAtController, internal)).topics),
+        ...(others.topics.length === 0 ? [] : (await this.#forwardCreation(others, caller)).topics),
+      ]
+      for (const { name, errorCode } of results) {
+        if (errorCode !== ErrorCode.None && errorCode !== ErrorCode.TopicAlreadyExists)
+          errors.set(name, errorCode as ErrorCode)
       }
     } catch (error) {
       if (!(error instanceof NoControllerError)) throw error
@@ -72,6 +92,16 @@ export class Forwarding {
       for (const name of names) errors.set(name, ErrorCode.LeaderNotAvailable)
     }
     return errors
+  }
+
+  async #forwardCreation(request: CreateTopicsRequest, caller: Caller): Promise<CreateTopicsResponse> {
+    const { key: apiKey, maxVersion: apiVersion } = createTopicsApi
+    const writer = new Writer()
+    createTopicsApi.write(writer, apiVersion, request)
+    const body = await this.forward({ apiKey, apiVersion, caller, body: writer.written() })
+    const reader = new Reader()
+    reader.reset(body, new DataView(body.buffer, body.byteOffset, body.length), 0, body.length, RESPONSE_BYTES_MAX)
+    return createTopicsApi.read(reader, apiVersion)
   }
 
   /** A producer can use any broker, so a broker that cannot reach the controller fails fast. */

@@ -1,4 +1,5 @@
 // Accepts connections on the control thread, applies the connection quotas, and hands each socket to the shard with the fewest connections.
+// A socket of a TLS listener completes its handshake first.
 //
 // Thread: control. Only the file descriptor crosses, in a ring message. The shard's reactor owns it from then on, and may pass
 // it to another shard.
@@ -6,19 +7,26 @@ import { closeSync } from 'node:fs'
 import type { Clock } from '../../lib/env.ts'
 import type { Acceptor, Native } from '../../native/contract.ts'
 import { AcceptRate } from '../../net/accept-rate.ts'
-import { AddressCounts } from '../../net/address-counts.ts'
+import { AddressCounts, AddressEnds } from '../../net/address-counts.ts'
 import type { ConnectionQuota } from '../../net/connection-quota.ts'
+import { type AcceptedSocket, TlsAccepts } from '../../net/tls-accepts.ts'
 import type { LimitedLog } from '../../observe/limited-log.ts'
 import type { SleepFlags } from '../../ring/sleep.ts'
 import { RingWriter } from '../../ring/writer.ts'
 import { AcceptedConnection } from '../../shard/cross-shard/messages/accepted.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
 
 /** A pause that outlasts any start. */
 const PAUSE_MS = 2 ** 31 - 1
+/** A connection over its address's rate is held for this long at most, and then closed if it is still over (KIP-612). */
+const HELD_MS_MAX = 1000
 
 export interface AcceptorsOptions {
   native: Native
   clock: Clock
+  security: NodeSecurity
+  /** By listener number. */
+  listenerNames: readonly string[]
   /** The rings from this thread to each shard. */
   rings: readonly SharedArrayBuffer[]
   sleep: SleepFlags
@@ -41,7 +49,11 @@ export class Acceptors {
   /** The total of connections handed to each shard. */
   readonly #givenCounts: number[]
   readonly #addresses: AddressCounts
+  readonly #ends: AddressEnds
   readonly #rate: AcceptRate
+  readonly #tls: TlsAccepts
+  /** The sockets that wait because of their address's rate. */
+  readonly #held = new Set<number>()
   #targetShard: number | null = null
 
   constructor(options: AcceptorsOptions) {
@@ -49,11 +61,22 @@ export class Acceptors {
     this.#writers = options.rings.map((memory) => new RingWriter(memory))
     this.#givenCounts = options.rings.map(() => 0)
     this.#addresses = new AddressCounts(options.addresses)
+    this.#ends = new AddressEnds(options.addresses)
+    const { certificates, options: node } = options.security
+    this.#tls = new TlsAccepts({
+      ...options,
+      settings: node.settings,
+      counters: node.counters,
+      onSecured: (descriptor, socket) => this.#handOver(descriptor, socket),
+      onClosed: ({ addressSlot }) => this.#ends.add(addressSlot),
+    })
+    this.#tls.configure(certificates.current.listeners)
+    certificates.onRenewed(({ listeners }) => this.#tls.configure(listeners))
     this.#rate = new AcceptRate(options.perSecond, options.clock.nowMs())
     this.#acceptor = options.native.createAcceptor((descriptor, listener, address) => {
       const throttleMs = this.#rate.take(options.clock.nowMs())
       if (throttleMs > 0) this.#acceptor.pause(throttleMs)
-      this.#handOver(descriptor, listener, address)
+      this.#admit(descriptor, listener, address)
     })
   }
 
@@ -78,37 +101,69 @@ export class Acceptors {
 
   close(): void {
     this.#acceptor.close()
+    this.#tls.close()
+    for (const descriptor of this.#held) closeSync(descriptor)
+    this.#held.clear()
   }
 
-  #handOver(descriptor: number, listener: number, address: string): void {
+  #admit(descriptor: number, listener: number, address: string): void {
+    const rejection = this.#rejection(listener, address)
+    const addressSlot = rejection === null ? this.#addresses.add(address) : -1
+    const socket = { listener, address, addressSlot }
+    if (addressSlot >= 0) this.#pace(descriptor, socket, false)
+    else this.#reject(descriptor, socket, rejection ?? 'too many addresses have connections')
+  }
+
+  #pace(descriptor: number, socket: AcceptedSocket, wasHeld: boolean): void {
+    const { security, clock } = this.#options
+    const { quotas } = security.thread
+    const pauseMs = quotas.chargeAddress(socket.address, 1)
+    // Only a connection that proceeds counts.
+    if (pauseMs > 0) quotas.chargeAddress(socket.address, -1)
+    if (pauseMs === 0) this.#proceed(descriptor, socket)
+    else if (wasHeld) this.#reject(descriptor, socket, 'the address exceeds its connection_creation_rate')
+    else {
+      this.#held.add(descriptor)
+      clock.sleep(Math.min(pauseMs, HELD_MS_MAX)).then(() => this.#held.delete(descriptor) && this.#pace(descriptor, socket, true))
+    }
+  }
+
+  #proceed(descriptor: number, socket: AcceptedSocket): void {
+    if (this.#tls.take(descriptor, socket) || this.#handOver(descriptor, socket)) return
+    this.#reject(descriptor, socket, 'too many new connections wait for their shard')
+  }
+
+  #reject(descriptor: number, { address, addressSlot }: AcceptedSocket, reason: string): void {
+    closeSync(descriptor)
+    this.#ends.add(addressSlot)
+    this.#options.log.write('warn', () => ({ peer: address }), `${reason}: a new connection was closed`)
+  }
+
+  /** Returns false if the ring is full: the shard has thousands of sockets that it has not looked at, and would not serve one more. */
+  #handOver(descriptor: number, { listener, addressSlot }: AcceptedSocket): boolean {
     const shard = this.#targetShard ?? this.#leastLoaded()
     const writer = this.#writers[shard]!
-    const rejection = this.#rejection(address, writer)
-    const slot = rejection === null ? this.#addresses.add(address) : -1
-    if (slot < 0) {
-      closeSync(descriptor)
-      const reason = rejection ?? 'too many addresses have connections'
-      this.#options.log.write('warn', () => ({ peer: address }), `${reason}: a new connection was closed`)
-      return
-    }
-    Object.assign(this.#accepted, { descriptor, listener, addressSlot: slot }).write(writer.words, writer.claim())
+    if (writer.isFull()) return false
+    Object.assign(this.#accepted, { descriptor, listener, addressSlot }).write(writer.words, writer.claim())
     writer.publish()
     this.#givenCounts[shard]!++
     if (this.#options.sleep.announce(shard)) this.#options.wake(shard)
+    return true
   }
 
   /** Returns the reason to reject one more connection, or null. */
-  #rejection(address: string, writer: RingWriter): string | null {
-    const { connectionsMax, perAddressMax, overrides } = this.#options.quota
+  #rejection(listener: number, address: string): string | null {
+    const { quota, listenerNames, security } = this.#options
+    const isOfBrokers = listenerNames[listener] === security.options.settings['inter.broker.listener.name']
+    const connectionsMax = isOfBrokers ? quota.brokerConnectionsMax : quota.connectionsMax
     if (this.#openCount() >= connectionsMax) return `max.connections (${connectionsMax}) are open`
-    const addressMax = overrides.get(address) ?? perAddressMax
-    if (this.#addresses.openOf(address) >= addressMax) return `max.connections.per.ip (${addressMax}) are open`
-    // A full ring means that the shard has thousands of sockets that it has not looked at. It would not serve one more either.
-    return writer.isFull() ? 'too many new connections wait for their shard' : null
+    const addressMax = quota.overrides.get(address) ?? quota.perAddressMax
+    return this.#addresses.openOf(address) >= addressMax ? `max.connections.per.ip (${addressMax}) are open` : null
   }
 
   #openCount(): number {
-    return this.#givenCounts.reduce((sum, given, shard) => sum + given - this.#options.endedCount(shard), 0)
+    const waiting = this.#tls.inFlightCount + this.#held.size
+    return this.#givenCounts.reduce((sum, given, shard) => sum + given - this.#options.endedCount(shard), waiting)
   }
 
   #leastLoaded(): number {

@@ -21,6 +21,7 @@ import { TrustedTime } from '../../upkeep/trusted-time.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { ControlRequests } from '../control/control-requests.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
 import { AppliedMetadata } from './applied-metadata.ts'
 import { movePartition } from './partition-mover.ts'
 import { ShardBalancer } from './shard-balancer.ts'
@@ -57,6 +58,7 @@ export interface RunStart {
   readonly plane: ControlPlane
   readonly directories: DataDirectories
   readonly requests: ControlRequests
+  readonly security: NodeSecurity
   readonly runEpoch: number
   /** The recovery points of another broker, such as Apache Kafka, that ran on these directories before. */
   readonly recoveryPoints: readonly PartitionOffset[]
@@ -245,7 +247,7 @@ export class BrokerShards {
   }
 
   async #startThreads(run: RunStart): Promise<void> {
-    const { plane, directories, requests, runEpoch, recoveryPoints, lossMs, onImage } = run
+    const { plane, directories, requests, security, runEpoch, recoveryPoints, lossMs, onImage } = run
     const { env, settings, listenerNames, shared, where, onFatal, onApplied, alterIsr, onDisk } = this.#options
     const { nodeId, clusterId } = directories.metadata
     const trustedTime = await TrustedTime.open(env.disk, directories.firstPath)
@@ -269,6 +271,7 @@ export class BrokerShards {
         handleRequest: (request) => whenApplied(requests.serve(brokerApis, request)),
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
+        verifyJwt: security.verifyJwt,
         storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),
         storeCleanOffsets: (changes) => directory.cleanOffsets!.store(changes).catch(onDirectoryLost),
         cleanLog: (job, port) => this.#cleaners.clean(job, port),
@@ -286,6 +289,9 @@ export class BrokerShards {
       })
       return shard
     })
+    security.certificates.onRenewed((tls) => {
+      for (const shard of this.all) shard.notify.renewCertificates(tls)
+    })
     for (const [shardIndex, thread] of threads.entries()) {
       const directory = directories.ofShard(shardIndex)
       if (where !== 'here') thread.onEnd(() => this.#options.onWorkerEnded(shardIndex))
@@ -299,6 +305,7 @@ export class BrokerShards {
         runEpoch,
         settings,
         listenerNames,
+        tls: security.certificates.current,
         shared,
         image,
         recoveryPoints,

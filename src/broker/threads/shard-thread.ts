@@ -2,7 +2,6 @@
 // for a broker that runs in one thread. The work of a running shard is in net/frame-loop.ts and shard/shard.ts.
 
 import type { MessagePort } from 'node:worker_threads'
-import { openGate } from '../../api/gate.ts'
 import { LIMITS, replicationBytes } from '../../config/limits.ts'
 import { cpuOf } from '../../lib/allowed-cpus.ts'
 import { DirectoryTurns } from '../../lib/directory-turns.ts'
@@ -18,7 +17,9 @@ import { AddressEnds } from '../../net/address-counts.ts'
 import { ShardRequests } from '../../net/cold-requests.ts'
 import { connectionLimits } from '../../net/connection-limits.ts'
 import { FrameLoop } from '../../net/frame-loop.ts'
+import { OutboundTls } from '../../net/outbound-tls.ts'
 import { Requests } from '../../net/requests.ts'
+import { TlsAccepts } from '../../net/tls-accepts.ts'
 import { COUNTER, Counters } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
@@ -27,6 +28,7 @@ import { unpackMetadata } from '../../raft/packed-metadata.ts'
 import { BackgroundPool } from '../../shard/background-pool.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { Shard } from '../../shard/shard.ts'
+import { threadSecurity } from '../security/thread-security.ts'
 import { cleanOnOtherThread } from './cleaning-port.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
 
@@ -66,7 +68,31 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
   const ends = new AddressEnds(shared.addresses)
   const counters = Array.from({ length: shared.shards }, (_, shard) => new Counters(shared.counters, shard))
   const openCountOf = (shard: number) => counters[shard]!.get(COUNTER.openConnections)
+  const { gate, sessions } = threadSecurity({
+    settings,
+    env,
+    log,
+    counters: counters[shardIndex]!,
+    budgets: shared.budgets,
+    metadata: () => shard.image.security,
+    // The listeners open only when the metadata has caught up.
+    isCurrent: () => true,
+    loginMetadata: async () => shard.image.security,
+    verifyJwt: control.call.verifyJwt,
+    clusterId: () => data.clusterId,
+  })
+  const { toBrokers } = settings.security
+  const outboundTls =
+    data.tls.toBrokers &&
+    new OutboundTls(
+      native,
+      data.tls.toBrokers,
+      toBrokers.tls!.checksHostName,
+      settings['millrace.tls.handshake.timeout.ms'],
+    )
   const loop = new FrameLoop({
+    sessions,
+    linkSecurity: { tls: outboundTls, login: toBrokers.login },
     shardIndex,
     listenerNames: data.listenerNames,
     native,
@@ -93,7 +119,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
   }
 
   const background = new BackgroundPool(log)
-  const shard = new Shard({
+  const shard: Shard = new Shard({
     shardIndex,
     nodeId: data.nodeId,
     hasFollowers: data.hasFollowers,
@@ -131,11 +157,25 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     onRelieve: () => loop.evictSlowReaders(env.clock.nowMs()),
     onAccepted: (...accepted) => loop.connections.accept(...accepted),
   })
-  const cold = new ShardRequests(shard, data, openGate, control.call)
-  loop.attach(shard, new Requests({ shard, cold, gate: openGate, log: clientLog }))
-  const acceptor = native.createAcceptor((descriptor, listener) =>
-    loop.connections.accept(descriptor, listener, NO_SLOT),
-  )
+  const cold = new ShardRequests(shard, data, gate, control.call)
+  loop.attach(shard, new Requests({ shard, cold, gate, log: clientLog }))
+  // Only with the stand-in does a shard accept connections itself.
+  const accept = (descriptor: number, { listener }: { listener: number }) => {
+    loop.connections.accept(descriptor, listener, NO_SLOT)
+    return true
+  }
+  const { listenerNames } = data
+  const own = { native, settings, listenerNames, counters: counters[shardIndex]!, log: clientLog }
+  const tlsAccepts =
+    native.kind === 'addon' ? null : new TlsAccepts({ ...own, onSecured: accept, onClosed: () => undefined })
+  tlsAccepts?.configure(data.tls.listeners)
+  const acceptor = native.createAcceptor((descriptor, listener, address) => {
+    if (!tlsAccepts!.take(descriptor, { listener, address, addressSlot: NO_SLOT })) accept(descriptor, { listener })
+  })
+  const stopAccepting = () => {
+    acceptor.close()
+    tlsAccepts?.close()
+  }
 
   shard.image.begin(data.image)
   control.notify.onApplied(data.image.offset)
@@ -154,6 +194,10 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
         wake(shardIndex)
       },
       onIsrAltered: (responses) => shard.isrChanges.onResponses(responses),
+      renewCertificates({ listeners, toBrokers }) {
+        tlsAccepts?.configure(listeners)
+        if (toBrokers !== null) outboundTls?.renew(toBrokers)
+      },
       loseDirectory: () => shard.loseDirectory(),
 
       state: () => loop.state(),
@@ -174,7 +218,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
       },
 
       async settle() {
-        acceptor.close()
+        stopAccepting()
         loop.closeConnections()
         const endMs = env.clock.nowMs() + SETTLE_MS_MAX
         while (shard.transactions.areEnding && env.clock.nowMs() < endMs) await env.clock.sleep(SETTLE_POLL_MS)
@@ -194,7 +238,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
       },
       abandon() {
         isMute = true
-        acceptor.close()
+        stopAccepting()
         loop.close()
         Promise.all([shard.abandon(), background.close()])
           .catch((error) => log.warn({ err: error }, 'an abandoned shard could not release all of its resources'))

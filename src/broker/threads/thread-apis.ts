@@ -14,6 +14,7 @@ import type { Uuid } from '../../model/uuid.ts'
 import type { ControlThreadRequests } from '../../net/cold-requests.ts'
 import type { PackedMetadata } from '../../raft/packed-metadata.ts'
 import type { IsrChange, IsrChangeResponse } from '../../replication/isr-tracker.ts'
+import type { JwtVerdict } from '../../sasl/server/exchange.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { GroupLags } from '../../shard/reports/group-lags.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
@@ -25,6 +26,7 @@ import type { ShardDirectories } from '../../storage/disk/shard-directory.ts'
 import type { MovedLog } from '../../storage/log-moves.ts'
 import type { RecoveryReport } from '../../storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../../storage/unknown-partition.ts'
+import type { NodeTls } from '../security/certificates.ts'
 
 /** The first message to a shard's thread. `ShardOptions` explains the members that both have. */
 export interface ShardData {
@@ -39,6 +41,7 @@ export interface ShardData {
   settings: Settings
   /** The index of a listener is its number. */
   listenerNames: readonly string[]
+  tls: NodeTls
   shared: SharedMemory
   image: ImageCopy
   logStarts: readonly PartitionOffset[]
@@ -64,6 +67,8 @@ export interface ShardApi {
   applyMetadata(batch: PackedMetadata): void
   /** Delivers the controller's responses to `ControlApi.alterIsr`. */
   onIsrAltered(responses: readonly IsrChangeResponse[]): void
+  /** The node has new certificates, for the connections that open from now on. */
+  renewCertificates(tls: NodeTls): void
   /** Another thread found that the shard's log directory has failed. */
   loseDirectory(): void
 
@@ -102,6 +107,7 @@ export interface ShardApi {
 export interface ControlApi extends ControlThreadRequests {
   /** Resolves to -1 if no producer id is available now. */
   takeProducerId(): Promise<number>
+  verifyJwt(listenerName: string, token: string): Promise<JwtVerdict>
   /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
   storeLogStarts(changes: readonly OffsetChange[]): Promise<void>
   storeCleanOffsets(changes: readonly OffsetChange[]): Promise<void>

@@ -53,7 +53,10 @@ export function deleteAcls(
   { filters }: CommandOf<'delete-acls'>,
 ): Outcome<ResultOf<'delete-acls'>> {
   const { acls } = image.security
-  const rejected = (message: string) => ({ records: [], result: filters.map(() => ({ error: invalid(message), acls: [] })) })
+  const rejected = (message: string) => ({
+    records: [],
+    result: filters.map(() => ({ error: invalid(message), acls: [] })),
+  })
   if (filters.length * acls.count > COMPARISONS_MAX) return rejected('Too many filters in a single delete operation.')
   const ids = new Set<Uuid>()
   const result = []

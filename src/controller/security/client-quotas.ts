@@ -37,7 +37,13 @@ export function alterClientQuotas(
     const current = image.security.quotas.get(name)?.values
     return entry.ops
       .filter(({ key, value, remove }) => current?.get(key) !== (remove ? undefined : value))
-      .map(({ key, value, remove }) => ({ type: 'ClientQuotaRecord', entity: entry.entity, key, value: remove ? 0 : value, remove }))
+      .map(({ key, value, remove }) => ({
+        type: 'ClientQuotaRecord',
+        entity: entry.entity,
+        key,
+        value: remove ? 0 : value,
+        remove,
+      }))
   })
   const result = Array.from(judged.values(), ({ entry: { entity }, problem }) => {
     return { entity, error: problem === null ? null : { code: ErrorCode.InvalidRequest, message: problem } }
@@ -55,12 +61,14 @@ function validateEntity(entity: QuotaEntity): string | null {
   if (entity.length === 0) return 'Invalid empty client quota entity'
   const types = new Set<string>()
   for (const { entityType, entityName } of entity) {
-    if (!Object.values<string>(EntityType).includes(entityType)) return `Unhandled client quota entity type: ${entityType}`
+    if (!Object.values<string>(EntityType).includes(entityType))
+      return `Unhandled client quota entity type: ${entityType}`
     if (types.has(entityType)) return `Invalid client quota entity, duplicate entity entry ${entityType}`
     types.add(entityType)
     if (entityName === '') return `Empty ${entityType} not supported`
     if (entityType !== EntityType.Ip) continue
-    if (entity.length > 1) return 'Invalid quota entity combination: an IP cannot be combined with a user or a client id'
+    if (entity.length > 1)
+      return 'Invalid quota entity combination: an IP cannot be combined with a user or a client id'
     // A quota for a host name would match no connection.
     if (entityName !== null && addressToBytes(entityName) === null) return `${entityName} is not a valid IP address.`
   }

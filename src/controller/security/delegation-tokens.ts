@@ -22,14 +22,18 @@ export function changeTokenExpiry(
   }
   const token = tokenId === null ? undefined : image.security.tokens.get(tokenId)
   if (token === undefined) return failed(ErrorCode.DelegationTokenNotFound)
-  if (token.owner !== principal && !token.renewers.includes(principal)) return failed(ErrorCode.DelegationTokenOwnerMismatch)
+  if (token.owner !== principal && !token.renewers.includes(principal))
+    return failed(ErrorCode.DelegationTokenOwnerMismatch)
   if (periodMs < 0) return done({ type: 'RemoveDelegationTokenRecord', tokenId: token.tokenId }, wallMs)
   if (hasExpired(token, wallMs)) return failed(ErrorCode.DelegationTokenExpired)
   const expirationTimestamp = Math.min(token.maxTimestamp, wallMs + periodMs)
   return done({ ...token, expirationTimestamp }, expirationTimestamp)
 }
 
-export function removeExpiredTokens({ image }: ControllerState, { wallMs }: CommandOf<'remove-expired-tokens'>): Outcome<null> {
+export function removeExpiredTokens(
+  { image }: ControllerState,
+  { wallMs }: CommandOf<'remove-expired-tokens'>,
+): Outcome<null> {
   const expired = [...image.security.tokens.values()].filter((token) => hasExpired(token, wallMs))
   const removed = expired.slice(0, REMOVALS_PER_SWEEP_MAX)
   return { records: removed.map(({ tokenId }) => ({ type: 'RemoveDelegationTokenRecord', tokenId })), result: null }

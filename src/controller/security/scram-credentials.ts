@@ -10,7 +10,10 @@ export function alterScramCredentials(
   { changes }: CommandOf<'alter-scram-credentials'>,
 ): Outcome<ResultOf<'alter-scram-credentials'>> {
   const errors = new Map<string, ApiError | null>()
-  const twice = { code: ErrorCode.DuplicateResource, message: 'A user credential cannot be altered twice in the same request' }
+  const twice = {
+    code: ErrorCode.DuplicateResource,
+    message: 'A user credential cannot be altered twice in the same request',
+  }
   for (const change of changes) {
     const earlier = errors.get(change.name)
     errors.set(change.name, earlier === undefined ? validate(state, change) : (earlier ?? twice))

@@ -106,6 +106,11 @@ export class Fetches implements FetchContext, ImageListener {
     for (const call of this.#followerFetches) call.onDeadline()
   }
 
+  /** An idle partition is never read, so its consumer would not learn that it has lost its right. */
+  aclsChanged(): void {
+    this.sessions.wakeAll()
+  }
+
   /** Ends the waits that have timed out, and resumes the fetches whose partitions have grown. It runs once a tick. */
   run(): void {
     for (let call = this.#deadlines.popDue(this.nowMs); call !== undefined; call = this.#deadlines.popDue(this.nowMs)) {

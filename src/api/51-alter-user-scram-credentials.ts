@@ -1,0 +1,54 @@
+// AlterUserScramCredentials (key 51), version 0 (KIP-554). Runs on the control thread. The client sends a salted password, and the
+// metadata keeps only the keys that follow from it. Connections that have logged in stay open.
+import type { CredentialChange } from '../controller/commands.ts'
+import { Operation } from '../model/acl.ts'
+import { scramMechanism } from '../model/scram.ts'
+import { keysOf } from '../sasl/scram.ts'
+import {
+  alterUserScramCredentialsCodec,
+  type ScramCredentialUpsertion,
+} from '../wire/generated/51-alter-user-scram-credentials.ts'
+import { defineControlApi } from './define-api.ts'
+import { errorFields } from './errors.ts'
+
+const NO_KEYS = { storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) }
+
+export const alterUserScramCredentials = defineControlApi(
+  alterUserScramCredentialsCodec,
+  async ({ deletions, upsertions }, { submit }) => {
+    const removals = deletions.map((each): CredentialChange => ({ type: 'RemoveUserScramCredentialRecord', ...each }))
+    const results = await submit('alter-scram-credentials', { changes: [...removals, ...upsertions.map(credentialOf)] })
+    return { results: results.map(({ user, error }) => ({ user, ...errorFields(error) })) }
+  },
+  {
+    clusterOperation: Operation.Alter,
+    errorResponse: (error, { deletions, upsertions }) => {
+      const users = new Set([...deletions, ...upsertions].map(({ name }) => name))
+      return { results: [...users].sort().map((user) => ({ user, ...errorFields(error) })) }
+    },
+  },
+)
+
+/** The controller rejects a credential that gets no keys here. */
+function credentialOf({
+  name,
+  mechanism,
+  iterations,
+  salt,
+  saltedPassword,
+}: ScramCredentialUpsertion): CredentialChange {
+  const known = scramMechanism(mechanism)
+  const { storedKey, serverKey } =
+    known === undefined || saltedPassword.length === 0 ? NO_KEYS : keysOf(known, saltedPassword)
+  // The fields are copied, because a Buffer would bring its whole pool along to the other threads.
+  const [ownSalt, ownStoredKey, ownServerKey] = [salt, storedKey, serverKey].map((bytes) => Uint8Array.from(bytes))
+  return {
+    type: 'UserScramCredentialRecord',
+    name,
+    mechanism,
+    salt: ownSalt!,
+    storedKey: ownStoredKey!,
+    serverKey: ownServerKey!,
+    iterations,
+  }
+}

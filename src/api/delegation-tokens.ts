@@ -1,0 +1,137 @@
+// Create-, Renew-, Expire- and DescribeDelegationToken (keys 38-41; KIP-48, KIP-373). They run on the control thread.
+//
+// Only a caller that has proven who it is may use them, and not by a token: otherwise a token could prolong its own life.
+import { Operation, ResourceType } from '../model/acl.ts'
+import { ANONYMOUS } from '../model/caller.ts'
+import { ErrorCode } from '../model/error-codes.ts'
+import { createDelegationTokenCodec } from '../wire/generated/38-create-delegation-token.ts'
+import { renewDelegationTokenCodec } from '../wire/generated/39-renew-delegation-token.ts'
+import { expireDelegationTokenCodec } from '../wire/generated/40-expire-delegation-token.ts'
+import { describeDelegationTokenCodec } from '../wire/generated/41-describe-delegation-token.ts'
+import type { DelegationTokenRecord } from '../wire/generated/metadata-records.ts'
+import { type ControlContext, defineControlApi } from './define-api.ts'
+import { silently } from './permissions.ts'
+
+const NO_TIMESTAMP = -1
+/** Any user may create tokens, and every thread of every node keeps them. */
+const TOKENS_MAX = 20_000
+const TOKEN_CHARACTERS_MAX = 8192
+
+interface Principal {
+  readonly principalType: string
+  readonly principalName: string
+}
+
+export const createDelegationToken = defineControlApi(createDelegationTokenCodec, async (request, context) => {
+  const { caller, authorizer, tokens, image } = context
+  const requester = caller.principal
+  const owner = request.ownerPrincipalName ? `${request.ownerPrincipalType}:${request.ownerPrincipalName}` : requester
+  const renewers = request.renewers.map(join)
+  const failed = (errorCode: ErrorCode) => {
+    const times = { issueTimestampMs: NO_TIMESTAMP, expiryTimestampMs: NO_TIMESTAMP, maxTimestampMs: NO_TIMESTAMP }
+    return { errorCode, ...principalsOf({ owner, requester }), ...times, tokenId: '', hmac: new Uint8Array(0) }
+  }
+  if (!isProven(context)) return failed(ErrorCode.DelegationTokenRequestNotAllowed)
+  if (owner !== requester && !authorizer.allows(caller, Operation.CreateTokens, ResourceType.User, owner)) {
+    return failed(ErrorCode.DelegationTokenAuthorizationFailed)
+  }
+  if (request.renewers.some(({ principalType }) => principalType !== 'User') || !owner.startsWith('User:')) {
+    return failed(ErrorCode.InvalidPrincipalType)
+  }
+  if (tokens === null) return failed(ErrorCode.DelegationTokenAuthDisabled)
+  if (image.security.tokens.size >= TOKENS_MAX || [owner, ...renewers].join().length > TOKEN_CHARACTERS_MAX) {
+    return failed(ErrorCode.PolicyViolation)
+  }
+  const issueTimestamp = context.wallMs()
+  const lifetimeMs = Math.min(
+    tokens.lifetimeMsMax,
+    request.maxLifetimeMs > 0 ? request.maxLifetimeMs : Number.POSITIVE_INFINITY,
+  )
+  const maxTimestamp = Math.min(issueTimestamp + lifetimeMs, Number.MAX_SAFE_INTEGER)
+  const expirationTimestamp = Math.min(maxTimestamp, issueTimestamp + tokens.renewalMs)
+  const tokenId = context.newUuid()
+  const token = { owner, requester, renewers, issueTimestamp, maxTimestamp, expirationTimestamp, tokenId }
+  await context.submit('create-token', { token: { type: 'DelegationTokenRecord', ...token } })
+  const times = {
+    issueTimestampMs: issueTimestamp,
+    expiryTimestampMs: expirationTimestamp,
+    maxTimestampMs: maxTimestamp,
+  }
+  return { errorCode: ErrorCode.None, ...principalsOf(token), ...times, tokenId, hmac: tokens.secrets.hmacOf(tokenId) }
+})
+
+export const renewDelegationToken = defineControlApi(renewDelegationTokenCodec, ({ hmac, renewPeriodMs }, context) => {
+  const longestMs = context.tokens?.renewalMs ?? 0
+  return changeExpiry(hmac, renewPeriodMs > 0 ? Math.min(renewPeriodMs, longestMs) : longestMs, context)
+})
+
+export const expireDelegationToken = defineControlApi(
+  expireDelegationTokenCodec,
+  ({ hmac, expiryTimePeriodMs }, context) => changeExpiry(hmac, expiryTimePeriodMs, context),
+)
+
+export const describeDelegationToken = defineControlApi(describeDelegationTokenCodec, ({ owners }, context) => {
+  const { tokens, image } = context
+  if (!isProven(context)) return { errorCode: ErrorCode.DelegationTokenRequestNotAllowed, tokens: [] }
+  if (tokens === null) return { errorCode: ErrorCode.DelegationTokenAuthDisabled, tokens: [] }
+  const wanted = owners === null ? null : new Set(owners.map(join))
+  const described = [...image.security.tokens.values()]
+    .filter(
+      (token) => (wanted === null || partiesOf(token).some((each) => wanted.has(each))) && mayDescribe(token, context),
+    )
+    .map((token) => ({
+      ...principalsOf(token),
+      issueTimestamp: token.issueTimestamp,
+      expiryTimestamp: token.expirationTimestamp,
+      maxTimestamp: token.maxTimestamp,
+      tokenId: token.tokenId,
+      hmac: tokens.secrets.hmacOf(token.tokenId),
+      renewers: token.renewers.map(split),
+    }))
+  return { errorCode: ErrorCode.None, tokens: described }
+})
+
+async function changeExpiry(hmac: Uint8Array, periodMs: number, context: ControlContext) {
+  const { tokens, image, caller } = context
+  if (!isProven(context))
+    return { errorCode: ErrorCode.DelegationTokenRequestNotAllowed, expiryTimestampMs: NO_TIMESTAMP }
+  if (tokens === null) return { errorCode: ErrorCode.DelegationTokenAuthDisabled, expiryTimestampMs: NO_TIMESTAMP }
+  const tokenId = tokens.secrets.find(image.security.tokens.values(), hmac)
+  return context.submit('change-token-expiry', {
+    tokenId,
+    principal: caller.principal,
+    periodMs,
+    wallMs: context.wallMs(),
+  })
+}
+
+function isProven({ caller }: ControlContext): boolean {
+  return caller.principal !== ANONYMOUS && caller.isByToken !== true
+}
+
+function mayDescribe(token: DelegationTokenRecord, context: ControlContext): boolean {
+  const { caller, authorizer } = silently(context)
+  return (
+    partiesOf(token).includes(caller.principal) ||
+    authorizer.allows(caller, Operation.Describe, ResourceType.DelegationToken, token.tokenId) ||
+    authorizer.allows(caller, Operation.DescribeTokens, ResourceType.User, token.owner)
+  )
+}
+
+function partiesOf({ owner, requester, renewers }: DelegationTokenRecord): string[] {
+  return [owner, requester, ...renewers]
+}
+
+function principalsOf({ owner, requester }: Pick<DelegationTokenRecord, 'owner' | 'requester'>) {
+  const { principalType, principalName } = split(requester)
+  return { ...split(owner), tokenRequesterPrincipalType: principalType, tokenRequesterPrincipalName: principalName }
+}
+
+function join({ principalType, principalName }: Principal): string {
+  return `${principalType}:${principalName}`
+}
+
+function split(principal: string): Principal {
+  const colon = principal.indexOf(':')
+  return { principalType: principal.slice(0, colon), principalName: principal.slice(colon + 1) }
+}

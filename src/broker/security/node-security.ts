@@ -1,0 +1,119 @@
+// The security of a node as its control thread holds it: the certificates, the validators of bearer tokens, the thread's own gate, and
+// the identity with which the node connects to controllers.
+//
+// It exists before the metadata does, because the controller listener must authenticate the nodes that bring the metadata.
+import type { ControlContext } from '../../api/define-api.ts'
+import type { ClientSecurity } from '../../client/security.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { Env } from '../../lib/env.ts'
+import { clearInterval, setInterval } from '../../lib/timers.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { SecurityImage } from '../../metadata/security.ts'
+import type { Counters } from '../../observe/counters.ts'
+import type { LimitedLog } from '../../observe/limited-log.ts'
+import type { Log } from '../../observe/log.ts'
+import type { JwtVerdict } from '../../sasl/server/exchange.ts'
+import { JwtValidator } from '../../sasl/server/jwt-validator.ts'
+import { Certificates } from './certificates.ts'
+import { type ThreadSecurity, threadSecurity } from './thread-security.ts'
+
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+export interface NodeSecurityOptions {
+  readonly settings: Settings
+  readonly env: Env
+  readonly log: Log
+  /** The rate-limited log for events that clients cause. */
+  readonly clientLog: LimitedLog
+  /** The counters of the control thread. */
+  readonly counters: Counters
+  readonly budgets: SharedArrayBuffer
+}
+
+/** The control plane, as security uses it. */
+interface Plane extends Pick<ControlContext, 'submit'> {
+  readonly image: MetadataImage
+  readonly isCurrent: boolean
+  readonly isActive: boolean
+  readonly loginMetadata: SecurityImage
+}
+
+export class NodeSecurity {
+  readonly options: NodeSecurityOptions
+  readonly certificates: Certificates
+  readonly thread: ThreadSecurity
+  /** By listener name. */
+  readonly #validators = new Map<string, JwtValidator>()
+  #plane: Plane | null = null
+  #clusterId = ''
+  #onPlane: (plane: Plane) => void = () => undefined
+  #toControllers: ClientSecurity
+  #sweeping: NodeJS.Timeout | undefined
+
+  /** Throws if a keystore or a truststore cannot be used. */
+  constructor(options: NodeSecurityOptions) {
+    this.options = options
+    const { settings, env, log, clientLog } = options
+    this.certificates = new Certificates(settings, env.clock, log)
+    this.#toControllers = this.#controllerSecurity()
+    this.certificates.onRenewed(() => {
+      this.#toControllers = this.#controllerSecurity()
+    })
+    for (const [listener, { sasl }] of Object.entries(settings.security.listeners)) {
+      const jwt = sasl?.mechanisms.find(({ name }) => name === 'OAUTHBEARER')?.jwt
+      const onProblem = (what: string) =>
+        clientLog.writeSeldom(`keys of ${listener}`, 'error', () => ({ listener }), what)
+      if (jwt) this.#validators.set(listener, new JwtValidator(jwt, env.clock, onProblem))
+    }
+    const started = new Promise<Plane>((resolve) => {
+      this.#onPlane = resolve
+    })
+    const none = new SecurityImage()
+    this.thread = threadSecurity({
+      ...options,
+      metadata: () => this.#plane?.image.security ?? none,
+      isCurrent: () => this.#plane?.isCurrent === true,
+      loginMetadata: async () => (await started).loginMetadata,
+      verifyJwt: this.verifyJwt,
+      clusterId: () => this.#clusterId,
+    })
+  }
+
+  get toControllers(): ClientSecurity {
+    return this.#toControllers
+  }
+
+  verifyJwt = (listenerName: string, token: string): Promise<JwtVerdict> =>
+    this.#validators.get(listenerName)!.verify(token)
+
+  /** The control plane has started. */
+  follow(plane: Plane, clusterId: string): void {
+    const { settings, env } = this.options
+    this.#plane = plane
+    this.#clusterId = clusterId
+    this.#onPlane(plane)
+    this.certificates.follow(plane.image)
+    // A provider that is down is logged now, and does not stop the node.
+    for (const validator of this.#validators.values()) validator.refresh()
+    if (this.thread.tokens === null) return
+    const sweep = () => {
+      // If the term ends first, the next controller sweeps.
+      if (plane.isActive) plane.submit('remove-expired-tokens', { wallMs: env.clock.wallMs() }).catch(() => undefined)
+    }
+    this.#sweeping = setInterval(
+      sweep,
+      Math.min(settings['delegation.token.expiry.check.interval.ms'], TIMER_MS_MAX),
+    ).unref()
+  }
+
+  close(): void {
+    clearInterval(this.#sweeping)
+    this.certificates.close()
+  }
+
+  #controllerSecurity(): ClientSecurity {
+    const { tls, login } = this.options.settings.security.toControllers
+    const options = this.certificates.current.toControllers
+    return { tls: options && { ...options, checksHostName: tls!.checksHostName }, login }
+  }
+}

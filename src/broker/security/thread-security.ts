@@ -1,0 +1,69 @@
+// Assembles the security of one thread: its gate with the authorizer and the quotas, its sessions, and its audit log.
+import { Gate } from '../../api/gate.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { Env } from '../../lib/env.ts'
+import type { SecurityImage } from '../../metadata/security.ts'
+import type { Counters } from '../../observe/counters.ts'
+import { LimitedLog } from '../../observe/limited-log.ts'
+import type { Log } from '../../observe/log.ts'
+import { ClientQuotas } from '../../quota/client-quotas.ts'
+import { AuditLog } from '../../security/audit-log.ts'
+import { AuditedAuthorizer } from '../../security/audited-authorizer.ts'
+import { type Authorizer, allowAll } from '../../security/authorizer.ts'
+import { TokenSecrets } from '../../security/delegation-tokens.ts'
+import { Sessions, type SessionsOptions } from '../../security/sessions.ts'
+import { StandardAuthorizer } from '../../security/standard-authorizer.ts'
+import { apis } from '../../wire/generated/apis.ts'
+
+export interface ThreadSecurityOptions extends Pick<SessionsOptions, 'verifyJwt' | 'clusterId'> {
+  readonly settings: Settings
+  readonly env: Pick<Env, 'clock' | 'random'>
+  readonly log: Log
+  readonly counters: Counters
+  /** The node's shared memory for quotas. */
+  readonly budgets: SharedArrayBuffer
+  readonly metadata: () => SecurityImage
+  /** Whether the metadata has caught up with the quorum, so that its ACLs may be applied. */
+  readonly isCurrent: () => boolean
+  /** Resolves to the metadata that logins are checked against. */
+  readonly loginMetadata: SessionsOptions['metadata']
+}
+
+export interface ThreadSecurity {
+  readonly gate: Gate
+  readonly sessions: Sessions
+  readonly quotas: ClientQuotas
+  readonly audit: AuditLog
+  readonly tokens: TokenSecrets | null
+}
+
+export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
+  const { settings, env, log, counters, budgets, metadata, isCurrent, loginMetadata, verifyJwt, clusterId } = options
+  const { clock, random } = env
+  const { listeners, authorizer } = settings.security
+  // Where nobody has a name and everybody may do everything, there is nothing to audit.
+  const isSecured =
+    authorizer !== null || Object.values(listeners).some(({ tls, sasl }) => tls !== null || sasl !== null)
+  const lines = new LimitedLog(log, settings['millrace.audit.lines.max'], () => clock.nowMs())
+  const audit = new AuditLog(isSecured ? settings['millrace.audit.log'] : 'off', lines)
+  const secretKey = settings['delegation.token.secret.key']
+  const tokens = secretKey ? new TokenSecrets(secretKey) : null
+  const quotas = new ClientQuotas(settings, metadata, budgets, clock)
+  const sessions = new Sessions({
+    listeners,
+    metadata: loginMetadata,
+    tokens,
+    verifyJwt,
+    clusterId,
+    audit,
+    counters,
+    clock,
+    random,
+  })
+  if (authorizer === null) return { gate: new Gate(allowAll, quotas), sessions, quotas, audit, tokens }
+
+  const standard = new StandardAuthorizer(authorizer, () => (isCurrent() ? metadata().acls : null))
+  const audited = { authorizer: standard, audit, counters, clock }
+  const byApi = new Map<number, Authorizer>(apis.map(({ key, name }) => [key, new AuditedAuthorizer(audited, name)]))
+  return { gate: new Gate((apiKey) => byApi.get(apiKey)!, quotas), sessions, quotas, audit, tokens }
+}

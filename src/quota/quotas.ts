@@ -1,0 +1,23 @@
+// Client quotas as the request path uses them (KIP-13, KIP-124, KIP-599).
+import type { Caller } from '../model/caller.ts'
+import type { QuotaKey } from '../model/quota.ts'
+
+export type ClientQuotaKey = Exclude<QuotaKey, 'connection_creation_rate'>
+
+export interface Quotas {
+  /** It is false while the cluster has no quota. The other members may then be skipped. */
+  readonly isActive: boolean
+  /** Counts bytes, milliseconds of a thread, or partitions. Returns the pause that this quota demands now. */
+  charge(caller: Caller, key: ClientQuotaKey, amount: number): number
+  /** The most that the caller may use at once; Infinity without a quota. */
+  burstOf(caller: Caller, key: ClientQuotaKey): number
+  /** The longest pause of the quotas that apply to the API (KIP-219). */
+  throttleTimeMs(caller: Caller, apiKey: number): number
+}
+
+export const noQuotas: Quotas = {
+  isActive: false,
+  charge: () => 0,
+  burstOf: () => Number.POSITIVE_INFINITY,
+  throttleTimeMs: () => 0,
+}
