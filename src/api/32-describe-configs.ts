@@ -5,6 +5,7 @@
 // alter-configs.ts lets neither be given any.
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
+import { withoutListener } from '../config/given.ts'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { replicationRates } from '../config/replication-rates.ts'
 import { canonicalText, type KeyFacts, type ValueType } from '../config/values.ts'
@@ -151,7 +152,8 @@ function readConfig(config: BrokerConfig): DescribeConfigsResourceResult {
 }
 
 function storedConfig([name, stored]: [string, string], source: number): DescribeConfigsResourceResult {
-  const facts: KeyFacts | undefined = KAFKA_KEYS[name as keyof typeof KAFKA_KEYS] ?? replicationRates.get(name)
+  const facts: KeyFacts | undefined =
+    KAFKA_KEYS[withoutListener(name) as keyof typeof KAFKA_KEYS] ?? replicationRates.get(name)
   const isSensitive = (facts?.type ?? 'PASSWORD') === 'PASSWORD'
   const value = isSensitive ? null : canonicalText(stored, facts!.type)
   return {

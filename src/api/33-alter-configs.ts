@@ -13,5 +13,5 @@ export const alterConfigs = defineControlApi(
     }))
     return { responses: await alter(altered, true, validateOnly, context) }
   },
-  { rejectForwarding: rejectProtective },
+  { rejectForwarding: (request, context) => rejectProtective(request, true, context) },
 )

@@ -9,5 +9,5 @@ export const incrementalAlterConfigs = defineControlApi(
   async ({ resources, validateOnly }, context) => {
     return { responses: await alterConfigs(resources, false, validateOnly, context) }
   },
-  { rejectForwarding: rejectProtective },
+  { rejectForwarding: (request, context) => rejectProtective(request, false, context) },
 )

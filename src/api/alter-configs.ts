@@ -1,11 +1,12 @@
 // The common part of AlterConfigs and IncrementalAlterConfigs. It validates the resources and their changes, and
 // submits one controller command for all topics and one for all brokers.
 //
-// The only dynamic broker configs are the defaults of topic configs (controller/alter-broker-configs.ts). A broker
-// reads all others at startup. Groups and client metrics subscriptions have no configs (see 32-describe-configs.ts), so
+// The only dynamic broker configs are the defaults of topic configs (controller/alter-broker-configs.ts), and the stores of
+// one broker's listeners. A broker reads all others at startup. Groups and client metrics subscriptions have no configs (see 32-describe-configs.ts), so
 // there are none to set or delete.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
+import { FIXED_SECURITY, isFixedSecuritySetting, listenerOfStoreSetting } from '../config/security/stored-stores.ts'
 import type { ApiError, ConfigChange } from '../controller/commands.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { Operation } from '../model/acl.ts'
@@ -53,10 +54,10 @@ export async function alterConfigs(
   const byKey = new Map<string, AlteredResource>()
   for (const resource of resources) {
     const key = keyOf(resource)
-    errors.set(
-      key,
-      byKey.has(key) ? invalid('Each resource must appear at most once.') : validateResource(resource, context),
-    )
+    const error = byKey.has(key)
+      ? invalid('Each resource must appear at most once.')
+      : validateResource(resource, context)
+    errors.set(key, error ?? validateStores(resource, { isWhole, validateOnly }, context))
     byKey.set(key, resource)
   }
   const topics = [...byKey.values()].filter((each) => {
@@ -82,27 +83,79 @@ export async function alterConfigs(
 
 /**
  * Kafka's controllers store any broker config, and leave its validation to the forwarding broker. So a config that
- * would stop this broker is rejected here, together with the rest of its request. Returns null if there is none.
+ * would stop this broker, or that it could not use, is rejected here, together with the rest of its request. Returns null if there
+ * is none.
  */
 export function rejectProtective(
-  { resources }: { resources: readonly NamedConfigs[] },
-  { nodeId, brokerConfigs }: ForwardingContext,
+  { resources, validateOnly }: { resources: readonly NamedConfigs[]; validateOnly: boolean },
+  isWhole: boolean,
+  context: ForwardingContext,
 ): { responses: AlteredResourceResult[] } | null {
-  const inFile = (name: string) =>
-    brokerConfigs.find((each) => each.name === name && !each.isDefault)?.value ?? undefined
-  const appliesHere = ({ resourceType, resourceName }: NamedConfigs) =>
-    resourceType === RESOURCE_BROKER && (resourceName === '' || Number(resourceName) === nodeId)
-  for (const { name, value, configOperation = SET } of resources
-    .filter(appliesHere)
-    .flatMap(({ configs }) => configs)) {
-    if (value === null || OPERATIONS[configOperation] === 'delete') continue
-    const reason = validateStoredSetting(name, value, inFile(name))
-    if (reason === null) continue
-    const error = errorFields(invalid(`Nothing was altered: ${name} ${reason}`))
-    const responses = resources.map(({ resourceType, resourceName }) => ({ ...error, resourceType, resourceName }))
-    return { responses }
+  const seen = new Set<string>()
+  for (const resource of resources.filter(({ resourceType }) => resourceType === RESOURCE_BROKER)) {
+    // A duplicate would have the stores read once more, and its changes would be judged without those before it.
+    const error = seen.has(resource.resourceName)
+      ? invalid('Each resource must appear at most once.')
+      : (validateProtective(resource, context) ?? validateStores(resource, { isWhole, validateOnly }, context))
+    seen.add(resource.resourceName)
+    if (error === null) continue
+    const fields = errorFields({ ...error, message: `Nothing was altered: ${error.message}` })
+    return { responses: resources.map(({ resourceType, resourceName }) => ({ ...fields, resourceType, resourceName })) }
   }
   return null
+}
+
+function validateProtective({ resourceName, configs }: NamedConfigs, context: ForwardingContext): ApiError | null {
+  const { nodeId, brokerConfigs } = context
+  const inFile = (name: string) =>
+    brokerConfigs.find((each) => each.name === name && !each.isDefault)?.value ?? undefined
+  const appliesHere = resourceName === '' || Number(resourceName) === nodeId
+  for (const { name, value } of configs.filter(isSet)) {
+    let reason = appliesHere ? validateStoredSetting(name, value!, inFile(name)) : null
+    if (appliesHere && isFixedSecuritySetting(name)) reason = FIXED_SECURITY
+    // No other broker can read the files.
+    if (!appliesHere && listenerOfStoreSetting(name) !== null) reason = 'must be sent to the broker that it is for'
+    if (reason !== null) return authorizeBroker(resourceName, context) ?? invalid(`${name} ${reason}`)
+  }
+  return null
+}
+
+/**
+ * Has this node read the stores that a request names for it, as they would be afterwards. It also reads those in use again, so
+ * that setting the same path takes effect at once.
+ */
+function validateStores(
+  { resourceType, resourceName, configs }: NamedConfigs,
+  { isWhole, validateOnly }: { isWhole: boolean; validateOnly: boolean },
+  context: ForwardingContext,
+): ApiError | null {
+  if (resourceType !== RESOURCE_BROKER) return null
+  const { image, nodeId, certificates } = context
+  const before = [...(image.configs.of(RESOURCE_BROKER, resourceName) ?? [])]
+  const named = [...configs.map(({ name }) => name), ...(isWhole ? before.map(([name]) => name) : [])]
+  const changed = named.filter((name) => listenerOfStoreSetting(name) !== null)
+  if (changed.length === 0) return null
+  const denial = authorizeBroker(resourceName, context)
+  if (denial !== null) return denial
+  const after = new Map(before)
+  for (const name of changed) after.delete(name)
+  for (const { name, value } of configs.filter(isSet)) after.set(name, value!)
+  if (resourceName !== `${nodeId}`) {
+    const isForOne = /^(0|[1-9]\d*)$/.test(resourceName) || !changed.some((name) => after.has(name))
+    return isForOne ? null : invalid('The stores of a listener can only be set for one broker, by its id')
+  }
+  const reason = certificates.validate(after, changed)
+  if (reason !== null) return invalid(reason)
+  if (!validateOnly) certificates.reload()
+  return null
+}
+
+function authorizeBroker(name: string, context: ForwardingContext): ApiError | null {
+  return authorizeConfigs(context, Operation.AlterConfigs, RESOURCE_BROKER, name)
+}
+
+function isSet({ value, configOperation = SET }: NamedConfigs['configs'][number]): boolean {
+  return value !== null && OPERATIONS[configOperation] !== 'delete'
 }
 
 function keyOf({ resourceType, resourceName }: AlteredResource): string {
@@ -154,7 +207,7 @@ function validateBrokerId(name: string, { nodeId, image }: ControlContext): ApiE
 }
 
 function validateDynamic(given: readonly AlteredConfig[]): ApiError | null {
-  const fixed = given.filter(({ name }) => !changeableDefaults.has(name))
+  const fixed = given.filter(({ name }) => !changeableDefaults.has(name) && listenerOfStoreSetting(name) === null)
   if (fixed.length === 0) return null
   return invalid(`Cannot update these configs dynamically, they are read when the broker starts: ${namesOf(fixed)}`)
 }

@@ -24,7 +24,7 @@ import type { TokenSecrets } from '../security/delegation-tokens.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
 import type { Codec, Unthrottled } from '../wire/codec.ts'
 import type { Api } from '../wire/generated/apis.ts'
-import type { BrokerConfig } from './broker-config.ts'
+import type { BrokerConfig, StoreCheck } from './broker-config.ts'
 import type { CoordinatorCalls } from './coordinator-calls.ts'
 import type { BareRequest } from './envelope.ts'
 
@@ -137,6 +137,7 @@ export interface ControlContext extends RequestContext {
   readonly tokens: { readonly secrets: TokenSecrets; readonly lifetimeMsMax: number; readonly renewalMs: number } | null
   readonly producerIds: ProducerIdPool
   readonly brokerConfigs: readonly BrokerConfig[]
+  readonly certificates: StoreCheck
   /** The configs of the internal topics, by name. They also apply when a client's request creates one. */
   readonly internalTopics: InternalTopics
   /** The current state of the metadata quorum. */

@@ -1,5 +1,5 @@
-// Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only topic defaults are
-// dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
+// Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only topic defaults and
+// stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
 // only be deleted. Pure.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import { parseValue } from '../config/values.ts'

@@ -154,6 +154,7 @@ export async function controlContext(
     newUuid: () => randomUuid((count) => env.random.bytes(count)),
     wallMs: () => env.clock.wallMs(),
     hasAuthorizer: false,
+    certificates: { validate: () => null, reload() {} },
     quotas: noQuotas,
     tokens: null,
     producerIds: new ProducerIdPool(() => plane.submit('allocate-producer-ids', { brokerId: 1, brokerEpoch })),

@@ -13,22 +13,25 @@ import { realEnv } from '../../src/lib/real-env.ts'
 import { RESOURCE_BROKER } from '../../src/metadata/configs.ts'
 import type { MetadataBatch } from '../../src/metadata/image.ts'
 import { validateProtections } from '../../src/metadata/protections.ts'
+import { Operation, ResourceType } from '../../src/model/acl.ts'
 import { readLogDirectory } from '../../src/raft/store/log-directory.ts'
 import { METADATA_RECORD_VERSIONS } from '../../src/wire/generated/metadata-records.ts'
 import { type AnyMetadataRecord, type KeptRecord, kindOfKept } from '../../src/wire/metadata-record.ts'
-import { soleController } from '../kit/settings.ts'
+import { controlContext } from '../api/harness.ts'
+import { AUTHORIZER_SETTINGS } from '../kit/certificates.ts'
+import { aclOf } from '../kit/security.ts'
+import { propertiesOf, soleController } from '../kit/settings.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { configRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 
 const settingsOf = (...overrides: string[]) => loadSettings({ overrides }).settings
-const kept = (key: number, id = 1): KeptRecord => ({
-  type: 'KeptRecord',
-  key,
-  version: 0,
-  fields: new Uint8Array(17).fill(id, 0, 16),
+const acl = (id: number): AnyMetadataRecord => ({
+  type: 'AccessControlEntryRecord',
+  id: uuid(id),
+  ...aclOf(`user-${id}`, Operation.Read, ResourceType.Topic, 'orders'),
 })
-const [acl, aclRemoval] = [(id: number) => kept(18, id), (id: number) => kept(19, id)]
+const aclRemoval = (id: number): AnyMetadataRecord => ({ type: 'RemoveAccessControlEntryRecord', id: uuid(id) })
 const tiered = [topicRecord('archive', 7), configRecord('archive', 'remote.storage.enable', 'True')]
 const stored = (resourceName: string, name: string, value: string): AnyMetadataRecord => ({
   type: 'ConfigRecord',
@@ -43,27 +46,19 @@ function errorOf(records: readonly AnyMetadataRecord[], ...overrides: string[]):
   return validateProtections(image, settingsOf(...overrides))
 }
 
-test('every record type of Kafka 4.3.1 is applied or kept, and of the kept ones only an ACL is rejected', () => {
+test('every record type of Kafka 4.3.1 is applied, but for one that is kept and protects nothing', () => {
   const keys = [0, 1, 2, 3, 4, 5, 7, 8, 9, 10, 11, 12, 14, 15, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28]
   const applied = Object.values(METADATA_RECORD_VERSIONS).map(({ key }): number => key)
-  const others = keys.filter((key) => !applied.includes(key))
-  expect(
-    others.map((key) => `${kindOfKept(kept(key))}: ${errorOf([kept(key)]) === null ? 'kept' : 'rejected'}`),
-  ).toEqual([
-    'delegation tokens: kept',
-    'SCRAM credentials: kept',
-    'client quotas: kept',
-    'access control entries: rejected',
-    'access control entries: kept',
-    'the state of a migration: kept',
-    'SCRAM credentials: kept',
-    'delegation tokens: kept',
-  ])
+  const kept = keys
+    .filter((key) => !applied.includes(key))
+    .map((key): KeptRecord => ({ type: 'KeptRecord', key, version: 0, fields: new Uint8Array(1) }))
+  expect([kept.map(kindOfKept), errorOf(kept)]).toEqual([['the state of a migration'], null])
 })
 
 test('ACLs and tiered topics count while they exist, unless the operator gives them up', () => {
   expect(errorOf([acl(1), acl(2), aclRemoval(1)])).toMatch(/^the metadata has ACLs \(1\)/)
   expect(errorOf([acl(1), acl(2), aclRemoval(1), aclRemoval(2)])).toBeNull()
+  expect(errorOf([acl(1)], ...propertiesOf(AUTHORIZER_SETTINGS))).toBeNull()
   expect(errorOf(tiered)).toMatch('remote.storage.enable=true (archive)')
   expect(errorOf([...tiered, configRecord('archive', 'remote.storage.enable', 'false')])).toBeNull()
   expect(errorOf([...tiered, { type: 'RemoveTopicRecord', topicId: uuid(7) }])).toBeNull()
@@ -91,6 +86,28 @@ test('other stored settings are rejected only if Kafka would protect something w
   expect(errorOf([stored('', 'max.connections.per.ip', '0'), stored('1', 'max.connections.per.ip', '10')])).toBeNull()
   // Kafka does not read this one from the metadata.
   expect(errorOf([stored('', 'authorizer.class.name', 'x'), stored('', 'num.io.threads', '9')])).toBeNull()
+})
+
+test('a stored setting of a secured listener is rejected, unless it is one of its stores or the file has the same value', () => {
+  const secured = ['listeners=SSL://127.0.0.1:1', 'ssl.keystore.location=/node.pem']
+  const suites = 'listener.name.ssl.ssl.cipher.suites'
+  expect(errorOf([stored('1', suites, 'A')], ...secured)).toMatch(
+    `${suites}=A (stored in the metadata) secures a listener`,
+  )
+  expect(errorOf([stored('1', 'ssl.key.password', 'hush')], ...secured)).toMatch(/^ssl.key.password=\(hidden\)/)
+  expect(errorOf([stored('1', suites, 'A')], ...secured, `${suites}=A`)).toBeNull()
+  expect(errorOf([stored('1', 'ssl.client.auth', 'required')])).toBeNull()
+  const harmless = [
+    'listener.name.ssl.ssl.keystore.location',
+    'listener.name.other.ssl.cipher.suites',
+    'sasl.enabled.mechanisms',
+  ]
+  expect(
+    errorOf(
+      harmless.map((name) => stored('1', name, '/a')),
+      ...secured,
+    ),
+  ).toBeNull()
 })
 
 async function contentsOf(directory: string): Promise<string[]> {
@@ -135,15 +152,17 @@ test.each([
   await broker.start({ 'millrace.metadata.ignore': ignored })
 })
 
-test('a broker forwards no setting that would stop it', () => {
-  const context = { nodeId: 1, brokerConfigs: describeSettings(settingsOf('max.connections.per.ip=0')) }
+test('a broker forwards no setting that would stop it', async () => {
+  const context = await controlContext({ brokerConfigs: describeSettings(settingsOf('max.connections.per.ip=0')) })
   const errorOf = (resourceName: string, name: string, configOperation = 0) => {
     const resources = [
       { resourceType: RESOURCE_BROKER, resourceName, configs: [{ name, value: '0', configOperation }] },
     ]
-    return rejectProtective({ resources }, context)?.responses[0]?.errorMessage ?? null
+    return rejectProtective({ resources, validateOnly: false }, false, context)?.responses[0]?.errorMessage ?? null
   }
   expect(errorOf('', 'max.connections')).toMatch(/^Nothing was altered: max.connections decides who may connect/)
+  expect(errorOf('1', 'listener.name.ssl.ssl.client.auth')).toMatch('secures a listener')
+  expect(errorOf('2', 'listener.name.ssl.ssl.keystore.location')).toMatch('must be sent to the broker that it is for')
   const forwarded = [
     errorOf('2', 'max.connections'),
     errorOf('1', 'max.connections', 1),

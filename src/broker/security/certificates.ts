@@ -2,12 +2,12 @@
 // the one before it in use, and open connections are never touched.
 //
 // Owner: the control thread. The files are polled, since a watch misses a swapped symbolic link and network file systems.
-import { stat } from 'node:fs/promises'
 import type { StoreCheck } from '../../api/broker-config.ts'
 import type { TlsSettings } from '../../config/security/security-settings.ts'
 import { listenerOfStoreSetting, withStoredStores } from '../../config/security/stored-stores.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Clock } from '../../lib/env.ts'
+import { stat } from '../../lib/node-files.ts'
 import { RESOURCE_BROKER } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { TlsOptions } from '../../native/tls-contract.ts'
@@ -88,7 +88,8 @@ export class Certificates implements StoreCheck {
   validate(stored: StoredSettings, changedKeys: readonly string[]): string | null {
     for (const listener of new Set(changedKeys.map(listenerOfStoreSetting))) {
       const stores = this.#stores.filter(({ name }) => name.toLowerCase() === listener)
-      if (stores.length === 0) return `this node has no listener ${listener} with TLS`
+      const isSet = changedKeys.some((key) => stored.has(key) && listenerOfStoreSetting(key) === listener)
+      if (stores.length === 0 && isSet) return `this node has no listener ${listener} with TLS`
       try {
         for (const each of stores) this.#judge(each, stored, load(each.name, each.settings, stored))
       } catch (error) {
