@@ -399,6 +399,7 @@ class LocalBroker implements EngineBroker {
     if (this.#membership.endIfReplaced()) return
     this.#run!.onMetadata(image, batch.records)
     if (needsValidation(batch)) this.#warnOfStored?.()
+    this.#security.certificates.follow(image)
     this.#shards.applyMetadata(batch)
     // Earlier batches are in the image that the engine starts with.
     if (this.#shards.all.length > 0) this.#engine?.onMetadata(batch)

@@ -121,6 +121,7 @@ class ControllerNode implements RunningNode {
       crc32c: native.crc32c,
       connect: connector.connect,
       makeSnapshot: this.#snapshots.make,
+      onBatch: (_, image) => security.certificates.follow(image),
       onLeader: (leader) => listeners.onLeader(leader),
       onProblem,
     })

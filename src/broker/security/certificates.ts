@@ -77,6 +77,7 @@ export class Certificates implements StoreCheck {
 
   /** Applies this node's stored settings. It is cheap while they stay the same. */
   follow({ configs }: MetadataImage): void {
+    if (this.#stores.length === 0) return
     const all = configs.of(RESOURCE_BROKER, `${this.#settings['node.id']}`) ?? new Map<string, string>()
     const stored = new Map([...all].filter(([key]) => listenerOfStoreSetting(key) !== null))
     if (stored.size === this.#stored.size && [...stored].every(([key, value]) => this.#stored.get(key) === value))
