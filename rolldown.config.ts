@@ -63,8 +63,8 @@ const programs = PROGRAMS.map((program) =>
   defineConfig({
     input: `src/${program}.ts`,
     platform: 'node',
-    // It finds its own worker beside itself.
-    external: ['piscina'],
+    // piscina finds its own worker beside itself. jose is loaded only for OAUTHBEARER.
+    external: ['piscina', 'jose'],
     plugins: [loadedApart, ascii],
     output: { file: `dist/${program}.js`, codeSplitting: false, comments: false },
   }),

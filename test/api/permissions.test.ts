@@ -148,7 +148,7 @@ const cases: Record<number, [request: object, checks: string[], response: object
   26: [{ transactionalId: 'pay' }, ['Write TransactionalId pay'], { ...denied(TRANSACTIONAL_ID), producerId: -1 }],
   27: [
     { markers: [{ producerId: 1, topics: [{ name: 'orders', partitionIndexes: [0] }] }] },
-    ['Alter Cluster kafka-cluster', 'ClusterAction Cluster kafka-cluster'],
+    ['ClusterAction Cluster kafka-cluster', 'Alter Cluster kafka-cluster'],
     { markers: [{ producerId: 1, topics: [{ partitions: [denied(CLUSTER)] }] }] },
   ],
   28: [

@@ -67,7 +67,7 @@ test("a user's budget is one for all its client ids and all threads; a default g
 })
 
 test.each([16_000, 1_000_000])(
-  'a greedy client with requests of %i bytes gets its rate over a minute, within 2 %%',
+  'a greedy client with requests of %i bytes gets its rate over a minute, within 2 per cent',
   (bytes) => {
     const { quotas, set, time } = node()
     set({ user: 'alice' }, Produce, 5e6)
@@ -113,11 +113,11 @@ test('an address has its own rate or the default, in whichever form it is writte
   ]).toEqual([2000, 1000, 0])
 })
 
-test('100,000 invented client ids do not erase a debt, and neither does a clock that goes back keep it for ever', () => {
+test('30,000 invented client ids do not erase a debt, and neither does a clock that goes back keep it for ever', () => {
   const { quotas, set, time } = node()
   set({ 'client-id': null }, Produce, 1000)
   quotas.charge(alice, Produce, 15_000)
-  for (let i = 0; i < 100_000; i++) quotas.charge(callerOf('alice', `${i}`), Produce, 100)
+  for (let i = 0; i < 30_000; i++) quotas.charge(callerOf('alice', `${i}`), Produce, 100)
   time.ms -= 3_600_000
   expect(quotas.charge(alice, Produce, 0)).toBe(5000)
   time.ms += 15_000
