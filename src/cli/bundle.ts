@@ -4,6 +4,8 @@ import { closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs
 import { release } from 'node:os'
 import { gzipSync } from 'node:zlib'
 import { Command } from 'commander'
+import type { SecuredAddress } from '../client/admin/connect.ts'
+import { formatAddress } from '../config/listeners.ts'
 import { loadSettings } from '../config/settings.ts'
 import { collect } from './arguments.ts'
 import { bootstrapped } from './bootstrap.ts'
@@ -49,10 +51,7 @@ export function addBundleCommand(parent: Command, terminal: Terminal): void {
 /** Resolves to the file's name. */
 async function writeBundle(file: string | undefined, options: BundleOptions): Promise<string> {
   const madeAt = new Date().toISOString()
-  const at = options.bootstrap
-    .map(({ host, port }) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`))
-    .join()
-  const remote = ['--json', '--bootstrap', at]
+  const remote = ['--json', ...targetArguments(options)]
   const settingsArguments = [
     ...(file === undefined ? [] : [file]),
     ...(options.override ?? []).flatMap((each) => ['-o', each]),
@@ -72,6 +71,16 @@ async function writeBundle(file: string | undefined, options: BundleOptions): Pr
   const out = options.out ?? `millrace-bundle-${madeAt.slice(0, 19).replaceAll(':', '-')}.json.gz`
   writeFileSync(out, gzipSync(`${JSON.stringify(bundle, null, 2)}\n`), { mode: 0o600 })
   return out
+}
+
+/** Returns the arguments that lead another command to the same brokers, with the same security. */
+function targetArguments({ bootstrap, commandConfig }: RemoteOptions): string[] {
+  const at = bootstrap.map((address) => `${schemeOf(address)}${formatAddress(address)}`).join()
+  return ['--bootstrap', at, ...(commandConfig === undefined ? [] : ['--command-config', commandConfig])]
+}
+
+function schemeOf({ security }: SecuredAddress): string {
+  return `${security?.login ? 'SASL_' : ''}${security?.tls ? 'SSL' : 'PLAINTEXT'}://`
 }
 
 function settingsOf(file: string | undefined, overrides: readonly string[]): unknown {

@@ -49,7 +49,7 @@ function textOf(status: Status): string {
     '',
     nodeTable(status),
     ...unhealthyTable(status),
-    ...advice.flatMap((text) => ['', `advice: ${text}`]),
+    ...advice.flatMap((text) => ['', `advice: ${shownText(text)}`]),
   ].join('\n')
 }
 

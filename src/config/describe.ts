@@ -44,7 +44,26 @@ const TOPIC_DEFAULTS = [...topicConfigs.values()].flatMap(({ synonyms, documenta
 
 const RATES = Array.from(replicationRates, ([name, facts]) => ({ name, ...facts }))
 
+/** This entry is no setting. It exists only while a listener is open, and `millrace status` warns of it. */
+export const OPEN_LISTENERS = 'millrace.open.listeners'
+
 export function describeSettings(settings: Settings): DescribedSetting[] {
+  const { openListeners } = settings.security
+  const open: DescribedSetting = {
+    ...{
+      name: OPEN_LISTENERS,
+      value: openListeners.join(),
+      type: 'LIST',
+      isDefault: true,
+      isReadOnly: true,
+      isSensitive: false,
+    },
+    documentation: 'The listeners beyond loopback on which a stranger may do everything.',
+  }
+  return [...describeDefined(settings), ...(openListeners.length > 0 ? [open] : [])]
+}
+
+function describeDefined(settings: Settings): DescribedSetting[] {
   return [...DEFINITIONS.values(), ...TOPIC_DEFAULTS, ...RATES].map(
     ({ name, type, default: byDefault, documentation }) => {
       const given = settings.given[name]

@@ -23,7 +23,7 @@ export const KNOWN_NAMES = new KnownNames([...DEFINITIONS.keys(), ...Object.keys
 const SHOWN_MAX = 200
 
 // If a line of JAAS or PEM text lacks its backslash, the next line becomes a setting with an unknown key.
-const SECRET_KEY = /password|secret|credential|token|jaas|^user_|^ssl\.key\.pem|^-----/i
+const SECRET_KEY = /password|passphrase|secret|credential|token|jaas|[._-]key$|^user_|^ssl\.key\.pem|^-----/i
 const SECRET_OPTION = /password|secret|user_/i
 const PEM_LINE = /^(?=.*[a-z])(?=.*[A-Z])[A-Za-z0-9+/]{20,}$/
 

@@ -8,6 +8,7 @@ import type { Terminal } from '../terminal.ts'
 import { clusterFindings } from './cluster-findings.ts'
 import { factsOf } from './facts.ts'
 import { type Finding, findingsOf } from './findings.ts'
+import { securityFindings } from './security-findings.ts'
 
 interface DoctorOptions {
   readonly override?: readonly string[]
@@ -27,7 +28,11 @@ export function addDoctorCommand(parent: Command, terminal: Terminal): void {
         const { settings } = loadSettings(sources)
         const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir } = settings
         const directories = new Set([...paths, metadataLogDir ?? paths[0]!])
-        const findings = [...findingsOf(factsOf(thisMachine(), [...directories])), ...(await clusterFindings(settings))]
+        const findings = [
+          ...findingsOf(factsOf(thisMachine(), [...directories])),
+          ...securityFindings(settings, Date.now()),
+          ...(await clusterFindings(settings)),
+        ]
         terminal.writeOut(json ? JSON.stringify(findings, null, 2) : textOf(findings))
         if (findings.some(({ state }) => state === 'bad')) terminal.setExitCode(1)
       } catch (error) {

@@ -24,6 +24,7 @@ import {
 } from '../../wire/record-batch.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
 import { type DumpContext, LONGEST_BATCH_BYTES, type Row, withFile } from './dump-context.ts'
+import { hiddenMetadataIn, withoutSecrets } from './hidden-secrets.ts'
 
 const CODECS = Object.keys(Codec).map((name) => name.toLowerCase())
 const CONTROLS = Object.fromEntries(Object.entries(ControlType).map(([name, type]) => [type, name]))
@@ -77,7 +78,7 @@ export function dumpRecords({ emit }: DumpContext, bytes: Uint8Array, view: Data
     if (isMetadata && !batchIsControl(view, 0)) {
       const { records } = decoder.decode(bytes, view, 0)
       const first = batchBaseOffset(view, 0)
-      for (const [i, record] of records.entries()) emit({ offset: first + i, record })
+      for (const [i, record] of records.entries()) emit({ offset: first + i, record: withoutSecrets(record) })
     } else for (const row of recordRows(bytes, view)) emit(row)
   } catch (error) {
     emit({ unreadable: (error as Error).message })
@@ -95,6 +96,11 @@ function* recordRows(batch: Uint8Array, header: DataView): Generator<Row> {
     const timestamp = isAppendTime ? batchMaxTimestamp(view, 0) : batchBaseTimestamp(view, 0) + cursor.timestampDelta
     if (batchIsControl(view, 0)) {
       yield { offset, timestamp, control: CONTROLS[cursor.controlType] ?? cursor.controlType }
+      continue
+    }
+    const record = cursor.keyLength < 0 ? hiddenMetadataIn(bytes, view, cursor.valueOffset, cursor.valueLength) : null
+    if (record !== null) {
+      yield { offset, timestamp, record }
       continue
     }
     const headers: unknown[] = []

@@ -31,10 +31,8 @@ const KINDS: readonly (readonly [RegExp, Dump])[] = [
   [/\d{20}\.checksums$/, dumpChecksums],
   [/millrace-shard-\d+\.journal-\d+$/, dumpJournal],
   [/millrace-shard-\d+\.checkpoint-\d+$/, dumpCheckpoint],
-  [
-    /-checkpoint$|quorum-state$|\.properties$|partition\.metadata$|millrace[.-][\w-]+$|\.kafka_cleanshutdown$/,
-    dumpText,
-  ],
+  [/\.properties$/, dumpProperties],
+  [/-checkpoint$|quorum-state$|partition\.metadata$|millrace[.-][\w-]+$|\.kafka_cleanshutdown$/, dumpText],
 ]
 
 /** Dumps a file, or the known files of a directory. Resolves to the problems. */
@@ -63,6 +61,13 @@ function kindOf(path: string): Dump | undefined {
 async function dumpText({ disk, emit }: DumpContext, path: string): Promise<null> {
   const text = (await readSmallFile(disk, path, TEXT_BYTES_MAX)) ?? ''
   for (const line of text.replace(/\n$/, '').split('\n')) emit({ text: line })
+  return null
+}
+
+/** A settings file may lie in a log directory, and have passwords. */
+async function dumpProperties(context: DumpContext, path: string): Promise<null> {
+  if (/(?:^|\/)meta\.properties$/.test(path)) return dumpText(context, path)
+  context.emit({ text: '(hidden)' })
   return null
 }
 

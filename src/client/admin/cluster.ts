@@ -58,7 +58,10 @@ export class Cluster extends Brokers {
   async eachCoordinator(topic: string, send: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
     const failures = await this.eachBroker(send)
     // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
-    const leaders = [...((await this.#leadersOf([topic])).get(topic)?.values() ?? [])]
+    const denied = new Set<string>()
+    const leaders = [...((await this.#leadersOf([topic], denied)).get(topic)?.values() ?? [])]
+    // For a user who may not describe the topic, any broker may be a coordinator.
+    if (denied.size > 0) return [...failures.values()]
     const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
     const lines = [...new Set(leaders)].flatMap((leader) => failures.get(leader) ?? [])
     return offline === 0 ? lines : [...lines, `${offline} partitions of ${topic} have no leader`]
@@ -216,7 +219,8 @@ export class Cluster extends Brokers {
     send: (leader: Client, partitions: readonly TopicPartition[]) => Promise<Found[]>,
     timeoutMs = this.timeoutMs,
   ): Promise<Found[]> {
-    const leaders = await this.#leadersOf(new Set(wanted.map(({ topic }) => topic)))
+    const denied = new Set<string>()
+    const leaders = await this.#leadersOf(new Set(wanted.map(({ topic }) => topic)), denied)
     const byLeader = new Map<number, TopicPartition[]>()
     const found = new Map<string, Found>()
     const fail = (each: TopicPartition, errorCode: number, why: { connectionFailure?: string } = {}) =>
@@ -224,7 +228,8 @@ export class Cluster extends Brokers {
     for (const each of wanted) {
       const leader = leaders.get(each.topic)?.get(each.partition)
       const address = this.addresses.get(leader ?? -1)
-      if (leader === undefined || address === undefined) {
+      if (denied.has(each.topic)) fail(each, ErrorCode.TopicAuthorizationFailed)
+      else if (leader === undefined || address === undefined) {
         fail(each, leader === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.LeaderNotAvailable)
       } else if (!found.has(nameOf(each))) {
         fail(each, ErrorCode.LeaderNotAvailable)
@@ -247,9 +252,11 @@ export class Cluster extends Brokers {
     return wanted.map((each) => found.get(nameOf(each))!)
   }
 
-  /** Resolves to the leaders by topic and partition. A topic that does not exist is left out. */
-  async #leadersOf(names: Iterable<string>): Promise<Map<string, Map<number, number>>> {
+  /** Resolves to the leaders by topic and partition. A topic that does not exist is left out. So is one that the user may not describe, which is added to `denied`. */
+  async #leadersOf(names: Iterable<string>, denied = new Set<string>()): Promise<Map<string, Map<number, number>>> {
     const { topics } = await this.client.request(metadata, metadataRequest(names))
+    for (const { name, errorCode } of topics)
+      if (errorCode === ErrorCode.TopicAuthorizationFailed) denied.add(name ?? '')
     return new Map(
       topics
         .filter(({ errorCode }) => errorCode === ErrorCode.None)

@@ -6,7 +6,7 @@ import type { Client } from '../client.ts'
 import { errorLines, type Outcome } from './errors.ts'
 
 /** Kafka's config resource types. */
-const TOPIC = 2
+export const TOPIC = 2
 const BROKER = 4
 
 /** The names of Kafka's config sources. */

@@ -1,5 +1,6 @@
 // Queries each broker about itself. DescribeLogDirs passes through all of its threads, so a response also proves that none of them hangs.
 import { listOf } from '../../../config/config-value.ts'
+import { OPEN_LISTENERS } from '../../../config/describe.ts'
 import { formatAddress } from '../../../config/listeners.ts'
 import { ErrorCode } from '../../../model/error-codes.ts'
 import { describeLogDirsApi } from '../../../wire/generated/35-describe-log-dirs.ts'
@@ -12,6 +13,7 @@ import { isElrOn } from './elr-advice.ts'
 import type { Broker } from './report.ts'
 
 const ROLES = 'process.roles'
+const AUTHORIZER = 'authorizer.class.name'
 
 export interface SurveyedBroker extends Broker {
   readonly facts: BrokerFacts | Unknown
@@ -19,6 +21,9 @@ export interface SurveyedBroker extends Broker {
 
 interface BrokerFacts {
   readonly isController: boolean
+  readonly hasAuthorizer: boolean
+  /** The listeners beyond loopback on which a stranger may do everything. Apache Kafka reports none. */
+  readonly openListeners: readonly string[]
   readonly fullDirectories: readonly string[]
   readonly failedDirectories: readonly string[]
   /** It is null if the broker's version does not report the feature. */
@@ -40,7 +45,7 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
 async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
   const [directories, results, elr] = await Promise.all([
     broker.request(describeLogDirsApi, { topics: [] }),
-    configsOf(broker, [{ broker: `${node}` }], [ROLES]),
+    configsOf(broker, [{ broker: `${node}` }], [ROLES, AUTHORIZER, OPEN_LISTENERS]),
     isElrOn(broker),
   ])
   throwIfError(directories.errorCode)
@@ -48,8 +53,11 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
   const { errorCode, errorMessage, configs } = results[0]!
   throwIfError(errorCode, errorMessage)
   const pathsOf = (found: typeof directories.results) => found.map(({ logDir }) => logDir)
+  const itemsOf = (key: string) => listOf(configs.find(({ name }) => name === key)?.value ?? '')
   return {
-    isController: listOf(configs[0]?.value ?? '').includes('controller'),
+    isController: itemsOf(ROLES).includes('controller'),
+    hasAuthorizer: itemsOf(AUTHORIZER).length > 0,
+    openListeners: itemsOf(OPEN_LISTENERS),
     fullDirectories: pathsOf(directories.results.filter(({ usableBytes }) => usableBytes === 0)),
     failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
     isElrOn: elr,

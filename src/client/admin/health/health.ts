@@ -2,6 +2,7 @@
 //
 // Controllers, brokers and transactions are surveyed concurrently, and an unresponsive node is waited for once. So an outage costs one
 // timeout, however many nodes are down.
+import { Operation } from '../../../model/acl.ts'
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
 import { describeBrokers } from '../brokers.ts'
@@ -11,23 +12,27 @@ import { surveyControllers } from './controllers.ts'
 import { judge } from './judgement.ts'
 import { surveyPartitions } from './partition-reasons.ts'
 import type { Status } from './report.ts'
+import { countHiddenTopics, requireClusterRights } from './rights.ts'
 import { surveyTransactions } from './transactions.ts'
 
-/** `cluster` is a view around `client`. Rejects only if that broker itself does not respond. */
+/** `cluster` is a view around `client`. Rejects only if that broker itself does not respond, or the user may not describe the cluster. */
 export async function statusOf(
   client: Client,
   cluster: Cluster,
   readTopics: () => Promise<readonly MetadataResponseTopic[]>,
 ): Promise<Status> {
+  await requireClusterRights(client, [Operation.Describe, Operation.DescribeConfigs])
   const described = await describeBrokers(client)
   const topics = await readTopics()
   const unfenced = described.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId)
   const [controllers, brokers, transactions] = await Promise.all([
     surveyControllers(cluster, unfenced),
     surveyBrokers(cluster, described),
-    surveyTransactions(cluster, topics),
+    surveyTransactions(client, cluster, topics),
   ])
   const reassignments = 'unknown' in controllers ? [] : controllers.reassignments
   const lacking = await surveyPartitions(client, cluster, topics, reassignments, brokers)
-  return judge({ clusterId: described.clusterId, controllers, brokers, topics, lacking, transactions })
+  const hasAcls = brokers.some(({ facts }) => 'hasAuthorizer' in facts && facts.hasAuthorizer)
+  const hiddenTopics = hasAcls ? await countHiddenTopics(client, topics) : 0
+  return judge({ clusterId: described.clusterId, controllers, brokers, topics, hiddenTopics, lacking, transactions })
 }

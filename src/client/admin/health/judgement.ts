@@ -1,6 +1,6 @@
 // Decides whether a cluster is healthy, and describes each problem. Pure.
 //
-// Invariant: a cluster is healthy only if everything is known. A rolling upgrade stops the next node on this verdict.
+// Invariant: a cluster is healthy only if everything about its nodes and partitions is known. A rolling upgrade stops the next node on this verdict.
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import type { Unknown } from '../brokers.ts'
 import { nameOf } from '../partitions.ts'
@@ -8,25 +8,31 @@ import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
 import type { NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
-import type { StuckTransaction } from './transactions.ts'
+import { DENIED, type StuckTransaction } from './transactions.ts'
 import { summaryOf } from './unhealthy-partitions.ts'
 
 const TRANSACTIONS_NAMED_MAX = 10
 /** A live observer fetches several times within this. */
 const OBSERVER_SILENT_MS_MAX = 2000
+/** A user who only monitors should not need to read records, so this is advice and no problem. */
+const TRANSACTIONS_DENIED =
+  'this user cannot check for hanging transactions: that needs Read on all topics and Describe on all transactional ids'
 
 export interface Survey {
   readonly clusterId: string
   readonly controllers: Controllers | Unknown
   readonly brokers: readonly SurveyedBroker[]
   readonly topics: readonly MetadataResponseTopic[]
+  /** The number of topics that the user may not describe. */
+  readonly hiddenTopics: number
   readonly lacking: readonly UnhealthyPartition[]
-  readonly transactions: readonly StuckTransaction[] | Unknown
+  readonly transactions: readonly StuckTransaction[] | Unknown | typeof DENIED
 }
 
 type Fault = readonly [state: NodeState, text: string]
 
-export function judge({ clusterId, controllers, brokers, topics, lacking, transactions }: Survey): Status {
+export function judge(survey: Survey): Status {
+  const { clusterId, controllers, brokers, topics, hiddenTopics, lacking, transactions } = survey
   const known = 'unknown' in controllers ? null : controllers
   const quorum = known?.quorum ?? null
   const judged = nodeIdsOf(brokers, quorum).map((node) => judgeNode(node, brokers, quorum, topics))
@@ -34,10 +40,18 @@ export function judge({ clusterId, controllers, brokers, topics, lacking, transa
     ...('unknown' in controllers ? [noControllerProblem(controllers)] : []),
     ...judged.flatMap(({ problem }) => problem ?? []),
     ...(lacking.length > 0 ? [`partitions: ${summaryOf(lacking)}`] : []),
-    ...transactionProblems(transactions),
+    ...(hiddenTopics > 0
+      ? [`this user may not describe ${hiddenTopics} of the topics, so their state is unknown`]
+      : []),
+    ...(transactions === DENIED ? [] : transactionProblems(transactions)),
+  ]
+  const advice = [
+    ...openListenerAdvice(brokers),
+    ...elrAdvice(brokers),
+    ...(transactions === DENIED ? [TRANSACTIONS_DENIED] : []),
   ]
   return {
-    ...{ clusterId, isWell: problems.length === 0, problems, advice: adviceFor(brokers), quorum },
+    ...{ clusterId, isWell: problems.length === 0, problems, advice, quorum },
     nodes: judged.map(({ status }) => status),
     brokers: brokers.map(({ facts: _, ...broker }) => broker),
     topics: topics.length,
@@ -122,7 +136,7 @@ function notVoterText(broker: SurveyedBroker | undefined): string {
   return `has not joined the voters${other}: see controller.quorum.auto.join.enable`
 }
 
-function transactionProblems(transactions: Survey['transactions']): string[] {
+function transactionProblems(transactions: readonly StuckTransaction[] | Unknown): string[] {
   if ('unknown' in transactions) return [`it is unknown whether transactions hang: ${transactions.unknown}`]
   const named = transactions.slice(0, TRANSACTIONS_NAMED_MAX).map((stuck) => {
     const { topic, partition, startOffset, transactionalId } = stuck
@@ -137,8 +151,18 @@ function transactionProblems(transactions: Survey['transactions']): string[] {
   return left > 0 ? [...named, `${left} more transactions are stuck`] : named
 }
 
+function openListenerAdvice(brokers: readonly SurveyedBroker[]): string[] {
+  const open = brokers.flatMap(({ node, facts }) =>
+    'unknown' in facts ? [] : facts.openListeners.map((listener) => `${listener} of node ${node}`),
+  )
+  if (open.length === 0) return []
+  return [
+    `whoever reaches these listeners may read, write and delete everything: ${open.join(', ')}. To secure them: millrace tls init`,
+  ]
+}
+
 /** The feature matters only with several brokers, and may be enabled only when all of them are new enough to report its level. */
-function adviceFor(brokers: readonly SurveyedBroker[]): string[] {
+function elrAdvice(brokers: readonly SurveyedBroker[]): string[] {
   const isOff = brokers.length > 1 && brokers.every(({ facts }) => !('unknown' in facts) && facts.isElrOn === false)
   const { why, command } = ELR_ADVICE
   return isOff ? [`eligible leader replicas are off: ${why}. To enable them: ${command}`] : []

@@ -1,10 +1,12 @@
 // Finds the transactions that only an operator can end (KIP-664). They block every read_committed consumer of their partitions.
 import { TRANSACTIONS_TOPIC } from '../../../model/ids.ts'
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import type { Client } from '../../client.ts'
 import { type Unknown, unknownOf } from '../brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { fencingEpochOf, openTransactionsIn } from '../open-transactions.ts'
 import type { TopicPartition } from '../partitions.ts'
+import { mayDescribeAllTransactions } from './rights.ts'
 
 export interface StuckTransaction extends TopicPartition {
   readonly startOffset: number
@@ -12,11 +14,15 @@ export interface StuckTransaction extends TopicPartition {
   readonly transactionalId: string | null
 }
 
+/** The user lacks Read on a topic, or Describe on a transactional id. */
+export const DENIED = 'denied'
+
 /** Partitions without a leader are left out: they are reported as offline. */
 export async function surveyTransactions(
+  client: Client,
   cluster: Cluster,
   topics: readonly MetadataResponseTopic[],
-): Promise<readonly StuckTransaction[] | Unknown> {
+): Promise<readonly StuckTransaction[] | Unknown | typeof DENIED> {
   const led = topics.flatMap(({ name, partitions }) =>
     partitions.flatMap(({ partitionIndex: partition, leaderId }) =>
       leaderId < 0 ? [] : { topic: name ?? '', partition },
@@ -31,7 +37,11 @@ export async function surveyTransactions(
         ...{ topic, partition, startOffset },
         transactionalId: owner?.transactionalId ?? null,
       }))
-    return stuck.length === 0 && errors.length > 0 ? { unknown: errors[0]! } : stuck
+    const isAnyUnowned = stuck.some(({ transactionalId }) => transactionalId === null)
+    if (isAnyUnowned && !(await mayDescribeAllTransactions(client))) return DENIED
+    if (stuck.length > 0 || errors.length === 0) return stuck
+    const failure = errors.find((line) => !line.endsWith('TOPIC_AUTHORIZATION_FAILED'))
+    return failure === undefined ? DENIED : { unknown: failure }
   } catch (error) {
     return unknownOf(error)
   }

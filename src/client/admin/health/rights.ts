@@ -1,0 +1,63 @@
+// Finds out what the ACLs hide from the user who asks for a cluster's health. Brokers filter lists silently, and a verdict on a part of
+// the cluster must not pass for one on all of it.
+import { Operation } from '../../../model/acl.ts'
+import { ErrorCode } from '../../../model/error-codes.ts'
+import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import { describeTransactionsApi } from '../../../wire/generated/65-describe-transactions.ts'
+import { listConfigResourcesApi } from '../../../wire/generated/74-list-config-resources.ts'
+import { describeCluster } from '../../apis.ts'
+import { type Client, RefusedError, throwIfError } from '../../client.ts'
+import { unknownOf } from '../brokers.ts'
+import { TOPIC } from '../configs.ts'
+import { topicsOf } from '../topics.ts'
+
+const DENIALS: ReadonlySet<number> = new Set([
+  ErrorCode.TopicAuthorizationFailed,
+  ErrorCode.GroupAuthorizationFailed,
+  ErrorCode.ClusterAuthorizationFailed,
+  ErrorCode.TransactionalIdAuthorizationFailed,
+])
+
+/** Only a right to all transactional ids covers this one. */
+const ANY_TRANSACTIONAL_ID = '*'
+
+export function isDenial(code: number): boolean {
+  return DENIALS.has(code)
+}
+
+/** Rejects with a `RefusedError` that names the operations that the user lacks. */
+export async function requireClusterRights(client: Client, needed: readonly Operation[]): Promise<void> {
+  const request = { includeClusterAuthorizedOperations: true, endpointType: 1, includeFencedBrokers: false }
+  const {
+    errorCode,
+    errorMessage,
+    clusterAuthorizedOperations: allowed,
+  } = await client.request(describeCluster, request)
+  throwIfError(errorCode, errorMessage)
+  const lacking = Object.entries(Operation).filter(([, bit]) => needed.includes(bit) && (allowed & (1 << bit)) === 0)
+  if (lacking.length === 0) return
+  const names = lacking.map(([name]) => name).join(' and ')
+  throw new RefusedError(
+    ErrorCode.ClusterAuthorizationFailed,
+    `this user may not describe the cluster: that needs ${names} on the cluster`,
+  )
+}
+
+/** Resolves to the number of topics that exist, but that the user may not describe. Kafka before 4.1 cannot list them. */
+export async function countHiddenTopics(client: Client, seen: readonly MetadataResponseTopic[]): Promise<number> {
+  const listed = await client.request(listConfigResourcesApi, { resourceTypes: [TOPIC] }).catch(unknownOf)
+  if ('unknown' in listed) return 0
+  const known = new Set(seen.map(({ name }) => name))
+  const others = listed.configResources.map(({ resourceName }) => resourceName).filter((name) => !known.has(name))
+  // One of them may just be new.
+  const described = others.length === 0 ? [] : await topicsOf(client, others)
+  return described.filter(({ errorCode }) => isDenial(errorCode)).length
+}
+
+/** To a user without this right, the open transaction of a hidden id looks like one that hangs. */
+export async function mayDescribeAllTransactions(client: Client): Promise<boolean> {
+  const { transactionStates } = await client.request(describeTransactionsApi, {
+    transactionalIds: [ANY_TRANSACTIONAL_ID],
+  })
+  return !transactionStates.some(({ errorCode }) => isDenial(errorCode))
+}

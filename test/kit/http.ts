@@ -1,0 +1,44 @@
+// Sends an HTTP or HTTPS request to loopback. Unlike `fetch`, it lets a test set the Host header and trust an authority.
+import { type IncomingHttpHeaders, request as plainRequest } from 'node:http'
+import { request as tlsRequest } from 'node:https'
+
+export interface HttpResponse {
+  readonly status: number
+  readonly headers: IncomingHttpHeaders
+  readonly text: string
+}
+
+export interface RequestOptions {
+  readonly headers?: Readonly<Record<string, string>>
+  /** With a body the request is a POST. */
+  readonly body?: string
+  /** With an authority the request is HTTPS. */
+  readonly ca?: string
+}
+
+export function bearer(token: string): Record<string, string> {
+  return { authorization: `Bearer ${token}` }
+}
+
+export function send(
+  port: number,
+  path: string,
+  { headers = {}, body, ca }: RequestOptions = {},
+): Promise<HttpResponse> {
+  return new Promise((resolve, reject) => {
+    const options = {
+      host: '127.0.0.1',
+      port,
+      path,
+      method: body === undefined ? 'GET' : 'POST',
+      headers,
+      agent: false,
+    }
+    const request = ca === undefined ? plainRequest(options) : tlsRequest({ ...options, ca })
+    request.on('error', reject).end(body)
+    request.on('response', async (response) => {
+      const text = Buffer.concat(await response.toArray()).toString()
+      resolve({ status: response.statusCode!, headers: response.headers, text })
+    })
+  })
+}
