@@ -117,3 +117,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'A retention hold reached its limit: records were deleted unread.'
+      - alert: MillraceCertificateExpiresSoon
+        expr: millrace_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within 14 days, or has expired.'
+      - alert: MillraceListenerOpen
+        expr: millrace_listener_open == 1
+        labels: {severity: warning}
+        annotations:
+          summary: 'Whoever reaches listener {{ $labels.listener }} of {{ $labels.instance }} may read, write and delete everything.'

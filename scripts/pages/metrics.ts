@@ -1,6 +1,7 @@
 // The tables of docs/metrics.md, from the families of a staged node on which every metric has a sample.
 import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
+import { securityMetrics } from '../../src/broker/http/security-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { HISTOGRAM } from '../../src/observe/histograms.ts'
@@ -18,6 +19,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ],
   ['Retention and compaction', /^millrace_(retention|held|unread|cleaner)/],
   ['KRaft quorum and controller', /^millrace_(quorum|node|unclean|controller|brokers)/],
+  ['Security and quotas', /^millrace_(tls|login|denied|quota|certificate|listener)/],
   ['Shards and process', /^millrace_(shard|arena|event_loop|build)|process_/],
 ]
 
@@ -62,6 +64,8 @@ function stagedFamilies(): Promise<Family[]> {
     // A help text quotes this value of a real node.
     stateTimeoutMs: 2000,
     quorum: () => quorumMetrics(plane as unknown as ControlPlane, true),
+    security: () =>
+      securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: 0 }], openListeners: ['PLAINTEXT'] }),
   })
   for (const histogram of Object.values(HISTOGRAM)) histograms.observe(histogram, 0, 1)
   errors.add(0, ErrorCode.NotLeaderOrFollower)

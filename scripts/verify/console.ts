@@ -12,6 +12,7 @@ import { type BrokerProcess, startBroker } from '../../test/kit/broker-process.t
 import { freePort } from '../../test/kit/ports.ts'
 import { until } from '../../test/kit/until.ts'
 import { type Browser, type Page, startBrowser } from './console/browser.ts'
+import { checkLogin } from './console/login.ts'
 import { BUSY_TOPIC, fillWorld, HOSTILE_TOPIC, keepBusy, LAGGING, MARKUP } from './console/world.ts'
 import { readThreads, watched } from './lib/thread-watch.ts'
 import { type Report, ROOT, verify } from './lib/verify.ts'
@@ -69,6 +70,7 @@ await verify('console', { images: { type: 'boolean' } }, async ({ images }, repo
     report.check(errors.length === 0, `the browser reports no error ${errors.join('; ')}`.trim())
     await checkChanges(tab)
     await checkProxy(browser, httpPort, report)
+    await checkLogin(browser, report)
     if (images) await takeScreenshots(browser, root)
     await checkSuspended(tab, broker)
   } finally {
@@ -203,10 +205,8 @@ async function checkProxy(browser: Browser, httpPort: number, { check }: Report)
   const page = await browser.newPage()
   try {
     await page.goto(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}/console/`)
-    await page.getByText('the token is missing or wrong').waitFor()
-    await page.getByRole('button', { name: 'Enter the token' }).click()
-    await page.getByRole('dialog').getByLabel('Token').fill(TOKEN)
-    await page.getByRole('button', { name: 'Use it' }).click()
+    await page.getByLabel('millrace.http.token').fill(TOKEN)
+    await page.getByRole('button', { name: 'Log in' }).click()
     await page.getByText('All is well').waitFor()
     check(true, 'behind a proxy: the page asks for the token, and works with it')
   } finally {

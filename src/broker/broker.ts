@@ -431,14 +431,14 @@ class LocalBroker implements EngineBroker {
   }
 
   #openHttp(plane: ControlPlane, directories: DataDirectories): Promise<HttpPort | null> {
-    const [listener] = this.listeners
+    const { listeners } = this
     return openMetricsPort({
       settings: this.#settings,
       plane,
       shards: this.#shards.all,
       shared: this.shared,
-      served: listener === undefined ? null : { listener, counters: this.shared.counters },
-      counters: this.#counters.slice(0, this.shared.shards),
+      served: listeners.length === 0 ? null : { listeners, counters: this.shared.counters },
+      counters: this.#counters,
       listenerNames: this.#listenerNames,
       directories,
       certificates: this.#security.certificates,

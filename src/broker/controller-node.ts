@@ -149,7 +149,7 @@ class ControllerNode implements RunningNode {
       shards: [],
       shared: { histograms: createHistogramsMemory(0), errors: errorCounts },
       served: null,
-      counters: [],
+      counters: [counters],
       listenerNames: [],
       directories,
       certificates: security.certificates,

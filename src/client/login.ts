@@ -22,6 +22,9 @@ const INTERVAL_MS_MIN = 1010
 /** After version 0 the tokens would go without headers. */
 const HANDSHAKE = { ...saslHandshakeApi, minVersion: 1 }
 
+/** The broker has rejected the credentials. Other authentication errors are about certificates. */
+export class LoginError extends AuthenticationError {}
+
 export class Session {
   readonly #login: Login
   readonly #broker: string
@@ -49,7 +52,7 @@ export class Session {
       const message = `cannot log in to ${this.#broker} ${identityOf(this.#login)}: ${(error as Error)?.message ?? error}`
       if (error instanceof AuthenticationError) throw error
       const mayPass = error instanceof ConnectionError || error instanceof TokenUnavailableError
-      throw mayPass ? new ConnectionError(message) : new AuthenticationError(message)
+      throw mayPass ? new ConnectionError(message) : new LoginError(message)
     }
   }
 

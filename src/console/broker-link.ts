@@ -1,14 +1,15 @@
-// The console's connections to the cluster: a client of the local broker, through which it finds the others.
+// The console's connections to the cluster, all with one identity: a client of the local broker, through which it finds the others.
 //
 // Connections stay open while the console is in use, because each new client is a line in the broker's log. Which brokers exist, and which
 // of them respond, is determined anew for each request.
+import type { Route } from '../broker/http/console-node.ts'
 import { NO_TIMEOUT } from '../client/admin/brokers.ts'
 import { Cluster } from '../client/admin/cluster.ts'
 import { Connections, VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import type { Client } from '../client/client.ts'
 import type { Address } from '../client/connection.ts'
 
-const CLIENT = { clientId: 'millrace-console', timeoutMs: 10_000 }
+export const CLIENT = { clientId: 'millrace-console', timeoutMs: 10_000 }
 
 export interface Link {
   readonly client: Client
@@ -17,12 +18,14 @@ export interface Link {
 
 export class BrokerLink {
   readonly #address: Address
-  readonly #forViews = new Connections(CLIENT)
+  readonly #forViews: Connections
   /** A change may wait for the controller, and no view waits behind it. */
-  readonly #forChanges = new Connections(CLIENT)
+  readonly #forChanges: Connections
 
-  constructor(address: Address) {
+  constructor({ address, ...security }: Route) {
     this.#address = address
+    this.#forViews = new Connections({ ...CLIENT, security })
+    this.#forChanges = new Connections({ ...CLIENT, security })
   }
 
   view(): Promise<Link> {
@@ -31,6 +34,11 @@ export class BrokerLink {
 
   change(): Promise<Link> {
     return this.#link(this.#forChanges, NO_TIMEOUT)
+  }
+
+  close(): void {
+    this.#forViews.close()
+    this.#forChanges.close()
   }
 
   #link(connections: Connections, timeoutMs: number): Promise<Link> {

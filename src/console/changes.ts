@@ -6,6 +6,7 @@ import { createTopic, deleteTopicsNamed } from '../client/admin/topics.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { Link } from './broker-link.ts'
 import { BadRequest, type Body } from './query.ts'
+import { describeTopic } from './topics.ts'
 
 export type Change = (link: Link, body: Body) => Promise<Outcome<unknown>>
 
@@ -22,11 +23,13 @@ export const CHANGES: Readonly<Record<string, Change>> = {
     const [topic, name, value] = [body.text('topic'), body.text('name'), body.textOrNull('value')]
     return value === null ? deleteConfigs(client, { topic }, [name]) : setConfigs(client, { topic }, [{ name, value }])
   },
-  'reset-offsets': ({ cluster }, body) => {
+  'reset-offsets': async ({ client, cluster }, body) => {
     const partition = body.count('partition')
     const choice = { topic: body.text('topic'), partitions: partition === null ? null : [partition] }
     const isDryRun = body.textOrNull('dryRun') === 'yes'
-    return resetOffsets(cluster, body.text('group'), [choice], newOffset(body), isDryRun)
+    const [group, to] = [body.text('group'), newOffset(body)]
+    await describeTopic(client, choice.topic)
+    return resetOffsets(cluster, group, [choice], to, isDryRun)
   },
 }
 

@@ -1,59 +1,65 @@
 // Authenticates and routes the console's HTTP requests.
 //
 //   /console/            the page                     open to anyone who can connect
-//   /console/api/…       its data, as JSON            needs the token, except for direct requests to a loopback listener
-//   POST …               changes                      needs the token
-import type { ConsoleNode } from '../broker/http/console-thread.ts'
-import { statusOf } from '../client/admin/health/health.ts'
-import { RefusedError } from '../client/client.ts'
-import { ConnectionError } from '../client/connection.ts'
+//   /console/api/login   the ways to log in           open too
+//   /console/api/…       its data, as JSON            needs a session or the token, except directly on loopback of a plaintext node
+//   POST …               changes                      needs a session or the token
+//
+// A session acts as its user, and the token as the node. The brokers decide what either may do.
+import type { ConsoleNode, ConsoleRoutes } from '../broker/http/console-node.ts'
+import type { ConsoleApi, ConsoleStart } from '../broker/http/console-thread.ts'
+import { LoginError } from '../client/login.ts'
+import { bearerOf, hasToken } from '../observe/bearer.ts'
 import type { ConsoleRequest, ConsoleResponse } from '../observe/http.ts'
-import { BrokerLink, type Link } from './broker-link.ts'
 import { CHANGES } from './changes.ts'
-import { groupOf, groupsOf } from './groups.ts'
-import { hasToken, isForeign, isForHost, isProxied, SAFE_HEADERS } from './guard.ts'
+import { ENDPOINTS } from './endpoints.ts'
+import { isForeign, isForHost, isProxied } from './guard.ts'
+import { errorResponse, json, responseOf, responseToError, responseToLines } from './http-responses.ts'
 import { loadOf } from './load.ts'
-import { messageOf, messagesOf } from './messages.ts'
+import { logIn, methodsOf } from './login.ts'
 import { pageFile } from './page-files.ts'
 import { BadRequest, Body, Query } from './query.ts'
-import type { Access, ErrorResponse, Status } from './responses.ts'
-import { TopicCatalogue } from './topic-catalogue.ts'
-import { partitionsOf, TopicLists, topicConfigsOf } from './topics.ts'
+import type { Access, LoggedIn, LoginMethods } from './responses.ts'
+import { type Session, Sessions } from './sessions.ts'
+import { type Workspace, Workspaces } from './workspaces.ts'
 
-const UNHEALTHY_MAX = 100
-/** The overview's partitions are no older than this. */
-const STATUS_AGE_MS_MAX = 250
+/** A login costs this thread a PBKDF2 and the broker a connection, before anybody is known. */
+const LOGINS_AT_ONCE = 8
+const NO_OWN_LOGIN =
+  'the token acts as this node, which has no login of its own: log in as a user, or set sasl.mechanism.inter.broker.protocol ' +
+  'and the username and password of its sasl.jaas.config'
 
-type Endpoint = (link: Link, query: Query) => Promise<unknown>
+interface Caller {
+  /** It is null for the holder of the token, and for a reader on loopback. */
+  readonly session: Session | null
+  readonly mayChange: boolean
+}
 
-export class ConsolePages {
+export class ConsolePages implements ConsoleApi {
   readonly #node: ConsoleNode
-  readonly #link: BrokerLink
-  readonly #catalogue = new TopicCatalogue()
-  readonly #topics = new TopicLists(this.#catalogue)
-  readonly #endpoints: Readonly<Record<string, Endpoint>> = {
-    status: (link) => this.#status(link),
-    topics: (link, query) => this.#topics.page(link, query),
-    partitions: partitionsOf,
-    configs: topicConfigsOf,
-    messages: messagesOf,
-    message: messageOf,
-    groups: groupsOf,
-    group: groupOf,
+  readonly #sessions: Sessions
+  readonly #workspaces = new Workspaces()
+  #routes: ConsoleRoutes
+  #loginsInFlight = 0
+
+  constructor({ node, routes }: ConsoleStart) {
+    this.#node = node
+    this.#routes = routes
+    this.#sessions = new Sessions(node.sessions)
   }
 
-  constructor(node: ConsoleNode) {
-    this.#node = node
-    this.#link = new BrokerLink(node.broker)
+  setRoutes(routes: ConsoleRoutes): void {
+    this.#routes = routes
   }
 
   async respond(request: ConsoleRequest): Promise<ConsoleResponse> {
     const { method, path, headers, body } = request
     const { pathname, searchParams } = new URL(path, 'http://console')
     const name = pathname.slice('/console/'.length)
-    const mayChange = hasToken(headers, this.#node.token)
+    const session = this.#sessions.of(bearerOf(headers) ?? '', Date.now())
+    const mayChange = session !== null || hasToken(headers, this.#node.token)
     const isDirect = !isProxied(request)
-    // A proxy forwards any Host header. Without the token its clients get only the page, which prompts for the token.
+    // A proxy forwards any Host header. Without credentials its clients get only the page, which prompts for them.
     if (isDirect && !mayChange && !isForHost(headers, this.#node.hosts)) {
       return errorResponse(421, 'the console is not served under this name; a proxy must send X-Forwarded-For')
     }
@@ -63,72 +69,92 @@ export class ConsolePages {
       return file === null ? errorResponse(404, 'there is no such page') : responseOf(200, file.type, file.text)
     }
     if (isForeign(headers)) return errorResponse(403, 'cross-site requests are not allowed')
+    if (!isRead && method !== 'POST') return errorResponse(405, 'GET and POST only')
     const route = name.slice('api/'.length)
     try {
-      if (isRead) return await this.#show(route, new Query(searchParams), isDirect && this.#node.isOpen, mayChange)
-      if (method === 'POST') return await this.#change(route, body, mayChange)
-      return errorResponse(405, 'GET and POST only')
+      if (route === 'login') return isRead ? json(200, this.#methods()) : await this.#logIn(body)
+      if (!mayChange && !(isRead && isDirect && this.#node.isOpen)) return errorResponse(401, this.#whyRefused(isRead))
+      const caller = { session, mayChange }
+      return await (isRead ? this.#show(route, new Query(searchParams), caller) : this.#change(route, body, caller))
     } catch (error) {
-      return responseToError(error)
+      if (session === null || !(error instanceof LoginError)) return responseToError(error)
+      this.#logOut(session)
+      return errorResponse(401, 'the broker no longer accepts the credentials of this session: log in again')
     }
   }
 
-  async #show(name: string, query: Query, isOpen: boolean, mayChange: boolean): Promise<ConsoleResponse> {
+  #methods(): LoginMethods {
+    return { methods: [...methodsOf(this.#routes.ofUsers), ...(this.#node.token === null ? [] : ['token' as const])] }
+  }
+
+  #whyRefused(isRead: boolean): string {
+    if (this.#routes.ofUsers !== null) return 'authentication is required: there is no session, or it has ended'
+    if (this.#node.token !== null) return 'authentication failed: the token is missing or wrong'
+    const what = isRead ? 'authentication is required from this address' : 'changes require authentication'
+    return `${what}, but millrace.http.token is not set`
+  }
+
+  async #logIn(body: string): Promise<ConsoleResponse> {
+    const route = this.#routes.ofUsers
+    if (route === null) throw new BadRequest('this node has no SASL listener, so it has no users')
+    if (this.#loginsInFlight === LOGINS_AT_ONCE) return errorResponse(429, 'too many logins at once: try again')
+    this.#loginsInFlight++
+    try {
+      const accepted = await logIn(route, new Body(body))
+      if (accepted === null) return errorResponse(401, 'authentication failed: the broker rejects these credentials')
+      const { user, credentials } = accepted
+      return json(200, { user, ...this.#sessions.begin(user, credentials, Date.now()) } satisfies LoggedIn)
+    } finally {
+      this.#loginsInFlight--
+    }
+  }
+
+  #logOut(session: Session): void {
+    this.#sessions.end(session)
+    this.#workspaces.end(identityOf(session))
+  }
+
+  async #show(name: string, query: Query, { session, mayChange }: Caller): Promise<ConsoleResponse> {
     const { nodeId, token } = this.#node
-    if (!isOpen && !mayChange) {
-      const message =
-        token === null
-          ? 'authentication is required from this address, but millrace.http.token is not set'
-          : 'authentication failed: the token is missing or wrong'
-      return errorResponse(401, message)
+    if (name === 'access') {
+      return json(200, { nodeId, hasToken: token !== null, mayChange, user: session?.user ?? null } satisfies Access)
     }
-    if (name === 'access') return json(200, { nodeId, hasToken: token !== null, mayChange } satisfies Access)
-    if (name === 'load') return json(200, loadOf(this.#node))
-    const endpoint = Object.hasOwn(this.#endpoints, name) ? this.#endpoints[name] : undefined
+    if (name === 'load' && session === null) return json(200, loadOf(this.#node))
+    const endpoint = Object.hasOwn(ENDPOINTS, name) ? ENDPOINTS[name] : undefined
     if (endpoint === undefined) return errorResponse(404, 'there is no such endpoint')
-    return json(200, await endpoint(await this.#link.view(), query))
+    return this.#as(session, async (workspace) =>
+      json(200, await endpoint(await workspace.link.view(), query, workspace, this.#node)),
+    )
   }
 
-  async #status({ client, cluster }: Link): Promise<Status> {
-    const status = await statusOf(client, cluster, () => this.#catalogue.read(client, STATUS_AGE_MS_MAX))
-    return { ...status, lacking: status.lacking.slice(0, UNHEALTHY_MAX), lackingCount: status.lacking.length }
-  }
-
-  async #change(name: string, body: string, mayChange: boolean): Promise<ConsoleResponse> {
-    if (!mayChange) {
-      const isSet = this.#node.token !== null
-      return errorResponse(
-        401,
-        isSet
-          ? 'authentication failed: the token is missing or wrong'
-          : 'changes require authentication, but millrace.http.token is not set',
-      )
+  async #change(name: string, body: string, { session }: Caller): Promise<ConsoleResponse> {
+    if (name === 'logout') {
+      if (session !== null) this.#logOut(session)
+      return json(200, {})
     }
     const change = Object.hasOwn(CHANGES, name) ? CHANGES[name] : undefined
     if (change === undefined) return errorResponse(404, 'there is no such endpoint')
     const values = new Body(body)
-    const { value, errors } = await change(await this.#link.change(), values)
-    this.#catalogue.forget()
-    return errors.length > 0 ? errorResponse(409, errors.slice(0, 10).join('\n')) : json(200, value)
+    return this.#as(session, async ({ link, catalogue }) => {
+      const { value, errors } = await change(await link.change(), values)
+      catalogue.forget()
+      return errors.length > 0 ? responseToLines(errors) : json(200, value)
+    })
+  }
+
+  async #as(
+    session: Session | null,
+    action: (workspace: Workspace) => Promise<ConsoleResponse>,
+  ): Promise<ConsoleResponse> {
+    const { ofNode, ofUsers } = this.#routes
+    if (session === null)
+      return ofNode === null ? errorResponse(502, NO_OWN_LOGIN) : this.#workspaces.use('node', ofNode, action)
+    const { address, tls } = ofUsers!
+    return this.#workspaces.use(identityOf(session), { address, tls, login: session.credentials }, action)
   }
 }
 
-function responseToError(error: unknown): ConsoleResponse {
-  if (error instanceof BadRequest) return errorResponse(400, error.message)
-  if (error instanceof RefusedError) return errorResponse(409, error.message)
-  if (error instanceof ConnectionError) return errorResponse(502, error.message)
-  throw error
-}
-
-function errorResponse(status: number, error: string): ConsoleResponse {
-  return json(status, { error } satisfies ErrorResponse)
-}
-
-function json(status: number, value: unknown): ConsoleResponse {
-  return responseOf(status, 'application/json; charset=utf-8', JSON.stringify(value))
-}
-
-function responseOf(status: number, type: string, body: string): ConsoleResponse {
-  const headers = { ...SAFE_HEADERS, 'content-type': type, 'cache-control': 'no-store' }
-  return { status, headers: status === 401 ? { ...headers, 'www-authenticate': 'Bearer' } : headers, body }
+/** Each session has a workspace of its own, so that a new password does not keep an old one's session alive. */
+function identityOf({ slot, expiresAtMs }: Session): string {
+  return `${slot} ${expiresAtMs}`
 }

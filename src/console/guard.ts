@@ -1,5 +1,4 @@
-// The console's access checks: the Host header, proxies, cross-site requests and the bearer token. Pure.
-import { createHash, timingSafeEqual } from 'node:crypto'
+// The console's access checks: the Host header, proxies and cross-site requests. Pure.
 import type { IncomingHttpHeaders } from 'node:http'
 import type { ConsoleRequest } from '../observe/http.ts'
 
@@ -29,14 +28,4 @@ export function isProxied({ headers, httpVersion }: Pick<ConsoleRequest, 'header
 /** Pages of other sites must not even make the broker do work. Programs and old browsers do not send this header. */
 export function isForeign({ 'sec-fetch-site': site }: IncomingHttpHeaders): boolean {
   return site !== undefined && !['same-origin', 'none'].includes(String(site))
-}
-
-/** The comparison takes constant time. */
-export function hasToken({ authorization = '' }: IncomingHttpHeaders, token: string | null): boolean {
-  const [, given] = /^Bearer +(\S+) *$/i.exec(authorization) ?? []
-  return token !== null && given !== undefined && timingSafeEqual(digestOf(given), digestOf(token))
-}
-
-function digestOf(text: string): Buffer {
-  return createHash('sha256').update(text).digest()
 }

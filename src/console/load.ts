@@ -1,5 +1,5 @@
 // Reads the node's counters and histograms from the memory that its threads share, without any request.
-import type { ConsoleNode } from '../broker/http/console-thread.ts'
+import type { ConsoleNode } from '../broker/http/console-node.ts'
 import { COUNTER, TotalCounters } from '../observe/counters.ts'
 import { bucketEndMicros, HISTOGRAM, Histograms, sumOf } from '../observe/histograms.ts'
 import type { Load } from './responses.ts'

@@ -15,6 +15,7 @@ import type { Link } from './broker-link.ts'
 import { BadRequest, type Query } from './query.ts'
 import type { Message, Messages } from './responses.ts'
 import { shownBytes } from './shown-bytes.ts'
+import { describeTopic } from './topics.ts'
 
 const MESSAGES_MAX = 100
 const PARTITIONS_MAX = 64
@@ -59,6 +60,7 @@ interface Search {
 export async function messagesOf(link: Link, query: Query): Promise<Messages> {
   const topic = query.required('topic')
   const start = query.choice('from', ['newest', 'oldest', 'offset', 'time'])
+  await describeTopic(link.client, topic)
   const { ranges, leftOut, problems } = await rangesOf(link, topic, query, start)
   const key = query.text('key')
   const search: Search = {
@@ -80,8 +82,9 @@ export async function messagesOf(link: Link, query: Query): Promise<Messages> {
 }
 
 /** Resolves to one message, with as much of it as a page can show. */
-export async function messageOf({ cluster }: Link, query: Query): Promise<Message> {
+export async function messageOf({ client, cluster }: Link, query: Query): Promise<Message> {
   const topic = query.required('topic')
+  await describeTopic(client, topic)
   const [partition, offset] = [query.count('partition') ?? 0, query.count('offset') ?? 0]
   const leader = (await cluster.connectToLeaders(topic))?.get(partition) ?? null
   if (leader === null)
@@ -187,7 +190,7 @@ async function readOnce(range: Range, search: Search): Promise<number> {
   const { bytes, response } = await leader.request(fetch, fetchRequest(topic, [[partition, from]], bounds))
   throwIfError(response.errorCode)
   const { errorCode, recordsOffset, recordsLength } = response.responses.at(0).partitions.at(0)
-  throwIfError(errorCode)
+  throwIfError(errorCode, errorCode === ErrorCode.TopicAuthorizationFailed ? `this user may not read ${topic}` : null)
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = recordsOffset + Math.max(0, recordsLength)
   let at = recordsOffset

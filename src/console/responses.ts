@@ -13,15 +13,33 @@ export interface ShownBytes {
 
 export interface ErrorResponse {
   readonly error: string
+  /** The ACLs do not allow the user this. */
+  readonly isDenied?: true
+}
+
+/** `token` is millrace.http.token, which is sent as it is. The others begin a session. */
+export type LoginMethod = 'password' | 'jwt' | 'token'
+
+export interface LoginMethods {
+  readonly methods: readonly LoginMethod[]
+}
+
+export interface LoggedIn {
+  readonly user: string
+  /** The session's bearer token. */
+  readonly token: string
+  readonly expiresAtMs: number
 }
 
 /** The permissions of the page's user. */
 export interface Access {
   readonly nodeId: number
-  /** A token is configured. Without one, nothing can be changed. */
+  /** millrace.http.token is set. */
   readonly hasToken: boolean
-  /** The request carried the token. */
+  /** The request carried the token or a session. The ACLs may still deny a change. */
   readonly mayChange: boolean
+  /** The user of the request's session. */
+  readonly user: string | null
 }
 
 /** `lacking` holds only the first of the `lackingCount` unhealthy partitions. */

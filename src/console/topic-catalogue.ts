@@ -1,4 +1,4 @@
-// Caches the metadata of all topics for a few seconds. Several views need it, and a search needs it at every keystroke.
+// Caches the metadata of all topics that one identity may describe, for a few seconds. Several views need it, and a search needs it at every keystroke.
 import { topicsOf } from '../client/admin/topics.ts'
 import { type Client, throwIfError } from '../client/client.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
@@ -35,12 +35,14 @@ async function readAll(client: Client): Promise<MetadataResponseTopic[]> {
   const { errorCode, configResources } = await client.request(listConfigResourcesApi, {
     resourceTypes: [RESOURCE_TOPIC],
   })
+  // A user who may not list the cluster's configs still gets the topics that the user may describe.
+  if (errorCode === ErrorCode.ClusterAuthorizationFailed) return topicsOf(client, null)
   throwIfError(errorCode)
   const names = configResources.map(({ resourceName }) => resourceName)
   const all: MetadataResponseTopic[] = []
   for (let at = 0; at < names.length; at += TOPICS_MAX) {
     all.push(...(await topicsOf(client, names.slice(at, at + TOPICS_MAX))))
   }
-  // Some may have been deleted meanwhile.
+  // Some may have been deleted meanwhile, or be hidden from the user.
   return all.filter(({ errorCode }) => errorCode === ErrorCode.None)
 }

@@ -2,7 +2,8 @@
 import { configsOf, withSources } from '../client/admin/configs.ts'
 import { topicsOf } from '../client/admin/topics.ts'
 import { unknownLines } from '../client/admin/unknown-offsets.ts'
-import { throwIfError } from '../client/client.ts'
+import { type Client, throwIfError } from '../client/client.ts'
+import { ErrorCode } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 import { describeLogDirsApi } from '../wire/generated/35-describe-log-dirs.ts'
@@ -15,11 +16,14 @@ import type { TopicCatalogue } from './topic-catalogue.ts'
 /** Sizes are cached for longer, because each broker's control thread must collect them from all shards. */
 const SIZES_KEPT_MS = 20_000
 
+const SIZES_DENIED = 'sizes are not shown: this user may not describe the cluster'
+
 interface Sizes {
   /** The size of the leader's replica, by topic and partition. */
   readonly bytes: ReadonlyMap<string, ReadonlyMap<number, number>>
   /** The reasons why brokers are left out. */
   readonly failures: readonly string[]
+  readonly isDenied: boolean
 }
 
 export class TopicLists {
@@ -47,6 +51,7 @@ export class TopicLists {
       query.part(),
     )
     const problems = sizes.failures.map((failure) => `sizes may be unknown: ${failure}`)
+    if (sizes.isDenied) problems.push(SIZES_DENIED)
     return problems.length === 0 ? page : { ...page, problems }
   }
 
@@ -79,19 +84,26 @@ function isUnhealthy({ leaderId, replicaNodes, isrNodes }: MetadataResponseParti
   return leaderId < 0 || isrNodes.length < replicaNodes.length
 }
 
+/** Rejects with a `RefusedError` that tells a missing topic from one that the user may not describe. */
+export async function describeTopic(client: Client, topic: string): Promise<MetadataResponseTopic> {
+  const described = (await topicsOf(client, [topic]))[0]!
+  const isDenied = described.errorCode === ErrorCode.TopicAuthorizationFailed
+  throwIfError(described.errorCode, isDenied ? `this user may not describe ${topic}` : `there is no topic ${topic}`)
+  return described
+}
+
 /** Resolves to a page of the topic's partitions. */
 export async function partitionsOf(link: Link, query: Query): Promise<Page<PartitionRow>> {
   const topic = query.required('topic')
-  const [described] = await topicsOf(link.client, [topic])
-  throwIfError(described!.errorCode, `there is no topic ${topic}`)
+  const described = await describeTopic(link.client, topic)
   const { offset, limit } = query.part()
-  const all = described!.partitions
+  const all = described.partitions
   const partitions = all.slice(offset, offset + limit)
   const wanted = partitions.map(({ partitionIndex: partition }) => ({ topic, partition }))
   const [begins, ends, sizes] = await Promise.all([
     link.cluster.offsets(wanted, EARLIEST),
     link.cluster.offsets(wanted, LATEST),
-    sizesOf(link, [{ ...described!, partitions }], topic),
+    sizesOf(link, [{ ...described, partitions }], topic),
   ])
   const known = (offset: number) => (offset < 0 ? null : offset)
   return {
@@ -106,13 +118,18 @@ export async function partitionsOf(link: Link, query: Query): Promise<Page<Parti
     })),
     found: all.length,
     total: all.length,
-    problems: unknownLines(ends),
+    problems: [...unknownLines(ends), ...(sizes.isDenied ? [SIZES_DENIED] : [])],
   }
 }
 
 export async function topicConfigsOf({ client }: Link, query: Query): Promise<ConfigRow[]> {
-  const [result] = await configsOf(client, [{ topic: query.required('topic') }], null)
-  throwIfError(result!.errorCode, result!.errorMessage)
+  const topic = query.required('topic')
+  const [result] = await configsOf(client, [{ topic }], null)
+  const isDenied = result!.errorCode === ErrorCode.TopicAuthorizationFailed
+  throwIfError(
+    result!.errorCode,
+    isDenied ? `this user may not describe the configs of ${topic}` : result!.errorMessage,
+  )
   return withSources(result!).map(({ name, value, source, readOnly, isSensitive }) => {
     return { name, isReadOnly: readOnly, source, value: isSensitive ? null : value }
   })
@@ -132,8 +149,10 @@ async function sizesOf(
   )
   const requested = topic === null ? null : [{ topic, partitions: [...(leaders.get(topic)?.keys() ?? [])] }]
   const sizes = new Map<string, Map<number, number>>()
+  let isDenied = false
   const failures = await cluster.eachBroker(async (broker, nodeId) => {
-    const { results } = await broker.request(describeLogDirsApi, { topics: requested })
+    const { errorCode, results } = await broker.request(describeLogDirsApi, { topics: requested })
+    isDenied ||= errorCode === ErrorCode.ClusterAuthorizationFailed
     for (const { name, partitions } of results.flatMap(({ topics }) => topics)) {
       const topicLeaders = leaders.get(name)
       if (topicLeaders === undefined) continue
@@ -144,5 +163,5 @@ async function sizesOf(
       }
     }
   })
-  return { bytes: sizes, failures: [...failures.values()] }
+  return { bytes: sizes, failures: [...failures.values()], isDenied }
 }

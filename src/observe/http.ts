@@ -5,10 +5,14 @@ import {
   createServer,
   type IncomingHttpHeaders,
   type IncomingMessage,
+  type RequestListener,
   type Server,
   type ServerResponse,
 } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { Server as HttpsServer, ServerOptions } from 'node:https'
+import type { AddressInfo, Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
+import { hasToken } from './bearer.ts'
 import { PROMETHEUS_CONTENT_TYPE } from './prometheus.ts'
 
 const CONNECTIONS_MAX = 64
@@ -40,30 +44,36 @@ export interface Console {
 export interface HttpOptions {
   readonly host: string
   readonly port: number
+  /** Null for plain HTTP. */
+  readonly tls: ServerOptions | null
+  /** The bearer token that /metrics asks for, if any. */
+  readonly metricsToken: string | null
   metrics(): Promise<string>
   /** Resolves to one line for each problem, or to none if the node is healthy. */
   health(): Promise<readonly string[]>
   /** Null if this node has no console. */
   readonly consolePages: Console | null
   onError(error: Error): void
+  /** A handshake, a token or a login has failed. `reason` has nothing that the client sent. */
+  onRefused(address: string | undefined, reason: string): void
 }
 
 export class HttpPort {
   readonly port: number
   readonly #server: Server
   readonly #console: Console | null
+  /** The server itself does not know the sockets that are still in their handshake. */
+  readonly #sockets = new Set<Socket>()
 
   /** Rejects when the address can't be bound. */
   static async open(options: HttpOptions): Promise<HttpPort> {
-    const server = createServer({ requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
+    const server = serverOf(options, (request, response) => {
       serve(options, request, response).catch((error) => {
         options.onError(error)
         send(response, 500, 'text/plain', 'the request failed; the log of the broker says why\n')
       })
     })
     server.maxConnections = CONNECTIONS_MAX
-    // The owner of the port decides how long the process lives.
-    server.unref().on('connection', (socket) => socket.unref())
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
       server.listen(options.port, options.host, resolve)
@@ -75,31 +85,60 @@ export class HttpPort {
     this.#server = server
     this.#console = consolePages
     this.port = (server.address() as AddressInfo).port
+    // The owner of the port decides how long the process lives.
+    server.unref().on('connection', (socket) => {
+      this.#sockets.add(socket.unref())
+      socket.once('close', () => this.#sockets.delete(socket))
+    })
+  }
+
+  /** New connections of an HTTPS port get these certificates. Open ones stay. */
+  renew(tls: ServerOptions): void {
+    const server = this.#server as HttpsServer
+    server.setSecureContext(tls)
   }
 
   close(): void {
     this.#server.close()
-    this.#server.closeAllConnections()
+    for (const socket of this.#sockets) socket.destroy()
     this.#console?.close()
   }
+}
+
+function serverOf({ tls, onRefused }: HttpOptions, onRequest: RequestListener): Server {
+  const timeouts = { requestTimeout: REQUEST_TIMEOUT_MS }
+  if (tls === null) return createServer(timeouts, onRequest)
+  const https = process.getBuiltinModule('node:https')
+  const server = https.createServer({ ...tls, ...timeouts, handshakeTimeout: REQUEST_TIMEOUT_MS }, onRequest)
+  return server.on('tlsClientError', ({ code }: NodeJS.ErrnoException, { remoteAddress }: TLSSocket) => {
+    // A probe of the port connects and leaves.
+    if (code === 'ECONNRESET') return
+    const isPlain = code === 'ERR_SSL_HTTP_REQUEST'
+    onRefused(remoteAddress, isPlain ? 'this port speaks HTTPS, not HTTP' : `the TLS handshake failed: ${code}`)
+  })
 }
 
 async function serve(options: HttpOptions, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { method = '', url = '', headers } = request
   const [path = ''] = url.split('?', 1)
   if (options.consolePages !== null) {
-    if (path.startsWith(CONSOLE)) return serveConsole(options.consolePages, request, response)
+    if (path.startsWith(CONSOLE)) return serveConsole(options, options.consolePages, request, response)
     // Only browsers, which accept HTML, are redirected. Other programs get the usual response.
     const isBrowser = method === 'GET' && headers.accept?.includes('text/html')
     if (isBrowser && (path === '/' || `${path}/` === CONSOLE)) return redirect(response, CONSOLE)
   }
   if (method !== 'GET' && method !== 'HEAD') return send(response, 405, 'text/plain', 'GET only\n')
+  const mayRead = options.metricsToken === null || hasToken(headers, options.metricsToken)
   switch (path) {
     case '/metrics':
-      return send(response, 200, PROMETHEUS_CONTENT_TYPE, await options.metrics())
+      if (mayRead) return send(response, 200, PROMETHEUS_CONTENT_TYPE, await options.metrics())
+      options.onRefused(request.socket.remoteAddress, 'the token for /metrics is missing or wrong')
+      response.setHeader('www-authenticate', 'Bearer')
+      return send(response, 401, 'text/plain', 'send millrace.http.metrics.token as a bearer token\n')
     case '/healthz': {
       const problems = await options.health()
-      const words = problems.length === 0 ? ['ok'] : problems
+      // Problems name directories and partitions, as metrics do.
+      const words = problems.length === 0 ? ['ok'] : mayRead ? problems : ['unhealthy']
       return send(response, problems.length === 0 ? 200 : 503, 'text/plain', `${words.join('\n')}\n`)
     }
     default: {
@@ -109,7 +148,12 @@ async function serve(options: HttpOptions, request: IncomingMessage, response: S
   }
 }
 
-async function serveConsole(pages: Console, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function serveConsole(
+  options: HttpOptions,
+  pages: Console,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const { method = '', url: path = '', httpVersion, headers } = request
   const body = await bodyOf(request)
   if (body === null) {
@@ -117,6 +161,9 @@ async function serveConsole(pages: Console, request: IncomingMessage, response: 
     return send(response, 413, 'text/plain', `${BODY_BYTES_MAX} bytes at most\n`)
   }
   const result = await pages.respond({ method, httpVersion, path, headers, body })
+  if (method === 'POST' && result.status === 401) {
+    options.onRefused(request.socket.remoteAddress, 'authentication to the console failed')
+  }
   response.writeHead(result.status, result.headers)
   response.end(result.body)
 }

@@ -1,39 +1,15 @@
 // The console of a running broker, over HTTP.
-import { request } from 'node:http'
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ConfigRow, GroupResponse, Messages, Page, TopicRow } from '../../src/console/responses.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, produce } from '../kit/client.ts'
 import { commit, findCoordinators } from '../kit/group-client.ts'
+import { bearer, type RequestOptions, send } from '../kit/http.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 
 const TOKEN = 'a-token-of-some-length'
-const BEARER = { authorization: `Bearer ${TOKEN}` }
-
-interface HttpResponse {
-  readonly status: number
-  readonly headers: Readonly<Record<string, string | string[] | undefined>>
-  readonly text: string
-}
-
-interface RequestOptions {
-  readonly headers?: Readonly<Record<string, string>>
-  readonly body?: string
-}
-
-/** `fetch` does not let a test set the Host header. */
-function send(port: number, path: string, { headers = {}, body }: RequestOptions = {}): Promise<HttpResponse> {
-  return new Promise((resolve, reject) => {
-    const method = body === undefined ? 'GET' : 'POST'
-    const requested = request({ host: '127.0.0.1', port, path, method, headers, agent: false }, async (response) => {
-      const pieces: Buffer[] = []
-      for await (const piece of response) pieces.push(piece as Buffer)
-      resolve({ status: response.statusCode!, headers: response.headers, text: Buffer.concat(pieces).toString() })
-    })
-    requested.on('error', reject).end(body)
-  })
-}
+const BEARER = bearer(TOKEN)
 
 describe('on loopback', () => {
   let broker: TestBroker

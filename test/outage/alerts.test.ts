@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
+import { securityMetrics } from '../../src/broker/http/security-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { late, STATE, shardWith, stage } from '../broker/staged-metrics.ts'
@@ -23,10 +24,20 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
   return () => quorumMetrics({ ...plane, electionCount: 1 } as unknown as ControlPlane, true)
 }
 
+/** The clock of promtool begins in 1970. */
+function securityOf(daysLeft: number, openListeners: string[]) {
+  return () =>
+    securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: daysLeft * 86_400_000 }], openListeners })
+}
+
 function healthyNode(described = {}): Promise<string> {
   const state = { ...STATE, heldPartitions: [], rejectedMarkers: [] }
   const shards = [shardWith({ state: async () => state })]
-  return stage({ shards, quorum: quorumOf(new MetadataImage(), described) }).metrics.text()
+  return stage({
+    shards,
+    quorum: quorumOf(new MetadataImage(), described),
+    security: securityOf(15, []),
+  }).metrics.text()
 }
 
 function faultyNode(): Promise<string> {
@@ -51,6 +62,7 @@ function faultyNode(): Promise<string> {
   const { metrics, counters } = stage({
     ...{ image, shards: [shard, late], minIsrOf: () => 2, quorum: quorumOf(image, { isVoter: false }, 1) },
     logDirectories: [{ path: '/second', failure: new Error('EIO') }],
+    security: securityOf(13, ['PLAINTEXT']),
   })
   counters.set(COUNTER.damagedSegments, 1)
   counters.set(COUNTER.unreadBytes, 4096)

@@ -39,7 +39,11 @@ export interface Page extends Finder {
 }
 
 export interface Browser {
-  newPage(options?: { viewport: { width: number; height: number }; colorScheme?: string }): Promise<Page>
+  newPage(options?: {
+    viewport: { width: number; height: number }
+    colorScheme?: string
+    ignoreHTTPSErrors?: boolean
+  }): Promise<Page>
   close(): Promise<void>
 }
 

@@ -48,6 +48,7 @@ export interface BrokerMetricsOptions {
   readonly failure: () => Error | null
   /** The metrics of the metadata quorum. A single node has none. */
   readonly quorum?: () => QuorumMetrics
+  readonly security?: () => Family[]
 }
 
 /** The counters that are exported, each with one sample for each shard. */
@@ -157,6 +158,7 @@ export class BrokerMetrics {
       this.#directories(),
       ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
       ...(quorum?.families ?? []),
+      ...(this.#options.security?.() ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...this.#groups(lags.filter((each) => each !== null)),
       buildInfo(),

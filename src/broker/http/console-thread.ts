@@ -4,33 +4,25 @@
 // flight fail, and the next request starts a new thread.
 
 import { Worker } from 'node:worker_threads'
-import type { Endpoint } from '../../config/listeners.ts'
 import { ThreadCalls } from '../../lib/thread-calls.ts'
 import { threadFlags } from '../../lib/thread-flags.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import type { Console, ConsoleRequest, ConsoleResponse } from '../../observe/http.ts'
 import { consoleWorker } from '../thread-programs.ts'
+import type { ConsoleNode, ConsoleRoutes } from './console-node.ts'
 
 const IDLE_MS = 60_000
 const HEAP_MEGABYTES_MAX = 256
 
-/** The facts about its node that the console needs. */
-export interface ConsoleNode {
-  readonly nodeId: number
-  /** The broker's listener, to which the console connects as a client. */
-  readonly broker: Pick<Endpoint, 'host' | 'port'>
-  readonly token: string | null
-  /** Whether requests that no proxy has forwarded may read everything without the token. */
-  readonly isOpen: boolean
-  /** The host names that a browser may use for this node, or null for any. Other names are rejected, which stops DNS rebinding. */
-  readonly hosts: readonly string[] | null
-  readonly shards: number
-  /** The shards' shared counters and histograms: see observe/. */
-  readonly counters: SharedArrayBuffer
-  readonly histograms: SharedArrayBuffer
+/** The `workerData` of the console's thread. */
+export interface ConsoleStart {
+  readonly node: ConsoleNode
+  readonly routes: ConsoleRoutes
 }
 
-export type ConsoleApi = Pick<Console, 'respond'>
+export interface ConsoleApi extends Pick<Console, 'respond'> {
+  setRoutes(routes: ConsoleRoutes): void
+}
 
 interface Running {
   readonly worker: Worker
@@ -39,12 +31,14 @@ interface Running {
 
 export class ConsoleThread implements Console {
   readonly #node: ConsoleNode
+  readonly #routes: () => ConsoleRoutes
   #running: Running | null = null
   #idle: NodeJS.Timeout | undefined
   #isClosed = false
 
-  constructor(node: ConsoleNode) {
+  constructor(node: ConsoleNode, routes: () => ConsoleRoutes) {
     this.#node = node
+    this.#routes = routes
   }
 
   async respond(request: ConsoleRequest): Promise<ConsoleResponse> {
@@ -62,6 +56,10 @@ export class ConsoleThread implements Console {
     }
   }
 
+  onRenewed(): void {
+    this.#running?.calls.notify.setRoutes(this.#routes())
+  }
+
   close(): void {
     this.#isClosed = true
     this.#end(new Error('the console is closed'))
@@ -70,7 +68,7 @@ export class ConsoleThread implements Console {
   #start(): Running {
     const worker = new Worker(consoleWorker, {
       ...threadFlags,
-      workerData: this.#node,
+      workerData: { node: this.#node, routes: this.#routes() } satisfies ConsoleStart,
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX },
     })
     const calls = new ThreadCalls<ConsoleApi>(worker, {})

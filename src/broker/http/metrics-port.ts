@@ -2,23 +2,28 @@
 //
 // Thread: control.
 import { LIMITS } from '../../config/limits.ts'
-import { isLoopback, isWildcard } from '../../config/listeners.ts'
 import type { Settings } from '../../config/settings.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
+import { realClock } from '../../lib/real-env.ts'
 import { serverPropertyOf } from '../../metadata/topic-defaults.ts'
+import { contextOptionsOf } from '../../native/node-tls-options.ts'
 import type { Counters } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
 import { Histograms } from '../../observe/histograms.ts'
 import { HttpPort } from '../../observe/http.ts'
+import { LimitedLog } from '../../observe/limited-log.ts'
 import type { Log } from '../../observe/log.ts'
 import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
-import { type BoundListener, cannotListen } from '../listeners.ts'
+import { cannotListen } from '../listeners.ts'
+import type { Certificates } from '../security/certificates.ts'
 import type { ShardHandle } from '../threads/shard-handle.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
-import { type ConsoleNode, ConsoleThread } from './console-thread.ts'
+import { consoleNode, consoleRoutes, type Served } from './console-node.ts'
+import { ConsoleThread } from './console-thread.ts'
 import { quorumMetrics } from './quorum-metrics.ts'
+import { securityMetrics } from './security-metrics.ts'
 
 const SHARD_STATE_TIMEOUT_MS = 2000
 
@@ -27,9 +32,10 @@ export interface MetricsPortOptions {
   readonly plane: ControlPlane
   readonly shards: readonly ShardHandle[]
   readonly shared: Pick<SharedMemory, 'histograms' | 'errors'>
-  /** The client listener and the shards' counters, for the console. Null on a node that serves no clients. */
-  readonly served: { readonly listener: BoundListener; readonly counters: SharedArrayBuffer } | null
-  /** The counters of each shard. */
+  /** It is null on a node that serves no clients, which has no console. */
+  readonly served: Served | null
+  readonly certificates: Certificates
+  /** The counters of each shard, then those of the control thread. */
   readonly counters: readonly Counters[]
   readonly listenerNames: readonly string[]
   readonly directories: DataDirectories
@@ -40,7 +46,8 @@ export interface MetricsPortOptions {
 
 /** Resolves to null if millrace.http.listener is not set. */
 export async function openMetricsPort(options: MetricsPortOptions): Promise<HttpPort | null> {
-  const { settings, plane, shards, shared, served, counters, listenerNames, directories, failure, log } = options
+  const { settings, plane, shards, shared, served, certificates, counters, listenerNames, directories, failure, log } =
+    options
   const listener = settings['millrace.http.listener']
   if (listener === null) return null
   const { histograms, errors } = shared
@@ -49,7 +56,7 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
   const metrics = new BrokerMetrics({
     image: plane.image,
     shards: shards.map(({ shared }) => shared),
-    counters,
+    counters: counters.slice(0, shards.length),
     histograms: shards.map((_, shard) => new Histograms(histograms, shard)),
     errors: Array.from({ length: shards.length + 1 }, (_, thread) => new ErrorCounts(errors, thread)),
     arenaBytes: settings['millrace.arena.bytes'],
@@ -60,44 +67,38 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
     ...(settings.cluster !== null && {
       quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller')),
     }),
+    security: () =>
+      securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),
     groupLagsMax: LIMITS.groupLagsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,
     stateTimeoutMs: SHARD_STATE_TIMEOUT_MS,
   })
+  const consoleThread =
+    served &&
+    new ConsoleThread(consoleNode(settings, served, histograms, shards.length), () =>
+      consoleRoutes(settings, served.listeners, certificates.current),
+    )
+  const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)
+  const { http: tls } = certificates.current
   try {
     const port = await HttpPort.open({
       ...listener,
+      tls: tls && contextOptionsOf(tls),
+      metricsToken: settings['millrace.http.metrics.token'],
       metrics: () => metrics.text(),
       health: () => metrics.problems(),
-      consolePages: served === null ? null : new ConsoleThread(consoleNode(settings, served, shared, shards.length)),
+      consolePages: consoleThread,
       onError: (error) => log.error({ err: error }, 'an HTTP request failed'),
+      onRefused: (address, reason) =>
+        clientLog.write('info', () => ({ address, reason }), 'an HTTP client was refused'),
+    })
+    certificates.onRenewed(({ http }) => {
+      if (http !== null) port.renew(contextOptionsOf(http))
+      consoleThread?.onRenewed()
     })
     log.info({ port: port.port }, 'metrics are served')
     return port
   } catch (error) {
     throw cannotListen(listener, error)
-  }
-}
-
-function consoleNode(
-  settings: Settings,
-  { listener, counters }: NonNullable<MetricsPortOptions['served']>,
-  { histograms }: Pick<SharedMemory, 'histograms'>,
-  shards: number,
-): ConsoleNode {
-  const { host } = settings['millrace.http.listener']!
-  const isLocal = isLoopback(host)
-  // Where clients must authenticate, HTTP must not offer a way around that.
-  const isUnauthenticated =
-    settings.listeners.every(({ protocol }) => protocol === 'PLAINTEXT') && !settings.given['authorizer.class.name']
-  return {
-    nodeId: settings['node.id'],
-    broker: { host: isWildcard(listener.host) ? '127.0.0.1' : listener.host, port: listener.port },
-    token: settings['millrace.http.token'],
-    isOpen: isLocal && isUnauthenticated,
-    hosts: isLocal ? ['localhost', '127.0.0.1', '[::1]', host.toLowerCase()] : null,
-    shards,
-    counters,
-    histograms,
   }
 }

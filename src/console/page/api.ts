@@ -1,4 +1,5 @@
-// Sends requests to the console's API, with the token if there is one. The token is kept only in this tab, until it is closed.
+// Sends requests to the console's API, with a bearer token if there is one: a session's, or millrace.http.token. It is kept only in this
+// tab, until that is closed.
 import type { ErrorResponse } from '../responses.ts'
 
 const KEPT_AS = 'millrace.http.token'
@@ -6,11 +7,18 @@ const KEPT_AS = 'millrace.http.token'
 /** The request failed, or the broker is unreachable. The message is shown to the user. */
 export class ApiError extends Error {
   readonly status: number
+  /** The user's ACLs do not allow the request. */
+  readonly isDenied: boolean
 
-  constructor(status: number, message: string) {
-    super(message)
+  constructor(status: number, message: string, isDenied = false) {
+    super(isDenied ? `Access denied: ${message}` : message)
+    this.isDenied = isDenied
     this.status = status
   }
+}
+
+export function isDenied(error: unknown): boolean {
+  return error instanceof ApiError && error.isDenied
 }
 
 export type Values = Readonly<Record<string, string | number | null>>
@@ -48,6 +56,7 @@ async function send<Body>(path: string, options: RequestInit): Promise<Body> {
     throw new ApiError(0, 'The broker does not respond.')
   }
   const body = await response.json().catch(() => ({ error: `The broker responded with status ${response.status}.` }))
-  if (!response.ok) throw new ApiError(response.status, (body as ErrorResponse).error)
-  return body as Body
+  if (response.ok) return body as Body
+  const { error, isDenied } = body as ErrorResponse
+  throw new ApiError(response.status, error, isDenied)
 }

@@ -1,4 +1,4 @@
-// The dialogs for changes, which need the token. They only collect the values: the broker validates both.
+// The dialogs for changes, which need a session or the token. They only collect the values: the broker validates both.
 import type { ConfigRow } from '../responses.ts'
 import { change } from './api.ts'
 import { openDialog } from './dialog.ts'

@@ -1,10 +1,11 @@
-// The entry of the page: it routes the URL to a view, and handles the token.
-import type { Access } from '../responses.ts'
-import { ApiError, get, hasToken, keepToken } from './api.ts'
+// The entry of the page: it routes the URL to a view, and shows who is logged in.
+import type { Access, LoginMethods } from '../responses.ts'
+import { ApiError, get, hasToken, isDenied, keepToken } from './api.ts'
 import { openDialog } from './dialog.ts'
 import { element, fill, linkTo } from './dom.ts'
 import { showGroup } from './group.ts'
 import { showGroups } from './groups.ts'
+import { logOut, showLogin, useToken } from './login.ts'
 import { showOverview } from './overview.ts'
 import { showTopic } from './topic.ts'
 import { showTopics } from './topics.ts'
@@ -44,7 +45,8 @@ async function show(): Promise<void> {
     problem.hidden = error === null
     if (error === null) return
     fill(problem, (error as Error).message)
-    if (error instanceof ApiError && error.status === 401) tokenButton.hidden = false
+    problem.classList.toggle('denied', isDenied(error))
+    if (error instanceof ApiError && error.status === 401) offerLogin(signal)
   }
   fill(main, problem, content)
   try {
@@ -61,17 +63,29 @@ async function show(): Promise<void> {
   }
 }
 
+/** Replaces the view with the login form, unless the node has no way to log in. */
+async function offerLogin(signal: AbortSignal): Promise<void> {
+  const { methods } = await get<LoginMethods>('login', {}, signal).catch(() => ({ methods: [] }))
+  if (signal.aborted || methods.length === 0) return
+  const notice = hasToken() ? 'Your session has ended.' : ''
+  leaving.abort()
+  keepToken(null)
+  showAccess(null)
+  showLogin(main, methods, notice)
+}
+
 /** `access` is null if the user may see nothing. */
 function showAccess(access: Access | null): void {
+  const user = access?.user ?? null
   fill(document.querySelector('#node')!, access === null ? '' : `node ${access.nodeId}`)
-  tokenButton.hidden = access !== null && !access.hasToken
-  tokenButton.textContent = hasToken() ? 'Forget the token' : 'Enter the token'
+  fill(document.querySelector('#user')!, user)
+  tokenButton.hidden = access === null || (user === null && !access.hasToken)
+  tokenButton.textContent = user !== null ? 'Log out' : hasToken() ? 'Forget the token' : 'Enter the token'
 }
 
 tokenButton.addEventListener('click', () => {
   if (hasToken()) {
-    keepToken(null)
-    show()
+    logOut()
     return
   }
   openDialog({
@@ -80,15 +94,7 @@ tokenButton.addEventListener('click', () => {
     fields: [{ name: 'token', text: 'Token', type: 'password', isRequired: true }],
     submitText: 'Use it',
     async onDone({ token = '' }) {
-      keepToken(token)
-      const { mayChange } = await get<Access>('access').catch((error: unknown) => {
-        keepToken(null)
-        throw error
-      })
-      if (!mayChange) {
-        keepToken(null)
-        throw new ApiError(401, 'Authentication failed: the token is wrong.')
-      }
+      await useToken(token)
       show()
     },
   })

@@ -1,13 +1,13 @@
 // The view of one group: its consumer lag over time, its committed offsets, and its members.
 import type { GroupResponse } from '../responses.ts'
-import { get } from './api.ts'
+import { get, isDenied } from './api.ts'
 import { resetOffsets } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'
 import { count, NONE, plural, rounded, UNKNOWN } from './format.ts'
 import { Plot } from './plot.ts'
 import { Samples } from './samples.ts'
 import { table } from './table.ts'
-import { keepPolling, type ViewContext } from './view.ts'
+import { filterNote, keepPolling, type ViewContext } from './view.ts'
 
 const POLL_MS = 5000
 const GROUPS_MAX = 20
@@ -28,6 +28,7 @@ export function showGroup(context: ViewContext): void {
     main,
     element('p', { class: 'trail' }, element('a', { href: linkTo('groups') }, 'Groups')),
     element('div', { class: 'title' }, element('h1', {}, name), reset),
+    filterNote(context, 'topics'),
     state,
     element('div', { class: 'plots' }, lag.element, rates.element),
     offsets,
@@ -35,7 +36,8 @@ export function showGroup(context: ViewContext): void {
   )
   keepPolling(context, POLL_MS, async () => {
     const group = await get<GroupResponse>('group', { group: name }, signal).catch((error) => {
-      fill(state, element('p', { class: 'ill' }, 'The lag is unknown. The values below are out of date.'))
+      if (isDenied(error)) for (const part of [state, offsets, members]) fill(part)
+      else fill(state, element('p', { class: 'ill' }, 'The lag is unknown. The values below are out of date.'))
       throw error
     })
     if (signal.aborted) return

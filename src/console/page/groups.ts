@@ -4,7 +4,7 @@ import { get } from './api.ts'
 import { element, fill, linkTo } from './dom.ts'
 import { count, UNKNOWN } from './format.ts'
 import { listing } from './listing.ts'
-import type { ViewContext } from './view.ts'
+import { filterNote, type ViewContext } from './view.ts'
 
 const ROWS = 50
 
@@ -28,5 +28,11 @@ export function showGroups(context: ViewContext): void {
       { title: 'Consumer lag', isNumber: true, cell: ({ lag, isLagUnknown }) => (isLagUnknown ? UNKNOWN : count(lag)) },
     ],
   })
-  fill(main, element('h1', {}, 'Groups'), element('div', { class: 'tools' }, list.search), list.element)
+  fill(
+    main,
+    element('h1', {}, 'Groups'),
+    filterNote(context, 'groups and topics'),
+    element('div', { class: 'tools' }, list.search),
+    list.element,
+  )
 }

@@ -1,7 +1,7 @@
 // The overview: the health of the cluster, the load of this broker, and the nodes.
 import type { NodeStatus, UnhealthyPartition } from '../../client/admin/health/report.ts'
 import type { Load, Status } from '../responses.ts'
-import { get } from './api.ts'
+import { get, isDenied } from './api.ts'
 import { element, fill, linkTo, problemList } from './dom.ts'
 import { bytes, count, milliseconds, NONE, plural, rounded, UNKNOWN } from './format.ts'
 import { Plot } from './plot.ts'
@@ -22,13 +22,13 @@ export function showOverview(context: ViewContext): void {
   const state = element('section', { class: 'state' })
   const plots = { traffic: new Plot(), records: new Plot(), produces: new Plot(), syncs: new Plot() }
   const nodes = element('section')
-  fill(
-    main,
-    state,
+  const ofNode = element(
+    'section',
+    {},
     element('h2', {}, `Node ${access.nodeId}`),
     element('div', { class: 'plots' }, ...Object.values(plots).map((plot) => plot.element)),
-    nodes,
   )
+  fill(main, state, ofNode, nodes)
   keepPolling(context, POLL_MS, async () => {
     const drawUnknown = (cause: string) => {
       fill(state, element('h1', { class: 'ill' }, 'The state is unknown'), problemList([cause]))
@@ -37,16 +37,26 @@ export function showOverview(context: ViewContext): void {
     const late = setTimeout(drawUnknown, RESPONSE_MS_MAX, `Node ${access.nodeId} does not respond.`)
     const [status, load] = await Promise.all([get<Status>('status', {}, signal), get<Load>('load', {}, signal)])
       .catch((error: Error) => {
-        drawUnknown(`The request to node ${access.nodeId} failed.`)
+        if (isDenied(error)) drawDenied(state, nodes)
+        else drawUnknown(`The request to node ${access.nodeId} failed.`)
+        ofNode.hidden = isDenied(error)
         throw error
       })
       .finally(() => clearTimeout(late))
     if (signal.aborted) return
+    ofNode.hidden = false
     loads.add(load)
     drawState(state, status, load)
     drawPlots(plots)
     drawNodes(nodes, status)
   })
+}
+
+function drawDenied(state: HTMLElement, nodes: HTMLElement): void {
+  const link = (view: string) => element('a', { href: linkTo(view) }, view)
+  const others = element('p', {}, 'You can still see your ', link('topics'), ' and ', link('groups'), '.')
+  fill(state, element('h1', {}, 'Overview'), others)
+  fill(nodes)
 }
 
 function drawState(section: HTMLElement, status: Status, load: Load): void {

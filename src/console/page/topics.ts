@@ -5,7 +5,7 @@ import { createTopic } from './changes.ts'
 import { button, element, fill, linkTo } from './dom.ts'
 import { bytes, count, UNKNOWN } from './format.ts'
 import { listing } from './listing.ts'
-import type { ViewContext } from './view.ts'
+import { filterNote, type ViewContext } from './view.ts'
 
 const ROWS = 100
 
@@ -48,6 +48,7 @@ export function showTopics(context: ViewContext): void {
   fill(
     main,
     element('h1', {}, 'Topics'),
+    filterNote(context, 'topics'),
     element('div', { class: 'tools' }, list.search, element('label', {}, internal, ' Show internal topics'), create),
     list.element,
   )

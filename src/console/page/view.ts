@@ -1,5 +1,6 @@
 // The context that each view gets, and the polling that keeps a view current.
 import type { Access } from '../responses.ts'
+import { element } from './dom.ts'
 
 export interface ViewContext {
   readonly main: HTMLElement
@@ -11,6 +12,13 @@ export interface ViewContext {
   remember(values: Readonly<Record<string, string>>): void
   /** Shows an error above the view. Null clears it. */
   showError(error: unknown): void
+}
+
+/** Brokers filter lists by the user's ACLs without a sign, so a short or empty list needs this note. */
+export function filterNote({ access }: ViewContext, what: string): HTMLElement | null {
+  return access.user === null
+    ? null
+    : element('p', { class: 'quiet' }, `Only the ${what} that ${access.user} may describe are shown.`)
 }
 
 const SECOND_POLL_MS = 1000

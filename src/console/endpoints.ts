@@ -1,0 +1,38 @@
+// The console's GET endpoints that ask the brokers.
+import type { ConsoleNode } from '../broker/http/console-node.ts'
+import { statusOf } from '../client/admin/health/health.ts'
+import { requireClusterRights } from '../client/admin/health/rights.ts'
+import { Operation } from '../model/acl.ts'
+import type { Link } from './broker-link.ts'
+import { groupOf, groupsOf } from './groups.ts'
+import { loadOf } from './load.ts'
+import { messageOf, messagesOf } from './messages.ts'
+import type { Query } from './query.ts'
+import type { Load, Status } from './responses.ts'
+import { partitionsOf, topicConfigsOf } from './topics.ts'
+import type { Workspace } from './workspaces.ts'
+
+const UNHEALTHY_MAX = 100
+/** The overview's partitions are no older than this. */
+const STATUS_AGE_MS_MAX = 250
+
+type Endpoint = (link: Link, query: Query, workspace: Workspace, node: ConsoleNode) => Promise<unknown>
+
+export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
+  async status({ client, cluster }, _, { catalogue }): Promise<Status> {
+    const status = await statusOf(client, cluster, () => catalogue.read(client, STATUS_AGE_MS_MAX))
+    return { ...status, lacking: status.lacking.slice(0, UNHEALTHY_MAX), lackingCount: status.lacking.length }
+  },
+  /** The load comes from shared memory, so the broker is only asked whether the user may see it. */
+  async load({ client }, _, __, node): Promise<Load> {
+    await requireClusterRights(client, [Operation.Describe])
+    return loadOf(node)
+  },
+  topics: (link, query, { topics }) => topics.page(link, query),
+  partitions: partitionsOf,
+  configs: topicConfigsOf,
+  messages: messagesOf,
+  message: messageOf,
+  groups: groupsOf,
+  group: groupOf,
+}
