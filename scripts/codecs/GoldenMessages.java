@@ -38,6 +38,10 @@ public class GoldenMessages {
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
       final ObjectNode golden = (ObjectNode) json.readTree(line);
       final short version = (short) golden.get("version").asInt();
+      // JavaScript writes a whole double without its point, and Kafka's converters then refuse it.
+      for (final JsonNode parent : golden.get("value").findParents("value")) {
+        if (golden.get("message").asText().contains("Quota")) ((ObjectNode) parent).put("value", parent.get("value").asDouble());
+      }
       final Message message = (Message) converterOf(golden.get("message").asText()).getMethod("read", JsonNode.class, short.class)
           .invoke(null, golden.get("value"), version);
       final ObjectSerializationCache cache = new ObjectSerializationCache();

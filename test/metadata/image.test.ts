@@ -211,11 +211,11 @@ test('100,000 partitions are applied in well under a second', () => {
 })
 
 test('kept records are in the next snapshot unchanged', () => {
-  const quota = { type: 'KeptRecord', key: 14, version: 0, fields: Uint8Array.of(1, 2, 3) } as const
-  const entry = { type: 'KeptRecord', key: 18, version: 0, fields: Uint8Array.of(4) } as const
-  const image = imageOf(quota, topicRecord('t', 1), entry)
-  expect(image.kept).toEqual([quota, entry])
-  expect([...imageRecords(image)].filter(({ type }) => type === 'KeptRecord')).toEqual([quota, entry])
+  const first = { type: 'KeptRecord', key: 21, version: 0, fields: Uint8Array.of(1, 2, 3) } as const
+  const second = { type: 'KeptRecord', key: 21, version: 0, fields: Uint8Array.of(4) } as const
+  const image = imageOf(first, topicRecord('t', 1), second)
+  expect(image.kept).toEqual([first, second])
+  expect([...imageRecords(image)].filter(({ type }) => type === 'KeptRecord')).toEqual([first, second])
 })
 
 test('eligible replicas are cleared for one topic, or for all', () => {

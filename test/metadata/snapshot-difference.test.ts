@@ -11,9 +11,9 @@ const feature = (name: string, featureLevel: number): MetadataRecord => ({
   name,
   featureLevel,
 })
-const quota = (field: number): AnyMetadataRecord => ({
+const migration = (field: number): AnyMetadataRecord => ({
   type: 'KeptRecord',
-  key: 14,
+  key: 21,
   version: 0,
   fields: Uint8Array.of(field),
 })
@@ -48,7 +48,7 @@ const before = [
   topicRecord('made-again', 4),
   configRecord('made-again', 'retention.ms', '1'),
   partitionRecord(4, 0),
-  quota(1),
+  migration(1),
 ]
 const snapshot = [
   feature('metadata.version', 30),
@@ -67,7 +67,7 @@ const snapshot = [
   configRecord('same', 'retention.ms', '1'),
   configRecord('changed', 'retention.ms', '2'),
   configRecord('made-again', 'retention.ms', '1'),
-  quota(2),
+  migration(2),
   { type: 'ProducerIdsRecord', brokerId: 1, brokerEpoch: 11, nextProducerId: 3000 } as const,
 ]
 

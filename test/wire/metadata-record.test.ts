@@ -44,9 +44,9 @@ test.each(framed)('%s in its frame', (_name, record, hex) => {
 })
 
 test('a kept record is written as it was read', () => {
-  const bytes = Buffer.from('0112000102030405', 'hex')
+  const bytes = Buffer.from('0115000102030405', 'hex')
   const record = readMetadataRecord(readerOf(bytes))
-  expect(record).toEqual({ type: 'KeptRecord', key: 18, version: 0, fields: Uint8Array.of(1, 2, 3, 4, 5) })
+  expect(record).toEqual({ type: 'KeptRecord', key: 21, version: 0, fields: Uint8Array.of(1, 2, 3, 4, 5) })
   const writer = new Writer()
   writeMetadataRecord(writer, record)
   expect(Buffer.compare(writer.written(), bytes)).toBe(0)
