@@ -120,5 +120,6 @@ function pidOfNode(node: number): number {
 }
 
 test('the page has an example of every command', () => {
-  expect([...leafCommands().keys()].filter((name) => !steps.some(({ line }) => line.includes(name)))).toEqual([])
+  const lines = parseBlocks('docs/command.md').flatMap((block) => block.lines)
+  expect([...leafCommands().keys()].filter((name) => !lines.some((line) => line.includes(name)))).toEqual([])
 })

@@ -49,6 +49,7 @@ export class Terminal {
     for (const line of lines) {
       const [, variable] = ASSIGNMENT.exec(line) ?? []
       if (variable !== undefined) this.environment[variable] = await this.shell(`${line}\nprintf %s "$${variable}"`)
+      else if (line.startsWith('unset ')) delete this.environment[line.slice('unset '.length)]
       else if (isServer(line)) output = (await this.launch(line).waitForOutput(READY)).input
       else output = await this.shell(line)
       if (line.startsWith('kill ')) await this.#cleanExit()

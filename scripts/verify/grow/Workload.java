@@ -1,6 +1,7 @@
 // A producer and a consumer group that run until stdin ends, whatever happens to the cluster.
 //
-//   java -cp … Workload.java SERVERS TOPIC     prints `running` after the first commit, and lines of `name value` at the end
+//   java -cp … Workload.java SERVERS TOPIC [CLIENT.PROPERTIES]     prints `running` after the first commit, and lines of `name value` at the end
+import java.io.FileInputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -26,9 +27,11 @@ public class Workload {
   static final AtomicLong acknowledged = new AtomicLong();
   static final AtomicLong longestMs = new AtomicLong();
   static final AtomicBoolean hasRead = new AtomicBoolean();
+  static final Properties given = new Properties();
   static final List<String> problems = new ArrayList<>();
 
   public static void main(String[] arguments) throws Exception {
+    if (arguments.length > 2) given.load(new FileInputStream(arguments[2]));
     Thread producer = new Thread(() -> produce(arguments[0], arguments[1]));
     producer.start();
     Map<Long, Long> latest = new HashMap<>();
@@ -76,7 +79,7 @@ public class Workload {
   /** Reads until it has everything that was acknowledged, or nothing has come for half a minute. */
   static void consume(String servers, String topic, Map<Long, Long> latest, Set<Long> read) {
     Properties settings = common(servers);
-    settings.put("group.id", "workload");
+    settings.put("group.id", given.getProperty("group.id", "workload"));
     settings.put("auto.offset.reset", "earliest");
     settings.put("enable.auto.commit", "false");
     settings.put("key.deserializer", LongDeserializer.class.getName());
@@ -109,6 +112,7 @@ public class Workload {
 
   static Properties common(String servers) {
     Properties settings = new Properties();
+    settings.putAll(given);
     settings.put("bootstrap.servers", servers);
     settings.put("client.id", "workload");
     settings.put("reconnect.backoff.max.ms", "200");

@@ -33,8 +33,8 @@ export class Operator {
   }
 
   /** Resolves after the group's first commit, to a function that stops the clients and checks what they have seen. */
-  async startWorkload(topic: string): Promise<() => Promise<void>> {
-    const [java, ...parameters] = kafkaCommand(WORKLOAD, [this.#bootstrap, topic])
+  async startWorkload(topic: string, ...properties: [] | [file: string]): Promise<() => Promise<void>> {
+    const [java, ...parameters] = kafkaCommand(WORKLOAD, [this.#bootstrap, topic, ...properties])
     const child = spawn(java!, parameters, { stdio: ['pipe', 'pipe', 'inherit'] })
     process.once('exit', () => child.kill('SIGKILL'))
     const lines: string[] = []

@@ -1,4 +1,4 @@
-// A host of the test network: a terminal with its own host name, /etc/hosts and /var/lib.
+// A host of the test network: a terminal with its own host name, /etc/hosts, /etc/millrace and /var/lib.
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { Terminal } from '../../../test/docs/terminal.ts'
@@ -11,6 +11,9 @@ const KAFKA_TOOLS = {
   'kafka-reassign-partitions.sh': 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
   'kafka-storage.sh': 'kafka.tools.StorageTool',
 }
+
+/** There is no ssh: the files go to the folder that the last argument's host has as /etc/millrace. `$0` is the hosts' shared folder. */
+const RSYNC = `to=\${!#}; cp -p --remove-destination $(find "\${@:2:$#-2}" -type f) "$0/\${to%%:*}/config"`
 
 export class Host extends Terminal {
   readonly id: number
@@ -25,7 +28,7 @@ export class Host extends Terminal {
     this.name = `node-${id}`
     this.#shared = shared
     this.#prefix = prefix
-    mkdirSync(join(this.directory, 'lib'))
+    for (const folder of ['lib', 'config', 'etc/millrace']) mkdirSync(join(this.directory, folder), { recursive: true })
     // These settings come from the environment, so that the files stay as the pages have them.
     Object.assign(this.environment, { HOME: this.directory, TMPDIR: this.directory, KAFKA_MILLRACE_SHARDS: '3' })
     this.environment.KAFKA_UNCLEAN_LEADER_ELECTION_INTERVAL_MS = '2000'
@@ -33,6 +36,7 @@ export class Host extends Terminal {
     this.install('millrace', millraceCommand([], {}, { release }))
     // An upgrade installs this clone.
     this.install('npm', ['sh', '-c', 'ln -sfn "$0" "$1"', ROOT, release])
+    this.install('rsync', ['bash', '-c', RSYNC, shared])
     for (const [name, main] of Object.entries(KAFKA_TOOLS)) this.install(name, kafkaCommand(main, []))
     const jvm = ['-Dorg.apache.logging.log4j.level=INFO', ...QUICK_JVM]
     this.install('kafka-server-start.sh', kafkaCommand('kafka.Kafka', [], { jvm }))
@@ -61,6 +65,9 @@ export class Host extends Terminal {
   protected override command(line: string): string[] {
     const setup = [
       `hostname ${this.name}`,
+      // The overlay adds a mount point, which the machine's own /etc must not get.
+      `mount -t overlay overlay -o 'lowerdir=${this.directory}/etc:/etc' /etc`,
+      `mount --bind '${this.directory}/config' /etc/millrace`,
       ...['hosts', 'resolv.conf'].map((name) => `mount --bind '${join(this.#shared, name)}' /etc/${name}`),
       `mount --bind '${this.directory}/lib' /var/lib`,
     ]
