@@ -108,8 +108,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   cluster: ['millrace cluster try', 'millrace cluster spread --replication-factor 3'],
   'cluster try': [
     'millrace cluster try',
-    'millrace cluster try --nodes 5 --port 19092',
-    'millrace cluster try --secure',
+    'millrace cluster try --secure --nodes 5 --port 19092',
     'millrace cluster try -o millrace.http.listener=127.0.0.1:9644',
   ],
   'cluster spread': ['millrace cluster spread', 'millrace cluster spread --replication-factor 3'],

@@ -53,8 +53,8 @@ export function securitySettings({ configDir }: NodePlan): Setting[] {
   return [
     ['listener.security.protocol.map', 'CLIENTS:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL'],
     ['inter.broker.listener.name', 'INTERNAL'],
-    ['listener.name.internal.ssl.client.auth', 'required'],
-    ['listener.name.controller.ssl.client.auth', 'required'],
+    // Without a prefix it does not apply to a listener with SASL.
+    ['ssl.client.auth', 'required'],
     ['sasl.enabled.mechanisms', 'SCRAM-SHA-512,SCRAM-SHA-256'],
     ['ssl.keystore.type', 'PEM'],
     ['ssl.keystore.location', join(configDir, KEYSTORE_FILE)],
