@@ -84,7 +84,7 @@ async function killLeader(hosts: Hosts): Promise<void> {
   }
   let sent = ''
   for (const [nth, [role, query]] of Object.entries(leaders).entries()) {
-    const victim = nodes[Number(await client.shell(query)) - 1]!
+    const victim = nodes[Number(await retry(() => client.shell(query), TIMEOUT_MS)) - 1]!
     await victim.node.kill()
     const killedMs = performance.now()
     await client.shell(`millrace produce payroll --partition ${nth} ${AS_ALICE}`, { input: hosts.sample(nth) })

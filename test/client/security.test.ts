@@ -4,9 +4,9 @@ import { metadataRequest } from '../../src/client/admin/topics.ts'
 import { createDelegationToken, fetch, metadata } from '../../src/client/apis.ts'
 import { AuthenticationError, Client, type ClientOptions } from '../../src/client/index.ts'
 import { fetchRequest } from '../../src/client/record-requests.ts'
+import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { PASSWORDS, saslSettings, TestAuthority } from '../kit/certificates.ts'
 import { freePort } from '../kit/ports.ts'
-import { TestBroker } from '../kit/test-broker.ts'
 
 const SESSION_MS = 1400
 const authority = new TestAuthority()
@@ -16,7 +16,7 @@ const alice = { mechanism: 'PLAIN', username: 'alice', password: PASSWORDS.alice
 const PROTOCOLS = { OPEN: 'PLAINTEXT', MUTUAL: 'SSL', ELSEWHERE: 'SSL', LOGIN: 'SASL_SSL', BRIEF: 'SASL_PLAINTEXT' }
 type Listener = keyof typeof PROTOCOLS
 const ports = new Map<string, number>()
-let broker: TestBroker
+let broker: BrokerProcess
 
 beforeAll(async () => {
   for (const name of Object.keys(PROTOCOLS)) ports.set(name, await freePort())
@@ -32,12 +32,16 @@ beforeAll(async () => {
     'listener.name.mutual.ssl.client.auth': 'required',
     'listener.name.elsewhere.ssl.keystore.location': authority.issue('node', { hosts: ['elsewhere.test'] }).keystore,
     'listener.name.brief.connections.max.reauth.ms': SESSION_MS,
+    'millrace.journal.bytes': 16 << 20,
     'delegation.token.secret.key': 'a key for tests',
   }
-  broker = await TestBroker.start(settings, 'here')
+  broker = await startBroker({ directory: `${authority.directory}/data`, settings })
 })
 
-afterAll(() => Promise.all([broker.destroy(), authority.remove(), stranger.remove()]))
+afterAll(async () => {
+  await broker.stop()
+  await Promise.all([authority.remove(), stranger.remove()])
+})
 
 const connect = (listener: Listener, options: ClientOptions, host = '127.0.0.1') =>
   Client.connect({ host, port: ports.get(listener)! }, options)
@@ -117,7 +121,7 @@ test.each<[string, Listener, ClientOptions, RegExp]>([
 
 test.each<[object, string]>([
   [{ tls: { ca: 'ca.pem' } }, 'pass the contents of the file'],
-  [{ tls: { cert: ca } }, 'both cert and key'],
+  [{ tls: { cert: '-----BEGIN CERTIFICATE-----' } }, 'both cert and key'],
   [{ tls: { rejectUnauthorized: false } }, 'has no option rejectUnauthorized'],
   [{ ssl: true }, 'has no option ssl'],
   [{ sasl: { ...alice, mechanism: 'plain' } }, 'sasl.mechanism must be PLAIN'],

@@ -9,9 +9,9 @@ import { SignJWT } from 'jose'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { parseProperties } from '../../src/config/properties.ts'
 import { millrace } from '../cli/millrace.ts'
+import { startBroker } from '../kit/broker-process.ts'
 import { AUTHORIZER_SETTINGS, TestAuthority } from '../kit/certificates.ts'
 import { freePort } from '../kit/ports.ts'
-import { TestBroker } from '../kit/test-broker.ts'
 import { Page, parseBlocks } from './manual.ts'
 
 const PAGE = 'docs/authentication.md'
@@ -59,11 +59,14 @@ test.each([...examples])('with the example of %s, the client is User:alice', asy
   const isScram = heading === 'SCRAM'
   if (isScram) settings.listeners += `,PLAINTEXT://127.0.0.1:${openPort}`
   const superUsers = isScram ? 'User:ANONYMOUS;User:alice' : 'User:alice'
-  const broker = await TestBroker.start({ ...settings, ...AUTHORIZER_SETTINGS, 'super.users': superUsers }, 'here')
+  const broker = await startBroker({
+    directory: join(authority.directory, `${port}`),
+    settings: { ...settings, ...AUTHORIZER_SETTINGS, 'super.users': superUsers, 'millrace.journal.bytes': 16 << 20 },
+  })
   try {
     if (isScram) await millrace('user add alice', `127.0.0.1:${openPort}`, { input: ['alice-secret'] })
     expect(await millrace(`acl list --json --command-config ${authority.write(ofClient!)}`)).toEqual(['exit 0', '[]'])
   } finally {
-    await broker.destroy()
+    await broker.stop()
   }
 })

@@ -45,7 +45,7 @@ afterAll(async () => {
 
 /** Resolves to the stdout of the line. A line that needs neither a shell nor a process of its own runs in this one, which is faster. */
 async function run(line: string, onOutput: (text: string) => void = () => undefined): Promise<string> {
-  if (isServer(line) || /[<>|]/.test(line)) return terminal.type(line)
+  if (isServer(line) || /[<>|]|^cp /.test(line)) return terminal.type(line)
   // `group watch` runs until Ctrl-C, which follows its first output.
   let interrupt!: () => void
   const interrupted = new Promise<void>((resolve) => (interrupt = resolve))
@@ -110,6 +110,14 @@ test('a cluster does what the page says', async () => {
   }
   terminal.node.signal('SIGINT')
   expect(await terminal.node.exited).toBe(0)
+})
+
+test('the lines that `cluster try --secure` prints work', async () => {
+  const [, ...advice] = (await run('millrace cluster try --secure --nodes 1 -o millrace.shards=1')).trim().split('\n')
+  expect((await terminal.attempt('millrace topic list')).stderr).toContain('TLS')
+  expect(advice).toHaveLength(5)
+  for (const line of advice) await run(line.replace(/^(as [a-z ]+:)? +/, ''))
+  expect(await terminal.node.stop()).toBe(0)
 })
 
 /** Finds a node among the children of `millrace cluster try`. */

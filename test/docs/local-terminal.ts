@@ -27,7 +27,7 @@ export class LocalTerminal extends Terminal {
 
   /** `millrace cluster try` needs the ports after the first for its other brokers, their consoles and its controllers. */
   static async open(): Promise<LocalTerminal> {
-    return new LocalTerminal(await freePort([1, 2, 10, 11, 12, 20, 1000, 1001, 1002]))
+    return new LocalTerminal(await freePort([1, 2, 10, 11, 12, 20, 500, 1000, 1001, 1002]))
   }
 
   private constructor(port: number) {

@@ -3,13 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { formatAddress } from '../../config/listeners.ts'
 import type { Client, ClientOptions } from '../client.ts'
 import { type Address, AuthenticationError, ConnectionError } from '../connection.ts'
-import { connectTo } from './connect.ts'
+import { PLAINTEXT } from '../security.ts'
+import { connectTo, type SecuredAddress } from './connect.ts'
 
 /** Brokers describe their state in milliseconds. A view reports one that takes longer than this as unreachable, and continues without it. */
 export const VIEW_TIMEOUT_MS = 2000
 
 /** The next bootstrap address is tried when the previous one has failed, or has not responded for this long. */
 const HEAD_START_MS = 150
+/** TLS and a login take more round trips, and a broker logs each one that is abandoned. */
+const SECURED_HEAD_START_MS = 600
 
 interface Pooled {
   readonly lane: string
@@ -63,7 +66,7 @@ export class Connections {
 
 /** Connects to the first address that responds. One that hangs does not hold up the others. */
 export async function connectToAny(
-  addresses: readonly Address[],
+  addresses: readonly SecuredAddress[],
   options: ClientOptions,
   timeoutMs = Number.POSITIVE_INFINITY,
 ): Promise<Client> {
@@ -74,7 +77,9 @@ export async function connectToAny(
     const ending = new AbortController()
     endings.push(ending)
     attempts.push(within(timeoutMs, address, ending, connectTo(address, { ...options, signal: ending.signal })))
-    const turnEnded = Promise.race([attempts.at(-1), sleep(HEAD_START_MS, null, { ref: false })])
+    const { tls, login } = options.security ?? address.security ?? PLAINTEXT
+    const headStartMs = tls === null && login === null ? HEAD_START_MS : SECURED_HEAD_START_MS
+    const turnEnded = Promise.race([attempts.at(-1), sleep(headStartMs, null, { ref: false })])
     chosen = (await Promise.race([Promise.any(attempts), turnEnded]).catch(() => null)) ?? null
     if (chosen !== null) break
   }

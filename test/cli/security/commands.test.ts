@@ -15,7 +15,7 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await node.broker.destroy()
+  await node.broker.stop()
   await removeDirectory(root)
 })
 

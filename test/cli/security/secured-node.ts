@@ -1,15 +1,15 @@
-// A node in the test's process, with the settings that `millrace tls init` writes for one host.
+// A node with the settings that `millrace tls init` writes for one host.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseProperties } from '../../../src/config/properties.ts'
+import { type BrokerProcess, startBroker } from '../../kit/broker-process.ts'
 import { freePort } from '../../kit/ports.ts'
-import { TestBroker } from '../../kit/test-broker.ts'
 import { millrace } from '../millrace.ts'
 
 export interface SecuredNode {
   /** The folder of `millrace tls init`. */
   readonly dir: string
-  readonly broker: TestBroker
+  readonly broker: BrokerProcess
 }
 
 export async function startSecuredNode(parent: string): Promise<SecuredNode> {
@@ -19,8 +19,9 @@ export async function startSecuredNode(parent: string): Promise<SecuredNode> {
   const written = parseProperties(readFileSync(join(dir, 'node-1/server.properties'), 'utf8'))
   const settings = {
     ...Object.fromEntries(written.map(({ key, value }) => [key, value])),
+    'millrace.journal.bytes': 16 << 20,
     'offsets.topic.num.partitions': 1,
     'group.initial.rebalance.delay.ms': 0,
   }
-  return { dir, broker: await TestBroker.start(settings, 'here') }
+  return { dir, broker: await startBroker({ directory: join(parent, 'data'), settings }) }
 }
