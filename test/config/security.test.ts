@@ -119,6 +119,7 @@ test('a single node takes its first listener for the inter-broker one, and needs
 test.each([
   [['listeners=SSL://127.0.0.1:1'], 'listener SSL needs a certificate: set ssl.keystore.location'],
   [[...SSL, 'ssl.client.auth=requested'], 'ssl.client.auth=requested (-o) needs ssl.truststore.location'],
+  [[...SSL, 'listener.name.SSL.ssl.client.auth=required'], 'write its prefix in lower case'],
   [[...SSL, 'ssl.keystore.key=x'], 'must not be set beside ssl.keystore.key'],
   [[...SSL, 'ssl.keystore.type=PKCS11'], 'is none of PEM, PKCS12, JKS'],
   [[...SSL, 'ssl.enabled.protocols=TLSv1'], 'has neither TLSv1.2 nor TLSv1.3'],

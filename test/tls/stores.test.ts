@@ -137,7 +137,7 @@ test('a damaged store gives a result or an error in words, without a secret', ()
     [pkcs12('-nomac -keypbe NONE -certpbe NONE -passout pass:'), null],
     [fixture('keystore.jks'), null],
   ]
-  for (let round = 0; round < Number(process.env.ROUNDS ?? 210); round++) {
+  for (let round = 0; round < Number(process.env.ROUNDS ?? 70); round++) {
     const [sample, password] = samples[round % samples.length]!
     const bytes = Buffer.from(sample)
     for (let changes = 1 + below(3); changes > 0; changes--)

@@ -60,6 +60,7 @@ export function resolveSecurity(values: ResolvedValues, scope: Scope, report: Re
 
 function resolveListener({ name, protocol }: Listener, node: Scope): ListenerSecurity {
   const scope = node.ofListener(name)
+  if (protocol !== 'PLAINTEXT') scope.requireLowerCasePrefix()
   const sasl = protocol.startsWith('SASL') ? resolveSasl(scope, name) : null
   if (!protocol.endsWith('SSL')) return { tls: null, sasl }
   // Beside SASL, Kafka asks for certificates only by the listener's own setting, and takes the principal from the login.

@@ -3,9 +3,9 @@
 // A setting is validated when it is looked up, so one that nothing needs stops nothing.
 import { DEFINITIONS, type Values } from '../definitions.ts'
 import type { Environment } from '../environment.ts'
-import { type Given, quote } from '../given.ts'
+import { type Given, quote, withoutListener } from '../given.ts'
 import { parseValue } from '../values.ts'
-import type { SecurityKey } from './definitions.ts'
+import { isSecurityKey, type SecurityKey } from './definitions.ts'
 
 export class Scope {
   /** The most specific one comes first, and the last one is empty. */
@@ -72,6 +72,17 @@ export class Scope {
   /** Says how specific the prefix of a setting is. The lowest number wins. */
   rankOf(key: SecurityKey): number {
     return this.prefixes.findIndex((prefix) => this.#given.has(prefix + key))
+  }
+
+  /** Kafka ignores a prefix that is not in lower case, which would leave the listener without the protection that it names. */
+  requireLowerCasePrefix(): void {
+    const prefix = this.prefixes[0]!
+    for (const entry of this.#given.values()) {
+      const isMiswritten = entry.key.toLowerCase().startsWith(prefix) && !entry.key.startsWith(prefix)
+      if (isMiswritten && isSecurityKey(withoutListener(entry.key.toLowerCase()))) {
+        this.problems.add(`${quote(entry)} would be ignored: write its prefix in lower case, as ${prefix}`)
+      }
+    }
   }
 
   /** `reason` follows "key=value (source)" in the message. */
