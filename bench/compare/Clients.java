@@ -1,12 +1,13 @@
 // One producer and a group of two consumers, all with their default settings. Prints one line of JSON.
 //
-//   java Clients.java HOST:PORT TOPIC RECORDS_PER_SECOND RECORD_BYTES WARM_UP_SECONDS SECONDS
+//   java Clients.java HOST:PORT TOPIC RECORDS_PER_SECOND RECORD_BYTES WARM_UP_SECONDS SECONDS [key=value …]
 //
 // The producer is an open loop, and a record's latency counts from when it was due until a consumer has it. Keys spread the records over
 // all partitions. The program fails unless the group gets every record exactly once.
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -26,11 +27,14 @@ public class Clients {
     static final AtomicInteger received = new AtomicInteger();
     /** The latency of each record, by its number. It is 0 until the record has arrived. */
     static AtomicLongArray latencies;
+    /** The settings of all clients. */
+    static final Map<String, Object> common = new HashMap<>();
 
     public static void main(String[] arguments) throws Exception {
-        String address = arguments[0];
+        common.put("bootstrap.servers", arguments[0]);
+        Arrays.stream(arguments).skip(6).map(each -> each.split("=", 2)).forEach(pair -> common.put(pair[0], pair[1]));
         String topic = arguments[1];
-        int[] numbers = Arrays.stream(arguments).skip(2).mapToInt(Integer::parseInt).toArray();
+        int[] numbers = Arrays.stream(arguments).skip(2).limit(4).mapToInt(Integer::parseInt).toArray();
         int rate = numbers[0];
         int warm = rate * numbers[2];
         latencies = new AtomicLongArray(warm + rate * numbers[3]);
@@ -38,11 +42,11 @@ public class Clients {
         var consumers = new Thread[CONSUMERS];
         for (int index = 0; index < CONSUMERS; index++) {
             int member = index;
-            consumers[index] = new Thread(() -> consume(address, topic, member));
+            consumers[index] = new Thread(() -> consume(topic, member));
             consumers[index].start();
         }
         for (int member = 0; member < CONSUMERS; member++) while (assigned.get(member) == 0) Thread.sleep(10);
-        produce(address, topic, rate, numbers[1]);
+        produce(topic, rate, numbers[1]);
         for (Thread consumer : consumers) consumer.join();
         long[] sorted = new long[latencies.length() - warm];
         Arrays.setAll(sorted, index -> latencies.get(warm + index));
@@ -50,9 +54,8 @@ public class Clients {
         System.out.printf("{\"p50Ns\": %d, \"p99Ns\": %d}%n", sorted[sorted.length / 2], sorted[sorted.length / 100 * 99]);
     }
 
-    static void produce(String address, String topic, int rate, int recordBytes) {
-        Map<String, Object> configs = Map.of("bootstrap.servers", address);
-        try (var producer = new KafkaProducer<>(configs, new ByteArraySerializer(), new ByteArraySerializer())) {
+    static void produce(String topic, int rate, int recordBytes) {
+        try (var producer = new KafkaProducer<>(common, new ByteArraySerializer(), new ByteArraySerializer())) {
             producer.partitionsFor(topic);
             long start = System.nanoTime();
             for (int number = 0; number < latencies.length(); number++) {
@@ -67,8 +70,9 @@ public class Clients {
         }
     }
 
-    static void consume(String address, String topic, int member) {
-        Map<String, Object> configs = Map.of("bootstrap.servers", address, "group.id", topic, "auto.offset.reset", "earliest");
+    static void consume(String topic, int member) {
+        var configs = new HashMap<>(common);
+        configs.putAll(Map.of("group.id", topic, "auto.offset.reset", "earliest"));
         try (var consumer = new KafkaConsumer<>(configs, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
             consumer.subscribe(List.of(topic));
             while (received.get() < latencies.length()) {

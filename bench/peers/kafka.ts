@@ -57,6 +57,11 @@ function touched(nodes: number): string[] {
   return [`-Xms${size}`, `-Xmx${size}`, '-XX:+AlwaysPreTouch']
 }
 
+export function jvmOf(chosen: string, nodes: number): string[] {
+  const { heap, collector } = settings[chosen as keyof typeof settings]
+  return [...heap(nodes), ...collector, ...ALWAYS]
+}
+
 export const name = 'kafka'
 export const title = 'Apache Kafka'
 /** The JIT compiler needs this long. */
@@ -70,8 +75,8 @@ export function install(): string {
 
 export async function start({ directory, settings: chosen, nodes = 1, isSmall = false }: StartOptions) {
   const version = install()
-  const { heap, collector, properties } = settings[chosen as keyof typeof settings]
-  const jvm = isSmall ? QUICK_JVM : [...heap(nodes), ...collector, ...ALWAYS]
+  const { properties } = settings[chosen as keyof typeof settings]
+  const jvm = isSmall ? QUICK_JVM : jvmOf(chosen, nodes)
   const replicas = Math.min(3, nodes)
   const common = {
     'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT',

@@ -4,16 +4,22 @@
 //   two-shards  the default on three cores
 //   tuned       one shard, since the load generator takes the other core, and a journal four times as large
 //   os          tuned, with Apache Kafka's guarantee: batches are acknowledged from the page cache
+//   acls        default, with the authorizer and 10,000 ACLs, of which one allows the load
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { STANDARD_AUTHORIZER } from '../../src/config/security/classes.ts'
+import { ALL_OPERATIONS, Operation, PatternType, Permission, ResourceType } from '../../src/model/acl.ts'
 import { formatMillrace, millraceCommand } from '../../test/kit/broker-process.ts'
+import { Client } from '../../test/kit/client.ts'
 import { Cluster } from '../../test/kit/cluster.ts'
+import { aclOf, createAcls } from '../../test/kit/security.ts'
 import { isReady } from '../compare/admin.ts'
 import type { StartOptions } from '../compare/peer.ts'
 import { ServerProcesses } from '../compare/server.ts'
 
 const READY_TIMEOUT_MS = 120_000
+const ACLS = 10_000
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
 /** A tuned cluster has the same sessions as in kafka.ts. */
@@ -25,6 +31,7 @@ export const settings = {
   default: {},
   'two-shards': { 'millrace.shards': 2 },
   tuned,
+  acls: { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': true },
   os: { ...tuned, 'millrace.durability': 'os' },
 }
 
@@ -49,11 +56,26 @@ export async function start({ directory, settings: chosen, nodes = 1 }: StartOpt
   const single = { listeners: `PLAINTEXT://${plan.addressOf(1)}`, 'log.dirs': plan.dataOf(1), ...all }
   const members = nodes === 1 ? [single] : ids.map((id) => plan.settingsOf(id))
   if (nodes > 1) for (const member of members) await formatMillrace(member, { release })
-  return new ServerProcesses({
+  const server = await new ServerProcesses({
     name: `${title} (${chosen})`,
     directory,
     ports: ids.map(plan.portOf),
     settings: { version: install(release), nodes, ...all },
     commands: members.map((member) => millraceCommand(['start'], member, { release })),
   }).ready(isReady, READY_TIMEOUT_MS)
+  if (chosen === 'acls') await addAcls(plan.portOf(1))
+  return server
+}
+
+/** Half of them are for prefixes, and a tenth are denies. */
+async function addAcls(port: number): Promise<void> {
+  const others = Array.from({ length: ACLS - 1 }, (_, i) =>
+    aclOf(`user-${i % 500}`, Operation.Write, ResourceType.Topic, `team-${i}`, {
+      patternType: i % 2 === 0 ? PatternType.Literal : PatternType.Prefixed,
+      permissionType: i % 10 === 0 ? Permission.Deny : Permission.Allow,
+    }),
+  )
+  const client = await Client.connect(port)
+  await createAcls(client, [...others, aclOf('ANONYMOUS', ALL_OPERATIONS, ResourceType.Topic, '*')])
+  client.close()
 }

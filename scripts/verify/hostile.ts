@@ -13,10 +13,11 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startBroker } from '../../test/kit/broker-process.ts'
-import { Client, fetch, produce } from '../../test/kit/client.ts'
+import { Client } from '../../test/kit/client.ts'
 import { HOSTILE_TOPIC } from './hostile/frames.ts'
 import type { Order, Result } from './hostile/sender.ts'
 import { append, createTopic, readPartition, recordBatch } from './lib/records.ts'
+import { percentile, steadyLatencies } from './lib/steady-client.ts'
 import { counterSum, cpuSeconds, residentBytes } from './lib/usage.ts'
 import { megabytes, type Report, verify } from './lib/verify.ts'
 
@@ -52,17 +53,12 @@ async function checkFrames(frames: number, seed: string, { directory, check, say
   await createTopic(client, HEALTHY_TOPIC, 1)
   const sent = { hostile: 0, harmless: 0 }
   const latenciesMs = { hostile: [] as number[], harmless: [] as number[] }
-  let [rounds, errors] = [0, 0]
+  let rounds = 0
   const runBeside = async (kind: keyof typeof sent, count: number, timesMs = latenciesMs[kind]) => {
-    let isOver = false
-    const sending = sender.order(kind, count).finally(() => (isOver = true))
-    for (; !isOver; rounds++, await sleep(2)) {
-      const startedMs = performance.now()
-      const { errorCode, baseOffset } = await produce(client, HEALTHY_TOPIC, 0, recordBatch([`record ${rounds}`]))
-      const { bytes } = await fetch(client, HEALTHY_TOPIC, 0, rounds)
-      timesMs.push(performance.now() - startedMs)
-      if (errorCode !== 0 || baseOffset !== rounds || bytes.length === 0) errors++
-    }
+    const sending = sender.order(kind, count)
+    const measured = await steadyLatencies(client, HEALTHY_TOPIC, sending)
+    rounds += measured.length
+    timesMs.push(...measured)
     sent[kind] += await sending
   }
 
@@ -84,10 +80,7 @@ async function checkFrames(frames: number, seed: string, { directory, check, say
     sent.hostile >= frames,
     `the broker survives ${traffic}, and ${counterSum(broker, 'connectionsEnded')} connections`,
   )
-  check(
-    errors === 0 && records === rounds,
-    `the healthy client has ${errors} errors, and ${records} of ${rounds} records`,
-  )
+  check(records === rounds, `the healthy client has ${records} of ${rounds} records`)
   check(
     resident - residentBefore <= RESIDENT_GROWTH_MAX,
     `resident: ${megabytes(residentBefore)}, then ${megabytes(resident)}`,
@@ -153,8 +146,4 @@ async function startSender(port: number, seed = '1') {
     },
     close: () => child.disconnect(),
   }
-}
-
-function percentile(values: number[], share: number): number {
-  return values.sort((a, b) => a - b)[Math.floor(values.length * share)]!
 }

@@ -2,6 +2,7 @@
 // error: nothing is negotiated or retried.
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
+import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import type { ClientApi } from '../../src/client/apis.ts'
 import { Frames, requestFrame, responseReader, type WriteBody } from '../../src/client/frames.ts'
 import { type FetchBounds, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
@@ -55,6 +56,12 @@ export class Client {
   static async connect(port: number, host = '127.0.0.1'): Promise<Client> {
     const socket = connect({ host, port, noDelay: true, allowHalfOpen: true })
     await once(socket, 'connect')
+    return new Client(socket)
+  }
+
+  static async connectTls(port: number, options: ConnectionOptions): Promise<Client> {
+    const socket = connectTls({ host: '127.0.0.1', port, ...options }).setNoDelay()
+    await once(socket, 'secureConnect')
     return new Client(socket)
   }
 

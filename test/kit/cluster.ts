@@ -1,6 +1,6 @@
 // A cluster with static voters, each node in a child process. Any of the nodes may be Apache Kafka's. All timeouts are the defaults.
 import { join } from 'node:path'
-import type { Client } from '../../src/client/client.ts'
+import type { Client, ClientOptions } from '../../src/client/client.ts'
 import { connect, describeQuorum, withClient } from './admin.ts'
 import { type BrokerOptions, type FormatOptions, formatMillrace, startBroker } from './broker-process.ts'
 import { Gate } from './gate.ts'
@@ -24,6 +24,8 @@ export interface ClusterOptions extends FormatOptions {
   readonly hostOf?: (id: number) => string
   /** Further options for a millrace node. It is called at each start. */
   readonly launch?: (id: number) => Omit<BrokerOptions, 'directory' | 'settings'>
+  /** How `connect` and `withClient` reach a secured cluster. */
+  readonly client?: Pick<ClientOptions, 'tls' | 'sasl'>
   /** Controllers are reached through relays on loopback, which `isolate` needs. */
   readonly isGated?: boolean
 }
@@ -161,12 +163,12 @@ export class Cluster {
   }
 
   connect(id: number, timeoutMs = REQUEST_TIMEOUT_MS): Promise<Client> {
-    return connect({ host: this.hostOf(id), port: this.portOf(id) }, { timeoutMs })
+    return connect({ host: this.hostOf(id), port: this.portOf(id) }, { ...this.#options.client, timeoutMs })
   }
 
   /** Runs an action on a connection of its own. */
   withClient<Result>(id: number, action: (client: Client) => Promise<Result>, timeoutMs = REQUEST_TIMEOUT_MS) {
-    return withClient({ host: this.hostOf(id), port: this.portOf(id) }, action, { timeoutMs })
+    return withClient({ host: this.hostOf(id), port: this.portOf(id) }, action, { ...this.#options.client, timeoutMs })
   }
 
   /** Resolves to null if the node knows no leader. Rejects if two nodes have led in one epoch. */

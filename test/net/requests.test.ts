@@ -25,8 +25,8 @@ function send(requestApiKey: number, requestApiVersion: number): [boolean, ColdR
   return [requests.begin(connection, 0, bytes.length, true), cold]
 }
 
-test("a request reaches its handler with the connection's caller; an IPv6 host has no brackets", () => {
-  const caller = { principal: 'User:ANONYMOUS', clientHost: '/::1', listenerName: 'INSIDE' }
+test("a request reaches its handler with the connection's caller; an IPv6 host has Java's long form", () => {
+  const caller = { principal: 'User:ANONYMOUS', clientHost: '/0:0:0:0:0:0:0:1', listenerName: 'INSIDE' }
   expect(send(METADATA, 12)).toMatchObject([true, [{ apiKey: METADATA, caller, call: { lendsRecords: false } }]])
 })
 

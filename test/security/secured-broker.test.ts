@@ -1,9 +1,7 @@
 // One broker with three shards, a SASL_SSL listener, an SSL listener and ACLs, as clients on real sockets find it.
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { connect as connectPlain } from 'node:net'
 import { join } from 'node:path'
-import { connect as connectTls } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Frames, requestFrame } from '../../src/client/frames.ts'
 import { Operation, ResourceType } from '../../src/model/acl.ts'
@@ -49,9 +47,7 @@ const logged = (pattern: RegExp) => until(() => pattern.test(broker.log))
 const batch = (value: string) => batchOf([value])
 
 async function open(port: number, identity: { key?: string; cert?: string } = {}): Promise<Client> {
-  const socket = connectTls({ host: '127.0.0.1', port, ca: readFileSync(authority.truststore), ...identity })
-  await once(socket, 'secureConnect')
-  clients.push(new Client(socket))
+  clients.push(await Client.connectTls(port, { ca: authority.issuer.cert, ...identity }))
   return clients.at(-1)!
 }
 

@@ -1,7 +1,4 @@
 // Three nodes that log in to each other by SCRAM over TLS, controllers too, with sessions of a second and a half.
-import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
-import { connect } from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { controllerApis } from '../../src/api/table.ts'
 import { LOGIN_MODULES } from '../../src/config/security/classes.ts'
@@ -40,11 +37,7 @@ const cluster = new Cluster(authority.directory, {
   },
 })
 
-async function open(port: number): Promise<Client> {
-  const socket = connect({ host: '127.0.0.1', port, ca: readFileSync(authority.truststore) })
-  await once(socket, 'secureConnect')
-  return new Client(socket)
-}
+const open = (port: number) => Client.connectTls(port, { ca: authority.issuer.cert })
 
 /** Sessions are short, so each step has a connection of its own. */
 function as<Result>(
@@ -91,7 +84,8 @@ afterAll(async () => {
 test("a plain user's first group gets its coordinator, whose topic the node creates in its own name", async () => {
   await until(
     async () =>
-      (await as('alice', cluster.portOf(1), (client) => findCoordinators(client, ['team']))).coordinators[0]!.errorCode === 0,
+      (await as('alice', cluster.portOf(1), (client) => findCoordinators(client, ['team']))).coordinators[0]!
+        .errorCode === 0,
   )
 })
 

@@ -1,7 +1,10 @@
 // Uses an installed package as a new user would: starts a broker, produces a record, kills the broker, and consumes after a restart.
+// The second start has TLS, for which the add-on must find the OpenSSL inside this Node.js.
 import { join } from 'node:path'
+import { TestAuthority } from '../../../test/kit/certificates.ts'
 import { NodeProcess } from '../../../test/kit/node-process.ts'
 import { runToEnd } from '../../../test/kit/run.ts'
+import { propertiesOf } from '../../../test/kit/settings.ts'
 import type { Report } from '../lib/verify.ts'
 
 const timeoutSeconds = 300
@@ -32,22 +35,31 @@ export async function tryOut(name: string, node: string[], project: string, { ch
   )
 
   const millrace = [...node, join(dist, 'cli/millrace.js')]
-  const start = async () => {
-    const command = [...millrace, 'start', '-o', 'listeners=PLAINTEXT://127.0.0.1:0', '-o', `log.dirs=${project}/data`]
+  const authority = new TestAuthority()
+  const start = async (protocol: 'PLAINTEXT' | 'SSL') => {
+    const settings = authority.write(
+      propertiesOf({ ...authority.brokerSettings(protocol), 'log.dirs': `${project}/data` }).join('\n'),
+    )
+    const properties = authority.write(propertiesOf(authority.clientSettings(protocol)).join('\n'))
+    const command = [...millrace, 'start', settings]
     const broker = new NodeProcess(command, { cwd: project, stderrPath: `${project}.stderr` })
     const [address] = await broker.waitForOutput(/127\.0\.0\.1:\d+/)
     const client = (...words: string[]) =>
-      runToEnd([...millrace, ...words, '--bootstrap', address], { input: 'a kettle\n', timeoutSeconds })
+      runToEnd([...millrace, ...words, '--bootstrap', address, '--command-config', properties], {
+        input: 'a kettle\n',
+        timeoutSeconds,
+      })
     return { broker, client }
   }
-  const first = await start()
+  const first = await start('PLAINTEXT')
   await first.client('produce', 'orders')
   await first.broker.kill()
-  const second = await start()
+  const second = await start('SSL')
   const consumed = await second.client('consume', 'orders', '--until-end')
   const exit = await second.broker.stop()
+  await authority.remove()
   check(
     consumed === 'a kettle\n' && exit === 0,
-    `${name}: after a kill it returns ${JSON.stringify(consumed)}, and exits with ${exit}`,
+    `${name}: after a kill it returns ${JSON.stringify(consumed)} over TLS, and exits with ${exit}`,
   )
 }
