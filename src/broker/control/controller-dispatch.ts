@@ -1,5 +1,6 @@
 // Routes a request on the controller listener that the gate has authenticated. The quorum's requests go to its driver, ApiVersions and the
 // SASL login are served here, even while the node is still starting, and all other requests go to their handlers. Owner: the control thread.
+
 import { apiVersionsResponse, type Features, writeUnsupportedApiVersions } from '../../api/18-api-versions.ts'
 import type { QuorumApi } from '../../api/define-api.ts'
 import type { BareRequest, BareResponse } from '../../api/envelope.ts'
@@ -11,6 +12,7 @@ import { Operation } from '../../model/acl.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { QuorumRequest, QuorumResponse } from '../../raft/machine/quorum-messages.ts'
+import { withListenerFirst } from '../../raft/machine/replicas.ts'
 import type { Cluster } from '../../raft/messages/quorum-api.ts'
 import type { Login } from '../../sasl/server/login.ts'
 import { saslHandshakeCodec } from '../../wire/generated/17-sasl-handshake.ts'
@@ -94,5 +96,7 @@ async function serveQuorum(
   const request = gate.authorize(caller, api) ? decoded : ErrorCode.ClusterAuthorizationFailed
   if (typeof request === 'number') return (writer) => messages.writeError(writer, version, request)
   const response = await quorum.handle(request)
-  return (writer) => messages.writeResponse(writer, version, response)
+  // The caller reaches the leader on the listener that it has used here: another may have another protocol.
+  const leaderEndpoints = withListenerFirst(response.leaderEndpoints, cluster.listenerName)
+  return (writer) => messages.writeResponse(writer, version, { ...response, leaderEndpoints })
 }

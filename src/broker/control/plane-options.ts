@@ -1,7 +1,9 @@
 // Translates the node's settings into the options of the metadata quorum and of the controller.
+
 import type { Settings } from '../../config/settings.ts'
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
 import type { Endpoint } from '../../raft/machine/replicas.ts'
+import { withListenerFirst } from '../../raft/machine/replicas.ts'
 import { QUORUM_TIMES } from '../../raft/quorum-start.ts'
 import type { LogDirectory } from '../../raft/store/log-directory.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
@@ -45,7 +47,7 @@ function quorumOptions(
           ? null
           : cluster.voters.map((voter) => ({ id: voter.id, directoryId: ZERO_UUID, endpoints: [endpointOf(voter)] })),
       bootstrap: cluster.bootstrap.map(endpointOf),
-      endpoints: advertisedOf(settings, controllers),
+      endpoints: withListenerFirst(advertisedOf(settings, controllers), name),
       isVoter: settings['process.roles'].includes('controller'),
       isSoleController: cluster.isSoleController,
       joinsByItself: settings['controller.quorum.auto.join.enable'],

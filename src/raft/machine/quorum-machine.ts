@@ -444,7 +444,9 @@ export class QuorumMachine {
   #endpointsOf(leaderId: number, endpoints: readonly Endpoint[]): readonly Endpoint[] {
     const { log } = this.#node
     const known = log.voters.find(({ id }) => id === leaderId)?.endpoints ?? []
-    return endpoints.length === 0 || (!log.hasDynamicVoters && known.length > 0) ? known : endpoints
+    if (!log.hasDynamicVoters && known.length > 0) return known
+    // A response names one listener of the leader, and this node may be asked about another.
+    return [...endpoints, ...known.filter(({ name }) => !endpoints.some((each) => each.name === name))]
   }
 
   /** No process listens at the node's address. It will not lead again in this epoch, so nobody needs to wait for it. */

@@ -62,6 +62,10 @@ export function isSameEndpoint(a: Endpoint, b: Endpoint): boolean {
   return a.name === b.name && a.host === b.host && a.port === b.port
 }
 
+export function withListenerFirst(endpoints: readonly Endpoint[], listener: string): Endpoint[] {
+  return endpoints.toSorted((a, b) => Number(b.name === listener) - Number(a.name === listener))
+}
+
 export function isSameEndpoints(a: readonly Endpoint[], b: readonly Endpoint[]): boolean {
   return a.length === b.length && a.every((one) => b.some((other) => isSameEndpoint(one, other)))
 }
