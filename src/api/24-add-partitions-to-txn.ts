@@ -16,8 +16,7 @@ import {
 } from '../wire/generated/24-add-partitions-to-txn.ts'
 import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
-import { callTxnCoordinator } from './transaction-calls.ts'
+import { isClusterAllowed, isTopicAllowed, isTransactionalIdAllowed } from './permissions.ts'
 
 const BROKER_VERSION_MIN = 4
 
@@ -41,9 +40,11 @@ async function addForClient(
   context: ShardContext,
 ): Promise<AddPartitionsToTxnTopicResult[]> {
   const { v3AndBelowTransactionalId: id, v3AndBelowTopics: topics } = request
+  if (!isTransactionalIdAllowed(context, Operation.Write, id))
+    return resultsOf(topics, () => ErrorCode.TransactionalIdAuthorizationFailed)
   const rejected = validate(topics, context)
   if (rejected !== null) return rejected
-  const { response, error } = await callTxnCoordinator(context, Operation.Write, addPartitionsToTxnCodec, id, request)
+  const { response, error } = await context.transactions.send(addPartitionsToTxnCodec, id, request)
   return response?.resultsByTopicV3AndBelow ?? resultsOf(topics, () => error ?? ErrorCode.None)
 }
 

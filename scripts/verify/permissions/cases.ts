@@ -119,7 +119,7 @@ const topics = [
     const operation = api.replace('Incremental', '')
     return [
       of(api, `${operation} Topic`, ({ name }) => config(TOPIC, name)),
-      of(api, `${operation} Cluster`, () => config(BROKER, ''), { variant: 'of brokers' }),
+      of(api, `${operation} Cluster`, () => config(BROKER, '1'), { variant: 'of a broker' }),
       of(api, `${operation} Group`, ({ name }) => config(GROUP, name), { variant: 'of a group' }),
     ]
   }),
@@ -138,7 +138,13 @@ const groups = [
     protocols: [{ name: 'range' }],
   })),
   ...['Heartbeat', 'SyncGroup', 'LeaveGroup'].map((api) =>
-    of(api, 'Read Group', ({ name }) => ({ groupId: name, memberId: 'm', members: [{ memberId: 'm' }] })),
+    of(api, 'Read Group', ({ name }) => ({
+      groupId: name,
+      memberId: 'm',
+      protocolType: 'consumer',
+      protocolName: 'range',
+      members: [{ memberId: 'm' }],
+    })),
   ),
   of('OffsetCommit', 'Read Group, Read Topic', (own) => ({ groupId: own.name, topics: topicsOf(own) })),
   of('OffsetFetch', 'Describe Group, Describe Topic', (own) => ({
@@ -265,16 +271,18 @@ const ofNodes = Object.entries({
   Vote: { clusterId, topics: metadataPartition },
   BeginQuorumEpoch: { clusterId, topics: metadataPartition },
   EndQuorumEpoch: { clusterId, topics: metadataPartition },
-  Fetch: { topics: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions: [{ partitionMaxBytes: 1 }] }] },
+  Fetch: {
+    topics: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions: [{ currentLeaderEpoch: 0, lastFetchedEpoch: 0 }] }],
+  },
   FetchSnapshot: { clusterId, topics: metadataPartition },
   UpdateRaftVoter: voter,
   BrokerRegistration: { clusterId, brokerId: 9 },
   BrokerHeartbeat: { brokerId: 9 },
   ControllerRegistration: { controllerId: 9, incarnationId: ZERO_UUID },
-  AlterPartition: { brokerId: 9 },
+  AlterPartition: { brokerId: 9, topics: [{ partitions: [{}] }] },
   AllocateProducerIds: { brokerId: 9 },
   AssignReplicasToDirs: { brokerId: 9 },
-  Envelope: { requestPrincipal: null },
+  Envelope: { requestPrincipal: null, clientHostAddress: base64(Uint8Array.of(127, 0, 0, 1)) },
 }).map(([api, request]) => of(api, 'ClusterAction Cluster', () => request, { listener: 'controller' }))
 
 export const CASES: readonly Case[] = [
