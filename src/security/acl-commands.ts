@@ -1,6 +1,7 @@
 // The `millrace acl` commands that the audit log suggests. Pure.
 //
 // Clients choose the names, and operators paste the commands into a shell, so every value is quoted.
+import { shellWord } from '../lib/shell-word.ts'
 import { type Acl, type Operation, operationName, PatternType, ResourceType } from '../model/acl.ts'
 
 const RESOURCE_OPTIONS: Readonly<Record<number, string>> = {
@@ -35,6 +36,5 @@ function resource(type: number, name: string): string {
 }
 
 function option(name: string, value: string): string {
-  const quoted = /^[\w.:@=,+/-]+$/.test(value) ? value : `'${value.replaceAll("'", `'"'"'`)}'`
-  return `${name}${value.startsWith('-') ? '=' : ' '}${quoted}`
+  return `${name}${value.startsWith('-') ? '=' : ' '}${shellWord(value)}`
 }

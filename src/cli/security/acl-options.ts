@@ -1,6 +1,7 @@
 // The options of `millrace acl`, and the ACLs that they name.
+import { isIP } from 'node:net'
 import { type Command, InvalidArgumentError } from 'commander'
-import { addressFromBytes, addressToBytes } from '../../lib/ip-address.ts'
+import { javaAddress } from '../../lib/ip-address.ts'
 import {
   type Acl,
   ALL_OPERATIONS,
@@ -177,9 +178,6 @@ export function checkNewAcl({ resourceType, resourceName, patternType, principal
     )
   }
   if (host === WILDCARD) return
-  const bytes = addressToBytes(host.replace(/^::ffff:(?=\d+\.)/i, ''))
-  if (bytes === null)
-    throw new InputError(`--host ${host} would match nobody: it takes one IP address, not a name or a range`)
-  if (addressFromBytes(bytes) !== host)
-    throw new InputError(`hosts are compared as text: write ${host} as ${addressFromBytes(bytes)}`)
+  if (isIP(host) === 0) throw new InputError(`--host ${host} would match nobody: it takes one IP address, not a name or a range`)
+  if (javaAddress(host) !== host) throw new InputError(`hosts are compared as text: write ${host} as ${javaAddress(host)}`)
 }

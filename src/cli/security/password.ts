@@ -2,6 +2,7 @@
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
+import { boundedBytes } from '../../lib/bounded-bytes.ts'
 import { InputError, type RecordStreams } from '../terminal.ts'
 
 const BYTES_MAX = 4096
@@ -30,16 +31,9 @@ export function askSecret(prompt: string): Promise<string> {
 
 /** A byte order mark and one line end are not part of the password. */
 async function passwordOf(input: Readable, source: string): Promise<string> {
-  let bytes = Buffer.alloc(0)
-  try {
-    for await (const chunk of input) {
-      bytes = Buffer.concat([bytes, Buffer.from(chunk)])
-      if (bytes.length > BYTES_MAX) throw new Error(`it has more than ${BYTES_MAX} bytes`)
-    }
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
+  const bytes = await boundedBytes(input, BYTES_MAX).catch(({ code, message }) => {
     throw new InputError(`no password can be read from ${source}: ${code ?? message}`)
-  }
+  })
   const text = new TextDecoder().decode(bytes)
   if (/[\0\ufffd]/.test(text))
     throw new InputError(`the password from ${source} is not UTF-8: save it in that encoding`)

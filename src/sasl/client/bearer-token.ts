@@ -4,6 +4,7 @@
 import { createReadStream } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { LoginSettings } from '../../config/security/security-settings.ts'
+import { boundedBytes } from '../../lib/bounded-bytes.ts'
 import { realClock } from '../../lib/real-env.ts'
 
 export interface GivenToken {
@@ -60,10 +61,10 @@ function checked(token: unknown, source: string): string {
 }
 
 async function readToken(file: string): Promise<string> {
-  const text = await boundedText(createReadStream(file)).catch(({ code, message }) => {
+  const bytes = await boundedBytes(createReadStream(file), BYTES_MAX).catch(({ code, message }) => {
     throw new Error(`the token file ${file} cannot be read: ${code ?? message}`)
   })
-  return checked(text, file)
+  return checked(bytes.toString(), file)
 }
 
 /** Logins that need a token at the same time share one request. */
@@ -104,7 +105,7 @@ async function post({ tokenUrl, clientId, clientSecret, scope }: TokenUrl, timeo
     redirect: 'manual',
     signal: AbortSignal.timeout(timeoutMs),
   })
-  return { status, text: body === null ? '' : await boundedText(body) }
+  return { status, text: (await boundedBytes(body ?? [], BYTES_MAX)).toString() }
 }
 
 /** The broker goes by the token's `exp`, and the endpoint by `expires_in`. A token that has neither is used once. */
@@ -120,15 +121,4 @@ function fieldsOf(json: string): Record<string, unknown> {
   } catch {
     return {}
   }
-}
-
-async function boundedText(chunks: AsyncIterable<Uint8Array>): Promise<string> {
-  const taken: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of chunks) {
-    length += chunk.length
-    if (length > BYTES_MAX) throw new Error(`it has more than ${BYTES_MAX} bytes`)
-    taken.push(chunk)
-  }
-  return Buffer.concat(taken).toString()
 }

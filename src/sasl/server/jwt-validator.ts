@@ -5,6 +5,7 @@
 import { fileURLToPath } from 'node:url'
 import type { JWTVerifyGetKey } from 'jose'
 import type { JwtSettings } from '../../config/security/security-settings.ts'
+import { boundedBytes } from '../../lib/bounded-bytes.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { JwtVerdict } from './exchange.ts'
 
@@ -114,14 +115,7 @@ export class JwtValidator {
 }
 
 async function readUrl(url: URL): Promise<string> {
-  const pieces: Uint8Array[] = []
-  let byteLength = 0
-  for await (const piece of await bodyOf(url)) {
-    byteLength += piece.length
-    if (byteLength > JWKS_BYTES_MAX) throw new Error(`it has more than ${JWKS_BYTES_MAX} bytes`)
-    pieces.push(piece)
-  }
-  return new TextDecoder().decode(Buffer.concat(pieces))
+  return new TextDecoder().decode(await boundedBytes(await bodyOf(url), JWKS_BYTES_MAX))
 }
 
 async function bodyOf(url: URL): Promise<AsyncIterable<Uint8Array> | Iterable<Uint8Array>> {
