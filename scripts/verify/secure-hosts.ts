@@ -107,7 +107,7 @@ async function grow({ all, client, report }: Hosts): Promise<void> {
     'millrace acl add --principal User:CN=billing --operation Read --topic payroll',
   )
   const { brokers } = JSON.parse(await retry(() => client.shell('millrace status --json'), TIMEOUT_MS))
-  report.check(brokers.length === 4, 'node-4 has joined, and has replicas')
+  report.check(brokers.length === 4, 'node-4 has joined, and the cluster is healthy after a spread')
   const topics = await client.shell('millrace topic list --command-config secure/billing.properties')
   report.check(topics.includes('payroll') && !topics.includes('orders'), "billing's certificate sees only its topic")
 }

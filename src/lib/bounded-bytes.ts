@@ -1,5 +1,8 @@
 /** Reads a stream to its end. Throws, and ends the stream, as soon as it has more than `bytesMax`. */
-export async function boundedBytes(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, bytesMax: number): Promise<Buffer> {
+export async function boundedBytes(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  bytesMax: number,
+): Promise<Buffer> {
   const taken: Uint8Array[] = []
   let length = 0
   for await (const chunk of chunks) {

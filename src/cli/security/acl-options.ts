@@ -178,6 +178,8 @@ export function checkNewAcl({ resourceType, resourceName, patternType, principal
     )
   }
   if (host === WILDCARD) return
-  if (isIP(host) === 0) throw new InputError(`--host ${host} would match nobody: it takes one IP address, not a name or a range`)
-  if (javaAddress(host) !== host) throw new InputError(`hosts are compared as text: write ${host} as ${javaAddress(host)}`)
+  if (isIP(host) === 0)
+    throw new InputError(`--host ${host} would match nobody: it takes one IP address, not a name or a range`)
+  if (javaAddress(host) !== host)
+    throw new InputError(`hosts are compared as text: write ${host} as ${javaAddress(host)}`)
 }
