@@ -67,6 +67,6 @@ test.each([...examples])('with the example of %s, the client is User:alice', asy
     if (isScram) await millrace('user add alice', `127.0.0.1:${openPort}`, { input: ['alice-secret'] })
     expect(await millrace(`acl list --json --command-config ${authority.write(ofClient!)}`)).toEqual(['exit 0', '[]'])
   } finally {
-    await broker.stop()
+    await broker.kill()
   }
 })

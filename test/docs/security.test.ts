@@ -22,7 +22,7 @@ beforeAll(async () => {
 afterAll(async () => {
   process.chdir(workingDirectory)
   vi.unstubAllEnvs()
-  await node.broker.stop()
+  await node.broker.kill()
   await removeDirectory(directory)
 })
 

@@ -15,7 +15,7 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await node.broker.stop()
+  await node.broker.kill()
   await removeDirectory(root)
 })
 
