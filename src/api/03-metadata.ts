@@ -122,7 +122,7 @@ function describeTopic(
   }
 }
 
-function withoutPartitions(errorCode: ErrorCode, name: string | null, topicId: string): MetadataResponseTopic {
+export function withoutPartitions(errorCode: ErrorCode, name: string | null, topicId: string): MetadataResponseTopic {
   const isInternal = name !== null && isInternalTopic(name)
   return { errorCode, name, topicId, isInternal, partitions: [], topicAuthorizedOperations: OPERATIONS_OMITTED }
 }

@@ -74,7 +74,7 @@ function isClientSoftware({ clientSoftwareName, clientSoftwareVersion }: ApiVers
   return pattern.test(clientSoftwareName) && pattern.test(clientSoftwareVersion)
 }
 
-function emptyResponse(errorCode: ErrorCode): Unthrottled<ApiVersionsResponse> {
+export function emptyResponse(errorCode: ErrorCode): Unthrottled<ApiVersionsResponse> {
   return {
     errorCode,
     apiKeys: [],

@@ -10,6 +10,7 @@ import type { Call } from '../api/call.ts'
 import { CallPool } from '../api/call-pool.ts'
 import { ColdCall } from '../api/cold-call.ts'
 import type { Gate } from '../api/gate.ts'
+import { interruptedLoginResponse } from '../api/interrupted-login.ts'
 import { isClusterAllowed, silently } from '../api/permissions.ts'
 import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
@@ -124,6 +125,7 @@ export class Requests {
       readRequestHeader(reader, header)
       if (!hasRoom) return this.#reject(connection, 'millrace.shard.request.bytes.max are in flight')
       const caller = this.#gate.authenticate(connection.session, brokerApis, reader, header)
+      if (caller === null && connection.login?.isInterrupted) return this.#beginInterruption(connection)
       // The audit log has the reason why a login has failed.
       if (caller === null) return !connection.login?.hasFailed && this.#rejectVersion(connection)
       this.#start(connection, caller, arena.blockOf(offset))
@@ -235,11 +237,26 @@ export class Requests {
       call.mustClose = errorCode !== ErrorCode.None
       return (writer: Writer) => writer.writeRaw(authBytes)
     })
+    return this.#startLoginStep(connection, call, response)
+  }
+
+  /** The connection closes after the response, since its login has failed. */
+  #beginInterruption(connection: Connection): boolean {
+    const { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId } = this.#header
+    const write = brokerApis.serves(apiKey, apiVersion)
+      ? interruptedLoginResponse(apiKey, apiVersion, this.#reader)
+      : null
+    if (write === null) return false
+    const call = Object.assign(new ColdCall(), { apiKey, apiVersion, correlationId, isExempt: true })
+    return this.#startLoginStep(connection, call, Promise.resolve(write))
+  }
+
+  #startLoginStep(connection: Connection, call: ColdCall, response: Promise<(writer: Writer) => void>): true {
     this.#charge(call)
     connection.exclusive = call
     connection.add(call)
     call.start(response, (error) =>
-      this.#log.write('error', () => ({ err: error }), 'a SASL token could not be handled'),
+      this.#log.write('error', () => ({ err: error }), 'a login step could not be handled'),
     )
     return true
   }

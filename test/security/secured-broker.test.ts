@@ -3,11 +3,14 @@ import { once } from 'node:events'
 import { connect as connectPlain } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { metadataRequest } from '../../src/client/admin/topics.ts'
+import { SOFTWARE } from '../../src/client/client.ts'
 import { Frames, requestFrame } from '../../src/client/frames.ts'
 import { Operation, ResourceType } from '../../src/model/acl.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { metadataApi } from '../../src/wire/generated/03-metadata.ts'
 import { saslHandshakeApi } from '../../src/wire/generated/17-sasl-handshake.ts'
+import { apiVersionsApi } from '../../src/wire/generated/18-api-versions.ts'
 import { createTopicsApi } from '../../src/wire/generated/19-create-topics.ts'
 import { saslAuthenticateApi } from '../../src/wire/generated/36-sasl-authenticate.ts'
 import { createDelegationTokenApi } from '../../src/wire/generated/38-create-delegation-token.ts'
@@ -95,6 +98,23 @@ describe('SASL', () => {
   test('a request before the login closes the connection, and the log says why', async () => {
     await expect(metadataOf(await open(ports.sasl))).rejects.toThrow(ConnectionEnded)
     await logged(/authentication failed: API key 3 came before a login/)
+  })
+
+  test('a request in the middle of a login is told so, learns nothing, and closes the connection', async () => {
+    const errorCode = ErrorCode.IllegalSaslState
+    const [first, second] = [await open(ports.sasl), await open(ports.sasl)]
+    for (const client of [first, second]) await client.call(saslHandshakeApi, { mechanism: 'PLAIN' })
+    const described = first.call(metadataApi, metadataRequest(['orders']))
+    await expect(
+      first.call(saslAuthenticateApi, { authBytes: Buffer.from(`\0alice\0${PASSWORDS.alice}`) }),
+    ).rejects.toThrow(ConnectionEnded)
+    expect(await described).toMatchObject({
+      brokers: [],
+      clusterId: null,
+      topics: [{ name: 'orders', errorCode, partitions: [] }],
+    })
+    expect(await second.call(apiVersionsApi, SOFTWARE)).toMatchObject({ errorCode, apiKeys: [] })
+    await second.closed
   })
 
   test('a wrong password gets its response, and the request behind it none', async () => {

@@ -58,6 +58,8 @@ export class Login {
   #exchange: ServerExchange | null = null
   #isRaw = false
   #reauthenticatedAtMs = Number.NEGATIVE_INFINITY
+  /** The last request came between the tokens of the login, which has failed for that. */
+  isInterrupted = false
   /** The last login that succeeded. Its `expiresAtMs` is the end of the session. */
   result: LoginResult | null
 
@@ -93,10 +95,12 @@ export class Login {
         return true
       return this.#reject('the session has expired, and the client did not re-authenticate')
     }
+    this.isInterrupted = false
     if (this.#state === 'failed') return false
     if (frameBytes > this.frameBytesMax) return this.#reject('a request is longer than sasl.server.max.receive.size')
     if (this.#state === 'exchanging') {
-      return apiKey === saslAuthenticateApi.key || this.#reject(`API key ${apiKey} came in the middle of the login`)
+      this.isInterrupted = apiKey !== saslAuthenticateApi.key
+      return !this.isInterrupted || this.#reject(`API key ${apiKey} came in the middle of the login`)
     }
     if (apiKey === saslHandshakeApi.key) return true
     if (apiKey !== apiVersionsApi.key)
