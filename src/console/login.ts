@@ -10,8 +10,7 @@ import type { LoginMethod } from './responses.ts'
 /** Sealed credentials travel in a header, and Node accepts 16 KiB of headers. */
 const CREDENTIALS_BYTES_MAX = 8192
 const NAME_CHARACTERS_MAX = 256
-/** The mechanism that shows the password to the broker comes last. */
-const WITH_PASSWORD = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'] as const
+const SCRAMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256'] as const
 
 export type Credentials =
   | { readonly mechanism: Exclude<SaslMechanism, 'OAUTHBEARER'>; readonly username: string; readonly password: string }
@@ -36,11 +35,14 @@ export async function logIn(route: LoginRoute, body: Body): Promise<{ user: stri
   return null
 }
 
-function candidatesOf({ mechanisms }: LoginRoute, body: Body): Credentials[] {
+function candidatesOf({ mechanisms, plainUsers }: LoginRoute, body: Body): Credentials[] {
   const token = body.textOrNull('jwt')
+  // Each failed attempt is a warning in the audit log, so the likely mechanism comes first. A wrong password tries all, and so tells no names.
+  const isPlain = plainUsers.includes(body.textOrNull('user') ?? '')
+  const withPassword = isPlain ? (['PLAIN', ...SCRAMS] as const) : ([...SCRAMS, 'PLAIN'] as const)
   const all: Credentials[] =
     token === null
-      ? WITH_PASSWORD.map((mechanism) => ({ mechanism, username: body.text('user'), password: body.text('password') }))
+      ? withPassword.map((mechanism) => ({ mechanism, username: body.text('user'), password: body.text('password') }))
       : [{ mechanism: 'OAUTHBEARER', token: token.trim() }]
   if (Buffer.byteLength(JSON.stringify(all[0])) > CREDENTIALS_BYTES_MAX) {
     throw new BadRequest(`the credentials are longer than ${CREDENTIALS_BYTES_MAX} bytes`)

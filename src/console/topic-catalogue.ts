@@ -1,7 +1,9 @@
 // Caches the metadata of all topics that one identity may describe, for a few seconds. Several views need it, and a search needs it at every keystroke.
+import { lackingOnCluster } from '../client/admin/health/rights.ts'
 import { topicsOf } from '../client/admin/topics.ts'
 import { type Client, throwIfError } from '../client/client.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 import { listConfigResourcesApi } from '../wire/generated/74-list-config-resources.ts'
@@ -32,11 +34,11 @@ export class TopicCatalogue {
 }
 
 async function readAll(client: Client): Promise<MetadataResponseTopic[]> {
+  // A user who may not list all names still gets the topics that the user may describe.
+  if ((await lackingOnCluster(client, [Operation.DescribeConfigs])).length > 0) return topicsOf(client, null)
   const { errorCode, configResources } = await client.request(listConfigResourcesApi, {
     resourceTypes: [RESOURCE_TOPIC],
   })
-  // A user who may not list the cluster's configs still gets the topics that the user may describe.
-  if (errorCode === ErrorCode.ClusterAuthorizationFailed) return topicsOf(client, null)
   throwIfError(errorCode)
   const names = configResources.map(({ resourceName }) => resourceName)
   const all: MetadataResponseTopic[] = []

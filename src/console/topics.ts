@@ -1,8 +1,10 @@
 // The console's topic endpoints: the list of topics, and the partitions and configs of one.
 import { configsOf, withSources } from '../client/admin/configs.ts'
+import { lackingOnCluster } from '../client/admin/health/rights.ts'
 import { topicsOf } from '../client/admin/topics.ts'
 import { unknownLines } from '../client/admin/unknown-offsets.ts'
 import { type Client, throwIfError } from '../client/client.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
@@ -58,11 +60,12 @@ export class TopicLists {
   #allSizes(link: Link, topics: readonly MetadataResponseTopic[]): Promise<Sizes> {
     if (this.#sizes !== null && performance.now() - this.#sizesReadAtMs < SIZES_KEPT_MS) return this.#sizes
     this.#sizesReadAtMs = performance.now()
-    this.#sizes = sizesOf(link, topics, null).then((sizes) => {
-      // Incomplete sizes are not cached: the broker may be back at the next request.
-      if (sizes.failures.length > 0) this.#sizes = null
-      return sizes
-    })
+    this.#sizes = sizesOf(link, topics, null)
+    // Incomplete sizes are not cached: the broker may be back at the next request.
+    const forget = () => {
+      this.#sizes = null
+    }
+    this.#sizes.then(({ failures }) => failures.length > 0 && forget(), forget)
     return this.#sizes
   }
 }
@@ -137,10 +140,12 @@ export async function topicConfigsOf({ client }: Link, query: Query): Promise<Co
 
 /** Resolves to each partition's size on its leader, for `topic` or for all if it is null. An unreachable broker is left out. */
 async function sizesOf(
-  { cluster }: Link,
+  { client, cluster }: Link,
   topics: readonly Pick<MetadataResponseTopic, 'name' | 'partitions'>[],
   topic: string | null,
 ): Promise<Sizes> {
+  if ((await lackingOnCluster(client, [Operation.Describe])).length > 0)
+    return { bytes: new Map(), failures: [], isDenied: true }
   const leaders = new Map(
     topics.map(({ name, partitions }) => [
       name ?? '',
@@ -149,10 +154,8 @@ async function sizesOf(
   )
   const requested = topic === null ? null : [{ topic, partitions: [...(leaders.get(topic)?.keys() ?? [])] }]
   const sizes = new Map<string, Map<number, number>>()
-  let isDenied = false
   const failures = await cluster.eachBroker(async (broker, nodeId) => {
-    const { errorCode, results } = await broker.request(describeLogDirsApi, { topics: requested })
-    isDenied ||= errorCode === ErrorCode.ClusterAuthorizationFailed
+    const { results } = await broker.request(describeLogDirsApi, { topics: requested })
     for (const { name, partitions } of results.flatMap(({ topics }) => topics)) {
       const topicLeaders = leaders.get(name)
       if (topicLeaders === undefined) continue
@@ -163,5 +166,5 @@ async function sizesOf(
       }
     }
   })
-  return { bytes: sizes, failures: [...failures.values()], isDenied }
+  return { bytes: sizes, failures: [...failures.values()], isDenied: false }
 }

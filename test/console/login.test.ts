@@ -3,11 +3,13 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { LOGIN_MODULES } from '../../src/config/security/classes.ts'
 import type { GroupRow, LoggedIn, Page, TopicRow } from '../../src/console/responses.ts'
 import { WORKSPACE_MS, WORKSPACES_MAX, Workspaces } from '../../src/console/workspaces.ts'
-import { millrace } from '../cli/millrace.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../src/model/acl.ts'
+import { batchOf } from '../kit/batches.ts'
 import { AUTHORIZER_SETTINGS, PASSWORDS, saslSettings, TestAuthority } from '../kit/certificates.ts'
+import { Client, createTopic, produce } from '../kit/client.ts'
 import { bearer, send } from '../kit/http.ts'
 import { freePort } from '../kit/ports.ts'
-import { propertiesOf } from '../kit/settings.ts'
+import { aclOf, createAcls, logIn as logInClient, setScramPassword } from '../kit/security.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { startTokenIssuer } from '../kit/token-issuer.ts'
 import { retry } from '../kit/until.ts'
@@ -15,18 +17,12 @@ import { retry } from '../kit/until.ts'
 const TOKEN = 'a-token-of-some-length'
 const authority = new TestAuthority()
 const issuer = await startTokenIssuer('unused')
-const adminConfig = authority.write(propertiesOf(authority.clientSettings('SASL_SSL')).join('\n'))
+const { Read, Describe, DescribeConfigs } = Operation
+const { Topic, Group, Cluster } = ResourceType
 let broker: TestBroker
+let client: Client
 let alice: string
 let admin: string
-
-async function run(line: string, input = ''): Promise<string[]> {
-  const lines = await millrace(`${line} --command-config ${adminConfig}`, `127.0.0.1:${broker.port}`, {
-    input: [input],
-  })
-  expect(lines[0], lines.join('\n')).toBe('exit 0')
-  return lines
-}
 
 async function api(token: string | null, path: string, body?: object) {
   const options = {
@@ -71,18 +67,24 @@ beforeAll(async () => {
     'millrace.shards': 1,
     ...{ 'millrace.http.listener': '127.0.0.1:0', 'millrace.http.ssl': true, 'millrace.http.token': TOKEN },
   })
+  client = await Client.connectTls(broker.port, { ca: authority.issuer.cert })
+  await logInClient(client, { mechanism: 'PLAIN', username: 'admin', password: PASSWORDS.admin })
   for (const topic of ['hers', 'listed', 'hidden']) {
-    await run(`topic create ${topic}`)
-    await run(`produce ${topic}`, `in ${topic}\n`)
+    await createTopic(client, topic, 1)
+    await produce(client, topic, 0, batchOf([`in ${topic}`]))
   }
-  await run('acl add -p User:alice --consumer --topic hers --group her-readers')
-  await run('acl add -p User:alice -o Describe --topic listed')
+  await createAcls(client, [
+    aclOf('alice', Read, Topic, 'hers'),
+    aclOf('alice', Read, Group, 'her-readers'),
+    aclOf('alice', Describe, Topic, 'listed'),
+  ])
   alice = await logIn({ user: 'alice', password: PASSWORDS.alice })
   admin = await logIn({ user: 'admin', password: PASSWORDS.admin })
 })
 
 afterAll(async () => {
   issuer.close()
+  client.close()
   await broker.destroy()
   await authority.remove()
 })
@@ -140,14 +142,17 @@ test('a denial is called one, and does not tell whether the topic exists', async
 })
 
 test('the overview says what is hidden from a user who may describe the cluster', async () => {
-  await run('acl add -p User:bob -o Describe,DescribeConfigs --cluster')
+  await createAcls(
+    client,
+    [Describe, DescribeConfigs].map((operation) => aclOf('bob', operation, Cluster, CLUSTER_NAME)),
+  )
   const bob = await logIn({ user: 'bob', password: PASSWORDS.bob })
   expect((await api(bob, 'load')).status).toBe(200)
   expect((await api(bob, 'status')).body).toMatchObject({
     isWell: false,
     problems: [expect.stringMatching(/may not describe 4 of the topics/)],
   })
-  await run('acl add -p User:bob -o Describe --topic *')
+  await createAcls(client, [aclOf('bob', Describe, Topic, '*')])
   await retry(async () =>
     expect((await api(bob, 'status')).body).toMatchObject({
       isWell: true,
@@ -173,14 +178,14 @@ test('a JWT logs its subject in, and logging out ends only that session', async 
 })
 
 test('a session ends when its password no longer logs in', async () => {
-  await run('user add carol --mechanism SCRAM-SHA-256', 'her-first-password\n')
+  await setScramPassword(client, 'carol', 'her-first-password')
   const carol = await logIn({ user: 'carol', password: 'her-first-password' })
   expect(await topicsSeenBy(carol)).toEqual([])
-  await run('user add carol --replace', 'her-second-password\n')
-  // These sessions push hers out of the workspaces, as half a minute would.
-  for (let i = 0; i < WORKSPACES_MAX; i++)
-    await topicsSeenBy(await logIn({ user: 'carol', password: 'her-second-password' }))
+  await setScramPassword(client, 'carol', 'her-second-password')
+  // Other sessions push hers out of the workspaces, as half a minute would.
+  for (let i = 0; i < WORKSPACES_MAX; i++) await topicsSeenBy(await logIn({ user: 'alice', password: PASSWORDS.alice }))
   expect((await api(carol, 'topics')).status).toBe(401)
+  await logIn({ user: 'carol', password: 'her-second-password' })
   expect((await api(carol, 'access')).status).toBe(401)
 })
 

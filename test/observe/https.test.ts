@@ -56,11 +56,14 @@ test('/metrics needs its own token, /healthz none, and plain HTTP gets nothing',
 test('handshakes, logins and denials are counted', async () => {
   const names = ['tls_handshakes_total', 'logins_total', 'login_failures_total', 'denied_requests_total']
   const before = await Promise.all(names.map(metric))
-  const body = JSON.stringify({ user: 'alice', password: PASSWORDS.alice })
-  const { token } = JSON.parse((await send(broker.httpPort, '/console/api/login', { ca, body })).text)
+  const logIn = (password: string) =>
+    send(broker.httpPort, '/console/api/login', { ca, body: JSON.stringify({ user: 'alice', password }) })
+  expect((await logIn(PASSWORDS.bob)).status).toBe(401)
+  const { token } = JSON.parse((await logIn(PASSWORDS.alice)).text)
+  expect((await get('/console/api/topics', token)).status).toBe(200)
   expect((await get('/console/api/configs?topic=any', token)).status).toBe(403)
-  // The login tries both SCRAMs before PLAIN, and the view has a connection of its own.
-  expect((await Promise.all(names.map(metric))).map((value, i) => value - before[i]!)).toEqual([4, 2, 2, 1])
+  // The wrong password tries three mechanisms. The views share a connection, and only the last one is denied.
+  expect((await Promise.all(names.map(metric))).map((value, i) => value - before[i]!)).toEqual([5, 2, 3, 1])
 })
 
 test('a renewed certificate is served, and its expiry is shown', async () => {

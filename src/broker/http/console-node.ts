@@ -41,6 +41,8 @@ export interface Route extends ClientSecurity {
 /** The SASL listener at which users log in. */
 export interface LoginRoute extends Omit<Route, 'login'> {
   readonly mechanisms: readonly SaslMechanism[]
+  /** The names of PLAIN's users. */
+  readonly plainUsers: readonly string[]
   /** The claim of a JWT that names its user. */
   readonly subjectClaim: string
 }
@@ -104,6 +106,7 @@ function loginRoute(settings: Settings, listener: BoundListener, tls: NodeTls): 
   return {
     ...wayTo(settings, listener, tls, null),
     mechanisms: mechanisms.map(({ name }) => name),
+    plainUsers: mechanisms.flatMap(({ users }) => users.map(([name]) => name)),
     subjectClaim: mechanisms.find(({ jwt }) => jwt !== null)?.jwt?.subjectClaim ?? 'sub',
   }
 }

@@ -25,8 +25,8 @@ export function isDenial(code: number): boolean {
   return DENIALS.has(code)
 }
 
-/** Rejects with a `RefusedError` that names the operations that the user lacks. */
-export async function requireClusterRights(client: Client, needed: readonly Operation[]): Promise<void> {
+/** Resolves to the names of the operations that the user lacks on the cluster. Unlike trying them, this puts no denial in the audit log. */
+export async function lackingOnCluster(client: Client, needed: readonly Operation[]): Promise<string[]> {
   const request = { includeClusterAuthorizedOperations: true, endpointType: 1, includeFencedBrokers: false }
   const {
     errorCode,
@@ -34,13 +34,17 @@ export async function requireClusterRights(client: Client, needed: readonly Oper
     clusterAuthorizedOperations: allowed,
   } = await client.request(describeCluster, request)
   throwIfError(errorCode, errorMessage)
-  const lacking = Object.entries(Operation).filter(([, bit]) => needed.includes(bit) && (allowed & (1 << bit)) === 0)
-  if (lacking.length === 0) return
-  const names = lacking.map(([name]) => name).join(' and ')
-  throw new RefusedError(
-    ErrorCode.ClusterAuthorizationFailed,
-    `this user may not describe the cluster: that needs ${names} on the cluster`,
+  return Object.entries(Operation).flatMap(([name, bit]) =>
+    needed.includes(bit) && (allowed & (1 << bit)) === 0 ? name : [],
   )
+}
+
+/** Rejects with a `RefusedError` that names the operations that the user lacks. */
+export async function requireClusterRights(client: Client, needed: readonly Operation[]): Promise<void> {
+  const lacking = (await lackingOnCluster(client, needed)).join(' and ')
+  if (lacking === '') return
+  const message = `this user may not describe the cluster: that needs ${lacking} on the cluster`
+  throw new RefusedError(ErrorCode.ClusterAuthorizationFailed, message)
 }
 
 /** Resolves to the number of topics that exist, but that the user may not describe. Kafka before 4.1 cannot list them. */
