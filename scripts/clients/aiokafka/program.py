@@ -4,13 +4,20 @@ import asyncio
 from itertools import count
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
-from kafka_python import GROUP, IS_MANUAL, TOPIC, begin, consumer_settings, producer_settings, say_partitions, say_polled
+from aiokafka.abc import AbstractTokenProvider
+from kafka_python import GROUP, IS_MANUAL, TOPIC, access_token
+from kafka_python import begin, consumer_settings, producer_settings, say_partitions, say_polled
 from aiokafka.errors import KafkaConnectionError, KafkaError
 from protocol import complain, die_if_doomed, keyed_lines, numbered_lines, parameters, say, stopping, verb
 
 
+class Tokens(AbstractTokenProvider):
+    async def token(self):
+        return access_token()
+
+
 async def produce():
-    producer = AIOKafkaProducer(**producer_settings(), max_batch_size=100_000)
+    producer = AIOKafkaProducer(**producer_settings(Tokens()), max_batch_size=100_000)
     await producer.start()
     futures = [await producer.send(TOPIC, value=line, partition=partition) for partition, line in numbered_lines()]
     await asyncio.gather(*futures)
@@ -19,7 +26,7 @@ async def produce():
 
 
 async def feed():
-    producer = AIOKafkaProducer(**producer_settings(), enable_idempotence=parameters["idempotent"])
+    producer = AIOKafkaProducer(**producer_settings(Tokens()), enable_idempotence=parameters["idempotent"])
     await producer.start()
     lines = keyed_lines()
     futures = []
@@ -39,7 +46,7 @@ class Listener(ConsumerRebalanceListener):
 
 
 async def consume():
-    consumer = AIOKafkaConsumer(**consumer_settings(), rebalance_timeout_ms=10_000)
+    consumer = AIOKafkaConsumer(**consumer_settings(Tokens()), rebalance_timeout_ms=10_000)
     await consumer.start()
     begin(consumer, TopicPartition, Listener())
     while not stopping():

@@ -6,6 +6,7 @@ import { runToEnd } from '../../../test/kit/run.ts'
 import { CODECS } from '../../verify/lib/records.ts'
 import type { ClientDriver, ClientEvent } from '../lib/client.ts'
 import { compiled } from '../lib/java.ts'
+import { allowingUrl, javaProperties, type Security } from '../lib/security.ts'
 
 const STRATEGIES: Record<string, string> = {
   eager: 'org.apache.kafka.clients.consumer.RangeAssignor',
@@ -24,31 +25,30 @@ export default {
     return { version: KAFKA_VERSION, runtime: 'Java', command: [] }
   },
 
-  async produce(_, { bootstrap, topic, codec, file }) {
+  async produce(_, { bootstrap, topic, codec, file, security }) {
     const parameters = ['--bootstrap-server', bootstrap, '--topic', topic, '--compression-codec', codec]
     const settings = ['acks=all', 'linger.ms=20', 'batch.size=100000']
     const options = settings.flatMap((setting) => ['--command-property', setting])
-    await runToEnd(kafkaCommand('org.apache.kafka.tools.ConsoleProducer', [...parameters, ...options]), {
-      input: readFileSync(file),
-    })
+    const { command, env } = tool('ConsoleProducer', [...parameters, ...options], security)
+    await runToEnd(command, { env, input: readFileSync(file) })
   },
 
   /** The console producer retries three times by default, whereas KafkaProducer retries for two minutes. */
-  feed(_, { bootstrap, topic }) {
+  feed(_, { bootstrap, topic, security }) {
     const keys = ['--reader-property', 'parse.key=true', '--reader-property', 'key.separator= ']
     const retries = ['--message-send-max-retries', `${2 ** 31 - 1}`]
     const parameters = ['--bootstrap-server', bootstrap, '--topic', topic, ...keys, ...retries]
     const all = [...parameters, '--command-property', 'acks=all']
-    return { command: kafkaCommand('org.apache.kafka.tools.ConsoleProducer', all) }
+    return tool('ConsoleProducer', all, security)
   },
 
-  consume(_, { bootstrap, topic, group, strategy, commit, sessionMs }) {
+  consume(_, { bootstrap, topic, group, strategy, commit, sessionMs, security }) {
     const parameters = ['--bootstrap-server', bootstrap, '--topic', topic, '--group-id', group!, '--verbose']
     const options = ['--session-timeout', `${sessionMs}`, '--reset-policy', 'earliest']
     const assignor = ['--assignment-strategy', STRATEGIES[strategy]!]
     const auto = commit === 'auto' ? ['--enable-autocommit'] : []
     const all = [...parameters, ...options, ...assignor, ...auto]
-    return { command: kafkaCommand('org.apache.kafka.tools.VerifiableConsumer', all), translate: fromVerifiable }
+    return { ...tool('VerifiableConsumer', all, security), translate: fromVerifiable }
   },
 
   transform(_, parameters) {
@@ -57,6 +57,12 @@ export default {
     return { command: kafkaCommand('Transform', given, { classes }) }
   },
 } satisfies ClientDriver
+
+function tool(name: string, parameters: readonly string[], security: Security | undefined) {
+  const config = security === undefined ? [] : ['--command-config', javaProperties(security)]
+  const env = security?.sasl?.mechanism === 'OAUTHBEARER' ? allowingUrl(security.sasl.tokenUrl) : {}
+  return { command: kafkaCommand(`org.apache.kafka.tools.${name}`, [...parameters, ...config]), env }
+}
 
 function fromVerifiable(line: Buffer, stream: string): Buffer | ClientEvent | null {
   if (stream === 'stderr' || line[0] !== 0x7b) return null

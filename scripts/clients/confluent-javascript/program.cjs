@@ -2,11 +2,21 @@
 const { Kafka, ErrorCodes, logLevel } = require('@confluentinc/kafka-javascript').KafkaJS
 
 const BATCH_LINES = 2000
+const TOKEN_MS = 600_000
 
 import('./protocol.mjs').then(async (protocol) => {
-  const { keyedLines, linesByPartition, parameters, say, sayRecords, untilStopped, verb } = protocol
-  const { bootstrap, topic, codec, group, strategy, commit, sessionMs } = parameters
-  const kafka = new Kafka({ kafkaJS: { brokers: bootstrap.split(','), logLevel: logLevel.NOTHING } })
+  const { accessToken, keyedLines, linesByPartition, parameters, say, sayRecords, untilStopped, verb } = protocol
+  const { bootstrap, topic, codec, group, strategy, commit, sessionMs, security, librdkafka } = parameters
+  const refresh = async () => ({
+    tokenValue: await accessToken(),
+    lifetime: Date.now() + TOKEN_MS,
+    principal: security.sasl.username,
+  })
+  const kafka = new Kafka({
+    ...librdkafka,
+    ...(security?.sasl?.mechanism === 'OAUTHBEARER' && { oauthbearer_token_refresh_cb: refresh }),
+    kafkaJS: { brokers: bootstrap.split(','), logLevel: security === undefined ? logLevel.NOTHING : logLevel.ERROR },
+  })
   await { produce, feed, consume }[verb]()
   process.exit(0)
 

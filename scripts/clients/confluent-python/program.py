@@ -11,6 +11,14 @@ from protocol import complain, die_if_doomed, keyed_lines, numbered_lines, param
 
 TOPIC = parameters["topic"]
 SECONDS_MAX = 30
+BROKERS = {"bootstrap.servers": parameters["bootstrap"], **parameters.get("librdkafka", {})}
+if BROKERS.get("sasl.mechanisms") == "OAUTHBEARER":
+    BROKERS |= {
+        "sasl.oauthbearer.method": "oidc",
+        "sasl.oauthbearer.client.id": parameters["security"]["sasl"]["username"],
+        "sasl.oauthbearer.client.secret": parameters["security"]["sasl"]["password"],
+        "sasl.oauthbearer.token.endpoint.url": parameters["security"]["sasl"]["tokenUrl"],
+    }
 
 
 def produce():
@@ -24,7 +32,7 @@ def feed():
 
 
 def send(records, settings):
-    shared = {"bootstrap.servers": parameters["bootstrap"], "acks": "all", "queue.buffering.max.messages": 10_000_000}
+    shared = {**BROKERS, "acks": "all", "queue.buffering.max.messages": 10_000_000}
     producer = Producer({**shared, **settings})
     failures = []
     count = 0
@@ -48,7 +56,7 @@ def consume():
     is_cooperative = parameters["strategy"] == "cooperative"
     consumer = Consumer(
         {
-            "bootstrap.servers": parameters["bootstrap"],
+            **BROKERS,
             "group.id": parameters["group"] or "nobody",
             "auto.offset.reset": "earliest",
             "enable.auto.commit": parameters["group"] is not None and not is_manual,

@@ -27,6 +27,7 @@ type parameters struct {
 	Strategy   string
 	Commit     string
 	SessionMs  int
+	Security   *security
 	// Only transform uses the following fields.
 	Output          string
 	TransactionalId string
@@ -163,6 +164,7 @@ func consume(p parameters) {
 }
 
 func connect(p parameters, options ...kgo.Opt) *kgo.Client {
+	options = append(options, securityOptions(p.Security)...)
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(p.Bootstrap, ",")...), kgo.FetchMaxWait(200*time.Millisecond))...)
 	must(err)
 	return client

@@ -4,6 +4,7 @@ import kafkajs from 'kafkajs'
 import LZ4Codec from 'kafkajs-lz4'
 import SnappyCodec from 'kafkajs-snappy'
 import {
+  accessToken,
   keyedLines,
   killsWithin,
   linesByPartition,
@@ -11,6 +12,7 @@ import {
   recordsByPartition,
   say,
   sayRecords,
+  tlsOptions,
   untilStopped,
   verb,
 } from './protocol.mjs'
@@ -20,6 +22,8 @@ const CODECS = { none: 'None', gzip: 'GZIP', snappy: 'Snappy', lz4: 'LZ4', zstd:
 const BATCH_LINES = 2000
 /** The client retries as long as others do. Its default of five retries is used up after three seconds. */
 const RETRY = { initialRetryTime: 100, maxRetryTime: 1000, retries: 60 }
+/** The default of ten seconds is longer than a brief SASL session, and the client would log in before every request. */
+const REAUTH_MARGIN_MS = 1000
 
 CompressionCodecs[CompressionTypes.Snappy] = SnappyCodec
 CompressionCodecs[CompressionTypes.LZ4] = new LZ4Codec().codec
@@ -28,8 +32,16 @@ CompressionCodecs[CompressionTypes.ZSTD] = () => ({
   decompress: async (buffer) => zlib.zstdDecompressSync(buffer),
 })
 
-const { bootstrap, topic, codec, group, commit, sessionMs } = parameters
-const kafka = new Kafka({ brokers: bootstrap.split(','), logLevel: logLevel.ERROR, retry: RETRY })
+const { bootstrap, topic, codec, group, commit, sessionMs, security } = parameters
+const sasl = security?.sasl && { ...security.sasl, oauthBearerProvider: async () => ({ value: await accessToken() }) }
+const kafka = new Kafka({
+  brokers: bootstrap.split(','),
+  logLevel: logLevel.ERROR,
+  retry: RETRY,
+  ssl: tlsOptions(),
+  sasl,
+  reauthenticationThreshold: REAUTH_MARGIN_MS,
+})
 await { produce, consume, feed, transform }[verb]()
 process.exit(0)
 

@@ -3,9 +3,11 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { runToEnd } from '../../../test/kit/run.ts'
+import { propertiesOf } from '../../../test/kit/settings.ts'
 import { splitLines } from '../../verify/lib/corpus.ts'
 import { CODECS } from '../../verify/lib/records.ts'
-import type { ClientDriver, ClientEvent } from '../lib/client.ts'
+import type { ClientDriver, ClientEvent, TopicParameters } from '../lib/client.ts'
+import { librdkafkaSettings } from '../lib/security.ts'
 
 export default {
   name: 'kcat',
@@ -13,6 +15,7 @@ export default {
   isIdempotent: true,
   strategies: ['eager', 'cooperative'],
   commits: ['auto'],
+  lacksOauth: true,
   installed() {
     const { stdout } = spawnSync('kcat', ['-V'], { encoding: 'utf8' })
     const found = /Version (\S+) .*librdkafka (\S+)/.exec(stdout ?? '')
@@ -21,24 +24,24 @@ export default {
   },
 
   /** Runs one kcat for each partition. */
-  async produce(_, { bootstrap, topic, codec, file, partitions }) {
+  async produce(_, { topic, codec, file, partitions, ...broker }) {
     await Promise.all(
       splitLines(readFileSync(file), partitions).map(({ bytes }, partition) => {
-        const where = ['-b', bootstrap, '-P', '-t', topic, '-p', `${partition}`]
-        return runToEnd(['kcat', ...where, '-z', codec, '-X', 'acks=all'], { input: bytes })
+        const where = ['-P', '-t', topic, '-p', `${partition}`]
+        return runToEnd([...kcat(broker), ...where, '-z', codec, '-X', 'acks=all'], { input: bytes })
       }),
     )
   },
 
-  feed(_, { bootstrap, topic }) {
+  feed(_, { topic, ...broker }) {
     const settings = ['acks=all', 'enable.idempotence=true', 'linger.ms=5'].flatMap((each) => ['-X', each])
-    return { command: ['kcat', '-b', bootstrap, '-P', '-t', topic, '-K', ' ', ...settings] }
+    return { command: [...kcat(broker), '-P', '-t', topic, '-K', ' ', ...settings] }
   },
 
-  consume(_, { bootstrap, topic, group, strategy, sessionMs, hasKeys = false }) {
+  consume(_, { topic, group, strategy, sessionMs, hasKeys = false, ...broker }) {
     // -E: kcat keeps running while all brokers are down.
     const format = ['-E', '-u', '-f', hasKeys ? '%p %o %k %s\n' : '%p %o %s\n']
-    if (group === null) return { command: ['kcat', '-b', bootstrap, '-C', '-t', topic, '-o', 'beginning', ...format] }
+    if (group === null) return { command: [...kcat(broker), '-C', '-t', topic, '-o', 'beginning', ...format] }
     const settings = {
       'session.timeout.ms': sessionMs,
       'heartbeat.interval.ms': 500,
@@ -47,9 +50,13 @@ export default {
       'partition.assignment.strategy': strategy === 'cooperative' ? 'cooperative-sticky' : 'range',
     }
     const options = Object.entries(settings).flatMap(([key, value]) => ['-X', `${key}=${value}`])
-    return { command: ['kcat', '-b', bootstrap, ...options, ...format, '-G', group, topic], translate }
+    return { command: [...kcat(broker), ...options, ...format, '-G', group, topic], translate }
   },
 } satisfies ClientDriver
+
+function kcat({ bootstrap, security }: Omit<TopicParameters, 'topic'>): string[] {
+  return ['kcat', '-b', bootstrap, ...propertiesOf(librdkafkaSettings(security)).flatMap((each) => ['-X', each])]
+}
 
 /**
  * kcat reports on stderr: "% Group NAME rebalanced (memberid …): assigned: TOPIC [0], TOPIC [1]", or "% Group NAME rebalanced:

@@ -3,6 +3,7 @@
 import type { Environment } from '../../../test/kit/run.ts'
 import { runToEnd } from '../../../test/kit/run.ts'
 import { CODECS } from '../../verify/lib/records.ts'
+import { librdkafkaSettings, type Security } from './security.ts'
 
 export const CLIENT_KEYS = [
   ...['apache-kafka', 'kcat', 'kafkajs', 'platformatic', 'confluent-javascript'],
@@ -32,6 +33,9 @@ export interface TopicParameters {
   readonly bootstrap: string
   readonly topic: string
   readonly partitions?: number
+  readonly security?: Security
+  /** Only `feed` reads it. */
+  readonly idempotent?: boolean
 }
 
 export interface ProduceParameters extends TopicParameters {
@@ -73,6 +77,8 @@ export interface ClientDriver {
   readonly transformers?: number
   /** A transformer may exit when its coordinator moves, and must be restarted. */
   readonly givesUp?: boolean
+  /** The client cannot get a signed token for OAUTHBEARER. */
+  readonly lacksOauth?: boolean
   /** Installs the client unless it is cached. */
   installed(): Installation
   produce(installation: Installation, parameters: ProduceParameters): Promise<void>
@@ -100,8 +106,8 @@ export async function installClient(key: string): Promise<InstalledClient> {
 
 const invoke =
   (verb: string) =>
-  ({ command, env }: Installation, parameters: object): Program => ({
-    command: [...command, verb, JSON.stringify(parameters)],
+  ({ command, env }: Installation, parameters: TopicParameters): Program => ({
+    command: [...command, verb, JSON.stringify({ ...parameters, librdkafka: librdkafkaSettings(parameters.security) })],
     env,
   })
 

@@ -8,6 +8,21 @@ import { readFileSync, writeSync } from 'node:fs'
 
 export const [verb, parameters] = [process.argv[2], JSON.parse(process.argv[3])]
 
+/** Returns the options of `tls.connect`, or undefined for plaintext. security.ts describes `security`. */
+export function tlsOptions() {
+  if (parameters.security === undefined) return undefined
+  const { ca, cert, key } = parameters.security
+  return { ca: readFileSync(ca), ...(cert && { cert: readFileSync(cert), key: readFileSync(key) }) }
+}
+
+/** Resolves to a token for OAUTHBEARER. */
+export async function accessToken() {
+  const { tokenUrl, username, password } = parameters.security.sasl
+  const headers = { authorization: `Basic ${btoa(`${username}:${password}`)}` }
+  const response = await fetch(tokenUrl, { method: 'POST', headers, body: 'grant_type=client_credentials' })
+  return (await response.json()).access_token
+}
+
 export function say(event, details = {}) {
   write(Buffer.from(`${JSON.stringify({ event, ...details })}\n`))
 }

@@ -17,6 +17,7 @@ const TOOLS = {
   'delete-records': 'org.apache.kafka.tools.DeleteRecordsCommand',
   'api-versions': 'org.apache.kafka.tools.BrokerApiVersionsCommand',
   acls: 'org.apache.kafka.tools.AclCommand',
+  'delegation-tokens': 'org.apache.kafka.tools.DelegationTokenCommand',
   'leader-election': 'org.apache.kafka.tools.LeaderElectionCommand',
   'log-dirs': 'org.apache.kafka.tools.LogDirsCommand',
   'metadata-quorum': 'org.apache.kafka.tools.MetadataQuorumCommand',

@@ -2,12 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Consumer, Producer } from '@platformatic/kafka'
 import {
+  accessToken,
   keyedLines,
   linesByPartition,
   parameters,
   recordsByPartition,
   say,
   sayRecords,
+  tlsOptions,
   untilStopped,
   verb,
 } from './protocol.mjs'
@@ -20,13 +22,21 @@ const PATIENT = { retries: 60, retryDelay: 500 }
  * and `drain` begins again.
  */
 const BRIEF = { retries: 2, retryDelay: 250 }
-const { bootstrap, topic, codec, group, strategy, commit, sessionMs } = parameters
+const { bootstrap, topic, codec, group, strategy, commit, sessionMs, security } = parameters
+const { mechanism, username, password } = security?.sasl ?? {}
+const BROKERS = {
+  bootstrapBrokers: bootstrap.split(','),
+  ...(security && { tls: tlsOptions() }),
+  ...(mechanism && {
+    sasl: mechanism === 'OAUTHBEARER' ? { mechanism, token: accessToken } : { mechanism, username, password },
+  }),
+}
 
 await { produce, feed, consume }[verb]()
 process.exit(0)
 
 async function produce() {
-  const producer = new Producer({ clientId: 'producer', bootstrapBrokers: bootstrap.split(',') })
+  const producer = new Producer({ clientId: 'producer', ...BROKERS })
   let count = 0
   for (const [partition, lines] of linesByPartition(parameters).entries()) {
     for (let at = 0; at < lines.length; at += BATCH_LINES) {
@@ -43,9 +53,10 @@ async function feed() {
   const { idempotent } = parameters
   const producer = new Producer({
     clientId: 'producer',
-    bootstrapBrokers: bootstrap.split(','),
+    ...BROKERS,
     idempotent,
-    ...PATIENT,
+    // The client retries a rejected login too, and reports it only at the end.
+    ...(security === undefined ? PATIENT : BRIEF),
   })
   let count = 0
   for await (const records of keyedLines()) {
@@ -65,7 +76,7 @@ async function consume() {
   const consumer = new Consumer({
     clientId: 'consumer',
     groupId: group,
-    bootstrapBrokers: bootstrap.split(','),
+    ...BROKERS,
     sessionTimeout: sessionMs,
     rebalanceTimeout: 10_000,
     heartbeatInterval: 500,

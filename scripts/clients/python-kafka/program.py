@@ -1,13 +1,18 @@
 """kafka-python as Debian has it. Eager rebalancing only."""
 
 from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
-from kafka_python import IS_AUTO, IS_MANUAL, TOPIC
+from kafka_python import IS_AUTO, IS_MANUAL, TOPIC, access_token
 from kafka_python import begin, consumer_settings, producer_settings, say_partitions, say_polled
 from protocol import keyed_lines, numbered_lines, say, stopping, verb
 
 
+class Tokens:
+    def token(self):
+        return access_token()
+
+
 def produce():
-    producer = KafkaProducer(**producer_settings(), batch_size=100_000)
+    producer = KafkaProducer(**producer_settings(Tokens()), batch_size=100_000)
     futures = [producer.send(TOPIC, value=line, partition=partition) for partition, line in numbered_lines()]
     producer.flush()
     for future in futures:
@@ -18,7 +23,7 @@ def produce():
 
 def feed():
     """The client has no idempotence. One request in flight keeps the order, but a batch may be duplicated."""
-    producer = KafkaProducer(**producer_settings(), retries=10_000, max_in_flight_requests_per_connection=1)
+    producer = KafkaProducer(**producer_settings(Tokens()), retries=10_000, max_in_flight_requests_per_connection=1)
     futures = [producer.send(TOPIC, key=key, value=value) for key, value in keyed_lines()]
     producer.flush()
     for future in futures:
@@ -36,7 +41,7 @@ class Listener(ConsumerRebalanceListener):
 
 
 def consume():
-    consumer = KafkaConsumer(**consumer_settings(), max_poll_interval_ms=10_000)
+    consumer = KafkaConsumer(**consumer_settings(Tokens()), max_poll_interval_ms=10_000)
     begin(consumer, TopicPartition, Listener())
     while not stopping():
         polled = consumer.poll(timeout_ms=200)
