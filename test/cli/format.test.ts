@@ -69,7 +69,7 @@ test('features and SCRAM credentials are the bootstrap records, without the pass
     { type: 'FeatureLevelRecord', name: 'eligible.leader.replicas.version', featureLevel: 1 },
     { type: 'FeatureLevelRecord', name: 'group.version', featureLevel: 1 },
     { type: 'FeatureLevelRecord', name: 'transaction.version', featureLevel: 2 },
-    { type: 'KeptRecord', key: 11 },
+    { type: 'UserScramCredentialRecord', name: 'alice' },
   ])
   expect(await readFile(join(first, 'bootstrap.checkpoint'), 'latin1')).not.toContain('alice-secret')
 })

@@ -31,10 +31,10 @@ test('a salted password is used as it is, quoted or not', () => {
   expect(user.storedKey).toHaveLength(64)
 })
 
-test('a random salt is used if none is given', () => {
+test('a random salt of letters and digits is used if none is given', () => {
   const drawn = Buffer.alloc(24, 7)
   const user = parseScramCredential('SCRAM-SHA-256=[name=bob,password=p]', () => drawn)
-  expect(user.salt).toBe(drawn)
+  expect(`${user.salt}`).toBe(BigInt(`0x${drawn.toString('hex')}`).toString(36))
 })
 
 test('an error says what is wrong, and never includes the password', () => {

@@ -124,7 +124,9 @@ export class Acceptors {
     else if (wasHeld) this.#reject(descriptor, socket, 'the address exceeds its connection_creation_rate')
     else {
       this.#held.add(descriptor)
-      clock.sleep(Math.min(pauseMs, HELD_MS_MAX)).then(() => this.#held.delete(descriptor) && this.#pace(descriptor, socket, true))
+      clock
+        .sleep(Math.min(pauseMs, HELD_MS_MAX))
+        .then(() => this.#held.delete(descriptor) && this.#pace(descriptor, socket, true))
     }
   }
 

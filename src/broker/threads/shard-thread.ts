@@ -166,15 +166,14 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
   }
   const { listenerNames } = data
   const own = { native, settings, listenerNames, counters: counters[shardIndex]!, log: clientLog }
-  const tlsAccepts =
-    native.kind === 'addon' ? null : new TlsAccepts({ ...own, onSecured: accept, onClosed: () => undefined })
-  tlsAccepts?.configure(data.tls.listeners)
+  const tlsAccepts = new TlsAccepts({ ...own, onSecured: accept, onClosed: () => undefined })
+  if (native.kind !== 'addon') tlsAccepts.configure(data.tls.listeners)
   const acceptor = native.createAcceptor((descriptor, listener, address) => {
-    if (!tlsAccepts!.take(descriptor, { listener, address, addressSlot: NO_SLOT })) accept(descriptor, { listener })
+    if (!tlsAccepts.take(descriptor, { listener, address, addressSlot: NO_SLOT })) accept(descriptor, { listener })
   })
   const stopAccepting = () => {
     acceptor.close()
-    tlsAccepts?.close()
+    tlsAccepts.close()
   }
 
   shard.image.begin(data.image)
@@ -195,7 +194,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
       },
       onIsrAltered: (responses) => shard.isrChanges.onResponses(responses),
       renewCertificates({ listeners, toBrokers }) {
-        tlsAccepts?.configure(listeners)
+        if (native.kind !== 'addon') tlsAccepts.configure(listeners)
         if (toBrokers !== null) outboundTls?.renew(toBrokers)
       },
       loseDirectory: () => shard.loseDirectory(),
