@@ -1,7 +1,7 @@
 // Checks that millrace honours or rejects the features that protect data in Apache Kafka.
 //
 // First, millrace must know every setting that Kafka has. Then a Kafka node gets a `metadata.log.dir`, an ACL and a KIP-848 consumer group.
-// millrace must refuse to start on it without changing a file, serve when it is told to ignore ACLs, and preserve all three for Kafka.
+// millrace must refuse to start without the authorizer and change no file, serve with it, and preserve all three for Kafka.
 // Last, a broker tries to join a Kafka controller that has such groups enabled.
 //
 //   npm run verify -- protections     needs a JDK, and Maven once
@@ -83,16 +83,16 @@ await verify('protections', {}, async (_, { directory, check }) => {
     await kafka.stop()
 
     const before = hashOf([data, metadata])
-    check(/authorizer\.class\.name=/.test(await startError(forKafka)), "Kafka's settings are rejected")
     check(
       /has ACLs \(1\)/.test(await startError({ directory: data, settings })),
-      'so is its ACL, without the authorizer',
+      "Kafka's ACL is rejected without an authorizer",
     )
     const lost = await startError({ directory: data, settings: { ...settings, 'metadata.log.dir': '' } })
     check(/Is metadata\.log\.dir not set/.test(lost), 'so are its partitions without their metadata')
     check(hashOf([data, metadata]) === before, 'no file has changed')
 
-    const broker = await startBroker({ directory: data, settings: { ...settings, 'millrace.metadata.ignore': 'acls' } })
+    const broker = await startBroker(forKafka)
+    check(/User:mallory/.test(await tool('AclCommand', `${server} --list`)), "with Kafka's settings it has the ACL")
     await withClient({ port }, (client) => produceRecords(client, 'orders', 0, [{ value: 'by millrace' }]))
     check((await deletionOf('readers')) === ErrorCode.NonEmptyGroup, 'the KIP-848 group is not deleted')
     await broker.stop()
