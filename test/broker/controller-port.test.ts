@@ -102,8 +102,8 @@ test('ApiVersions lists the APIs of the quorum and of the handlers', async () =>
     const reader = await connection.request(18, version, (writer) => writeApiVersionsRequest(writer, version, software))
     const response = readApiVersionsResponse(reader, version)
     expect(response.apiKeys.map(({ apiKey }) => apiKey)).toEqual([
-      1, 18, 19, 20, 29, 30, 31, 32, 33, 37, 43, 44, 45, 46, 52, 53, 54, 55, 56, 57, 58, 59, 60, 62, 63, 64, 67, 70, 73,
-      80, 81, 82,
+      1, 17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 49, 50, 51, 52, 53, 54, 55, 56, 57,
+      58, 59, 60, 62, 63, 64, 67, 70, 73, 80, 81, 82,
     ])
     expect(response.supportedFeatures.length).toBe(version === 4 ? 1 : 0)
   }
@@ -175,7 +175,9 @@ test.each<[string, string, QuorumRequest]>([
   const send = () =>
     connection.request(key, maxVersion, (writer) => messages.writeRequest(writer, maxVersion, sent, cluster))
   expect(messages.readResponse(await send(), maxVersion, cluster).error).toBe(ErrorCode.ClusterAuthorizationFailed)
-  expect([authorizer.asked, pending]).toEqual([[`${operation} Cluster kafka-cluster`], []])
+  // The listener first asks whether the caller is a node.
+  const checks = [...new Set(['ClusterAction', operation])].map((each) => `${each} Cluster kafka-cluster`)
+  expect([authorizer.asked, pending]).toEqual([checks, []])
   allowed.add('node-2')
   const waiting = send()
   await arrived(1)
