@@ -1,11 +1,12 @@
-// Measures what TLS costs a broker, beside Apache Kafka with the same cipher and beside the bare cipher.
+// Measures a broker's CPU with TLS, beside Apache Kafka with the same cipher.
 //
 //    node --import ./scripts/typescript.mjs bench/tls.ts [--pairs 3] [--rate 30000] [--small] [--keep]
 //
 // Each broker has a plaintext and a TLS listener. Kafka's Java producer and a group of two consumers, with their defaults, use them in
 // turn. The result is the broker's CPU for a GB that comes in and goes out again. A sample leaves out the start of the clients.
+//
+// The clients are slower with TLS and then send fewer requests, so the difference of the columns is not its cost: see tls-cipher.ts.
 
-import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -20,14 +21,13 @@ import { runJava } from './compare/java.ts'
 import { charge, describeMachine, fillPageCache } from './compare/machine.ts'
 import { keepPage, machineLines, say } from './compare/page.ts'
 import { preciseCpuSeconds, sum } from './compare/processes.ts'
-import { digits, median, spreadOf, spreadText } from './compare/statistics.ts'
+import { spreadOf, spreadText } from './compare/statistics.ts'
 import { jvmOf, settings as kafkaSettings } from './peers/kafka.ts'
 
 const CIPHER = 'TLS_AES_256_GCM_SHA384'
 const PROTOCOLS = ['PLAINTEXT', 'SSL'] as const
 const PARTITIONS = 12
 const RECORD_BYTES = 1000
-const TLS_RECORD_BYTES = 16_384
 const program = fileURLToPath(new URL('./compare/Clients.java', import.meta.url))
 
 const { values: given } = parseArgs({
@@ -51,23 +51,18 @@ say(`Kafka's Java clients with their defaults, ${rate} records of 1 KB a second 
 say('millrace fsyncs before it acknowledges, and Kafka does not.\n')
 say(...machineLines(describeMachine(directory)))
 for (const side of sides) for (const protocol of PROTOCOLS) await sample(side, protocol, warmUpSeconds)
-const cipher: number[] = []
 for (let pair = 0; pair < pairs; pair++) {
   for (const side of pair % 2 === 0 ? sides : [...sides].reverse()) {
     for (const protocol of PROTOCOLS) side.samples[protocol].push(await sample(side, protocol, sampleSeconds))
   }
-  cipher.push(bareCipher(given.small ? 2e7 : 1e9))
 }
-say('\n| CPU-s/GB | plaintext | TLS | TLS adds | times the bare cipher |\n|---|---|---|---|---|')
+say('\n| CPU-s/GB | plaintext | TLS |\n|---|---|---|')
 for (const { name, samples } of sides) {
-  const added = samples.SSL.map((cpu, pair) => cpu - samples.PLAINTEXT[pair]!)
-  const columns = [samples.PLAINTEXT, samples.SSL, added].map((values) => spreadText(spreadOf(values)))
-  say(`| ${name} | ${columns.join(' | ')} | ${digits(median(added) / median(cipher))} |`)
+  const columns = [samples.PLAINTEXT, samples.SSL].map((values) => spreadText(spreadOf(values)))
+  say(`| ${name} | ${columns.join(' | ')} |`)
 }
 const ratios = sides[0].samples.SSL.map((cpu, pair) => cpu / sides[1].samples.SSL[pair]!)
 say(`\nWith TLS, Kafka's CPU divided by millrace's is ${spreadText(spreadOf(ratios))}.`)
-say(`The bare cipher in this Node.js decrypts and encrypts a GB in ${spreadText(spreadOf(cipher))} CPU-s.`)
-for (const { client } of sides) client.close()
 await Promise.all(sides.map(({ node }) => node.stop()))
 await authority.remove()
 if (given.keep) keepPage('tls')
@@ -89,16 +84,13 @@ async function start(name: 'Apache Kafka' | 'millrace') {
     ? startBroker({ directory: join(directory, 'millrace'), shards: null, settings })
     : startKafka({ directory: join(directory, 'kafka'), settings: ofKafka, jvm: jvmOf('default', 1) }))
   const samples = { PLAINTEXT: [] as number[], SSL: [] as number[] }
-  return { name, node, ports, samples, client: await Client.connect(ports.PLAINTEXT) }
+  return { name, node, ports, samples }
 }
 
 /** Resolves to CPU seconds per GB. */
-async function sample(
-  { node, ports, client }: (typeof sides)[number],
-  protocol: (typeof PROTOCOLS)[number],
-  seconds: number,
-) {
+async function sample({ node, ports }: (typeof sides)[number], protocol: (typeof PROTOCOLS)[number], seconds: number) {
   const topic = `sample-${topics++}`
+  const client = await Client.connect(ports.PLAINTEXT)
   await createTopic(client, topic, PARTITIONS)
   if (!given.small) fillPageCache(directory)
   const written = async () => {
@@ -117,16 +109,6 @@ async function sample(
   const { charged } = endCharge()
   const gigabytes = (((await written()) - before) * RECORD_BYTES) / 1e9
   await deleteTopic(client, topic)
+  client.close()
   return charged / gigabytes
-}
-
-/** Returns the CPU seconds to encrypt a GB and to decrypt one. It is one message in pieces of a TLS record, so no setup counts. */
-function bareCipher(bytes: number): number {
-  const [key, nonce, piece] = [randomBytes(32), randomBytes(12), randomBytes(TLS_RECORD_BYTES)]
-  const before = process.cpuUsage()
-  for (const stream of [createCipheriv('aes-256-gcm', key, nonce), createDecipheriv('aes-256-gcm', key, nonce)]) {
-    for (let done = 0; done < bytes; done += piece.length) stream.update(piece)
-  }
-  const { user, system } = process.cpuUsage(before)
-  return (user + system) / 1e6 / (bytes / 1e9)
 }

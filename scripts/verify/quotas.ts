@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { batchOf } from '../../test/kit/batches.ts'
 import { startBroker } from '../../test/kit/broker-process.ts'
 import { PASSWORDS, saslSettings } from '../../test/kit/certificates.ts'
-import { Client, createTopic, fetch, produce } from '../../test/kit/client.ts'
+import { Client, createTopic, fetchAll, produce } from '../../test/kit/client.ts'
 import { logIn, setQuotas } from '../../test/kit/security.ts'
 import { percentile, steadyLatencies } from './lib/steady-client.ts'
 import { megabytes, verify } from './lib/verify.ts'
@@ -41,7 +41,8 @@ await verify('quotas', {}, async ({ small }, { directory, check }) => {
     produce: async (client: Client, partition: number) =>
       (await produce(client, 'orders', partition, BATCH)).errorCode === 0 ? BATCH.length : 0,
     consume: async (client: Client, partition: number) =>
-      (await fetch(client, 'orders', partition, 0, { partitionMaxBytes: 1 << 20 })).bytes.length,
+      (await fetchAll(client, 'orders', [[partition, 0]], { partitionMaxBytes: 1 << 20 })).partitions[0]?.bytes
+        .length ?? 0,
   }
   for (const [name, step] of Object.entries(loads)) {
     // The same load by a user without a quota, paced by itself, is what the other user may expect.
