@@ -28,16 +28,19 @@ await verify('dump-log', {}, async ({ small }, { directory, check, say }) => {
   for (const codec of CODECS) {
     const logs = filesOf(data, codec, /\.log$/)
     const dump = await dumpLog(data, logs, '--deep-iteration')
-    const batches = [...dump.matchAll(/^baseOffset: .* count: (\d+) .* compresscodec: (\w+) .* isvalid: (\w+)$/gm)]
+    const batches = [
+      ...dump.matchAll(/^baseOffset: .* count: (\d+) .* size: (\d+) .* compresscodec: (\w+) .* isvalid: (\w+)$/gm),
+    ]
     const counted = batches.reduce((sum, [, count]) => sum + Number(count), 0)
     const deep = dump.match(/^\| offset: /gm)?.length ?? 0
-    // A producer leaves a batch uncompressed if it would not shrink, which happens to a batch of one short line.
-    const isOfCodec = ([, count, name]: string[]) => name === codec || (name === 'none' && count === '1')
+    // A producer leaves a batch uncompressed if it would not shrink, which happens to one line or a few short ones.
+    const isOfCodec = ([, count, size, name]: string[]) =>
+      name === codec || (name === 'none' && (count === '1' || Number(size) < 1000))
     const isRight =
       counted === lines &&
       deep === lines &&
-      batches.every((batch) => isOfCodec(batch) && batch[3] === 'true') &&
-      batches.some(([, , name]) => name === codec)
+      batches.every((batch) => isOfCodec(batch) && batch[4] === 'true') &&
+      batches.some(([, , , name]) => name === codec)
     const what = `${logs.length} segments, ${batches.length} batches, ${deep} records`
     checkDump(dump, isRight, `${codec}: ${what}`)
   }

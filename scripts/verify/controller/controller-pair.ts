@@ -8,6 +8,7 @@ import { balanceLeaders, electUncleanLeaders } from '../../../src/controller/ele
 import { MetadataImage } from '../../../src/metadata/image.ts'
 import { UNASSIGNED } from '../../../src/model/directory-ids.ts'
 import { errorName } from '../../../src/model/error-codes.ts'
+import { noQuotas } from '../../../src/quota/quotas.ts'
 import { allowAll } from '../../../src/security/authorizer.ts'
 import type { Codec } from '../../../src/wire/codec.ts'
 import type { PartitionRecord } from '../../../src/wire/generated/metadata-records.ts'
@@ -191,6 +192,7 @@ export class ControllerPair {
       apiVersion,
       submit,
       authorizer: allowAll,
+      quotas: noQuotas,
       image: this.image,
       nodeId: 100,
       newUuid: () => ids.shift()!,
