@@ -8,8 +8,11 @@ import { appendFileSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { kafkaClassPath } from '../test/kit/kafka.ts'
 import { Random } from '../test/kit/random.ts'
-import { loadCodecs, versionsOf } from '../test/wire/support/messages.ts'
+import { loadCodecs, type Plain, versionsOf } from '../test/wire/support/messages.ts'
+import type { Struct } from './codecs/schema.mjs'
 
+/** The tags from this one on are millrace's own, so Kafka cannot encode them. */
+const OWN_TAGS_FROM = 10_000
 const goldens = fileURLToPath(new URL('../test/wire/golden/messages.jsonl', import.meta.url))
 const encoder = fileURLToPath(new URL('./codecs/GoldenMessages.java', import.meta.url))
 
@@ -22,7 +25,7 @@ const known = new Set(
 const missing = (await loadCodecs()).filter(({ message }) => !known.has(message.name))
 const lines = missing.flatMap(({ message, randomValue }) =>
   versionsOf(message).map((version) => {
-    const value = randomValue(version, new Random(version + 1))
+    const value = withoutOwnTags(message, randomValue(version, new Random(version + 1)))
     return `${JSON.stringify({ message: message.name, version, value })}\n`
   }),
 )
@@ -37,3 +40,11 @@ if (lines.length > 0) {
   appendFileSync(goldens, stdout)
 }
 process.stdout.write(`${lines.length} added, of ${missing.length} messages\n`)
+
+function withoutOwnTags({ fields }: Struct, value: Plain): Plain {
+  for (const { name, tag = 0, struct } of fields) {
+    if (tag >= OWN_TAGS_FROM) delete value[name]
+    else if (struct) for (const inner of [value[name] ?? []].flat()) withoutOwnTags(struct, inner as Plain)
+  }
+  return value
+}

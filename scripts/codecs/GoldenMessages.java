@@ -42,8 +42,10 @@ public class GoldenMessages {
       for (final JsonNode parent : golden.get("value").findParents("value")) {
         if (golden.get("message").asText().contains("Quota")) ((ObjectNode) parent).put("value", parent.get("value").asDouble());
       }
+      final ObjectNode value = golden.get("value").deepCopy();
+      if (value.has("metadataHash")) value.put("metadataHash", Long.parseUnsignedLong(value.get("metadataHash").asText(), 16));
       final Message message = (Message) converterOf(golden.get("message").asText()).getMethod("read", JsonNode.class, short.class)
-          .invoke(null, golden.get("value"), version);
+          .invoke(null, value, version);
       final ObjectSerializationCache cache = new ObjectSerializationCache();
       final ByteBuffer bytes = ByteBuffer.allocate(message.size(cache, version));
       message.write(new ByteBufferAccessor(bytes), cache, version);

@@ -70,7 +70,9 @@ function readField(struct, field) {
     return readArray(field, hot, into, count, compact)
   }
   if (field.struct && field.nullable) {
-    return [`${into} = reader.readInt8() < 0 ? null : read${field.struct.name}(reader, version)`]
+    return [
+      `${into} = reader.readInt8() ${field.tag === undefined ? '<' : '<='} 0 ? null : read${field.struct.name}(reader, version)`,
+    ]
   }
   if (field.struct)
     return [

@@ -2,7 +2,7 @@
 
 import { camelCase, defaultOf, indent } from './text.mjs'
 
-const typeOfScalar = { bool: 'boolean', string: 'string', uuid: 'string', bytes: 'Uint8Array' }
+const typeOfScalar = { bool: 'boolean', string: 'string', uuid: 'string', exactInt64: 'string', bytes: 'Uint8Array' }
 
 function elementType(field) {
   return field.struct ? field.struct.name : (typeOfScalar[field.scalar] ?? 'number')

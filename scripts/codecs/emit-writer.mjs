@@ -64,7 +64,7 @@ function writeField(struct, field) {
   if (field.array) return writeArray(field, hot, value, compact)
   if (field.struct && field.nullable) {
     return [
-      `writer.writeInt8(${value} === null ? -1 : 1)`,
+      `writer.writeInt8(${value} === null ? ${field.tag === undefined ? -1 : 0} : 1)`,
       `if (${value} !== null) write${field.struct.name}(writer, version, ${value})`,
     ]
   }
@@ -169,6 +169,8 @@ function differsFromDefault(field, value, hot) {
     if (defaultOf(field) === 'null') return `${value} !== null`
     return field.nullable ? `(${value} === null || ${value}.length > 0)` : `${value}.length > 0`
   }
+  // Kafka reads a missing tag as an empty struct, so null is written too, as a 0.
+  if (field.struct && field.nullable) return `${value} !== undefined`
   if (field.struct)
     return field.struct.fields.map((inner) => differsFromDefault(inner, `${value}.${inner.name}`, hot)).join(' || ')
   if (field.scalar === 'bool') return defaultOf(field) === 'true' ? `!${value}` : value

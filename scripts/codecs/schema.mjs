@@ -18,8 +18,11 @@
 // Head words: `hot` (reusable rows, records left in place), `unstable n` (versions from n on are supported but
 // not advertised), `response-header n` (the response header's version, whatever the request's).
 // Field words: `interned` (looked up in the reader's table), `plain` (never compact), `lazy` (text left in place).
+// An int64 is a JavaScript number. An `exactInt64`, such as a hash, is its 16 hexadecimal digits.
 
-const scalarTypes = new Set('bool int8 int16 uint16 int32 uint32 int64 float64 string bytes uuid records'.split(' '))
+const scalarTypes = new Set(
+  'bool int8 int16 uint16 int32 uint32 int64 exactInt64 float64 string bytes uuid records'.split(' '),
+)
 
 const messageKinds = new Set(['request', 'response', 'header', 'record', 'data'])
 

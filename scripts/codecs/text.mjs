@@ -47,7 +47,9 @@ function encodedBytesIn(struct, version, compact) {
 function fieldBytesMin(field, version, compact) {
   if (field.array) return compact ? 1 : 4
   if (field.struct) return field.nullable ? 1 : encodedBytesIn(field.struct, version, compact)
-  return inlineBytes[field.scalar] ?? { uuid: 16, string: compact ? 1 : 2 }[field.scalar] ?? (compact ? 1 : 4)
+  return (
+    inlineBytes[field.scalar] ?? { uuid: 16, exactInt64: 8, string: compact ? 1 : 2 }[field.scalar] ?? (compact ? 1 : 4)
+  )
 }
 
 /** The smallest encoded size of an array's element. */
@@ -86,6 +88,8 @@ export function defaultOf(field) {
       return text ?? 'false'
     case 'string':
       return text === undefined ? "''" : `'${text}'`
+    case 'exactInt64':
+      return "'0000000000000000'"
     case 'uuid':
       return 'ZERO_UUID'
     case 'bytes':

@@ -2,18 +2,16 @@
 //
 // First, millrace must know every setting that Kafka has. Then a Kafka node gets a `metadata.log.dir`, an ACL and a KIP-848 consumer group.
 // millrace must refuse to start without the authorizer and change no file, serve with it, and preserve all three for Kafka.
-// Last, a broker tries to join a Kafka controller that has such groups enabled.
+// Last, a broker tries to join a Kafka controller that has share groups enabled.
 //
 //   npm run verify -- protections     needs a JDK, and Maven once
 
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import * as apis from '../../src/client/apis.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import { KAFKA_KEYS } from '../../src/config/kafka-keys.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
 import { withClient } from '../../test/kit/admin.ts'
 import type { BrokerOptions } from '../../test/kit/broker-process.ts'
 import { BrokerProcess, formatMillrace, startBroker } from '../../test/kit/broker-process.ts'
@@ -94,12 +92,13 @@ await verify('protections', {}, async (_, { directory, check }) => {
     const broker = await startBroker(forKafka)
     check(/User:mallory/.test(await tool('AclCommand', `${server} --list`)), "with Kafka's settings it has the ACL")
     await withClient({ port }, (client) => produceRecords(client, 'orders', 0, [{ value: 'by millrace' }]))
-    check((await deletionOf('readers')) === ErrorCode.NonEmptyGroup, 'the KIP-848 group is not deleted')
+    check((await consume()).trim().endsWith('by millrace'), 'the KIP-848 group resumes from its committed offset')
+    await withClient({ port }, (client) => produceRecords(client, 'orders', 0, [{ value: 'for Kafka' }]))
     await broker.stop()
 
     kafka = await startKafkaNode(forKafka)
     check(
-      (await consume()).trim().endsWith('by millrace'),
+      (await consume()).trim().endsWith('for Kafka'),
       'back with Kafka, the group resumes from its committed offset',
     )
     check(/User:mallory/.test(await tool('AclCommand', `${server} --list`)), 'and the ACL is there')
@@ -125,7 +124,7 @@ await verify('protections', {}, async (_, { directory, check }) => {
     const running = await startBroker(broker)
     const upgrade = tool(
       'FeatureCommand',
-      `--bootstrap-controller 127.0.0.1:${controllerPort} upgrade --feature group.version=1`,
+      `--bootstrap-controller 127.0.0.1:${controllerPort} upgrade --feature share.version=1`,
     )
     const upgradeError = await upgrade.catch((error) => error.message)
     check(
@@ -133,16 +132,6 @@ await verify('protections', {}, async (_, { directory, check }) => {
       'after that command it joins, and the features stay off',
     )
     await running.stop()
-  }
-
-  /** Resolves to the error, once the coordinator has loaded its groups. */
-  async function deletionOf(group: string) {
-    for (;;) {
-      const { results } = await withClient({ port }, (client) =>
-        client.request(apis.deleteGroups, { groupsNames: [group] }),
-      )
-      if (results[0]!.errorCode !== ErrorCode.CoordinatorLoadInProgress) return results[0]!.errorCode
-    }
   }
 })
 

@@ -1,11 +1,11 @@
-// DescribeConfigs (key 32), versions 1-4: the configs of topics and of this broker, with the source of each value. Runs
+// DescribeConfigs (key 32), versions 1-4: the configs of topics, of groups and of this broker, with the source of each value. Runs
 // on the control thread.
 //
-// Groups and client metrics subscriptions may be requested, but have no configs: Kafka has none for classic groups, and
-// alter-configs.ts lets neither be given any.
+// Client metrics subscriptions may be requested, but have no configs.
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
 import { withoutListener } from '../config/given.ts'
+import { GROUP_CONFIGS, groupConfigOf } from '../config/group-configs.ts'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { replicationRates } from '../config/replication-rates.ts'
 import { canonicalText, type KeyFacts, type ValueType } from '../config/values.ts'
@@ -21,7 +21,7 @@ import {
   type DescribeConfigsResult,
   describeConfigsCodec,
 } from '../wire/generated/32-describe-configs.ts'
-import { type BrokerConfig, effectiveConfigs } from './broker-config.ts'
+import { type BrokerConfig, effectiveConfigs, groupSettingsOf } from './broker-config.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { authorizeConfigs } from './permissions.ts'
@@ -80,7 +80,9 @@ function describe(
     case RESOURCE_CLIENT_METRICS:
       return noConfigs('Client metrics subscription', resourceName)
     case RESOURCE_GROUP:
-      return noConfigs('Group', resourceName)
+      return resourceName === ''
+        ? noConfigs('Group', resourceName)
+        : describeGroup(resourceName, context, brokerConfigs)
     default:
       return { code: ErrorCode.InvalidRequest, message: `Unsupported resource type: ${resourceType}` }
   }
@@ -108,6 +110,26 @@ function describeTopic(
     configType: typeNumbers[definition.type],
     documentation: definition.documentation,
   }))
+}
+
+function describeGroup(
+  groupId: string,
+  context: ControlContext,
+  brokerConfigs: BrokerConfigs,
+): DescribeConfigsResourceResult[] {
+  const stored = context.image.configs.of(RESOURCE_GROUP, groupId)
+  const settings = groupSettingsOf(context)
+  return GROUP_CONFIGS.map((name) => {
+    const inherited = brokerConfigs.get(`group.${name}`)!
+    const value = `${groupConfigOf(name, stored, (setting) => settings[setting]!)}`
+    const own = stored?.has(name) ? [{ name, value, source: ConfigSource.group }] : []
+    const source = inherited.isDefault ? ConfigSource.default : sourceOf(inherited)
+    const synonyms = [...own, { name: inherited.name, value: inherited.value, source }]
+    return {
+      ...{ name, value, readOnly: false, configSource: synonyms[0]!.source, isSensitive: false, synonyms },
+      ...{ configType: typeNumbers.INT, documentation: inherited.documentation },
+    }
+  })
 }
 
 function noConfigs(kind: string, name: string): DescribeConfigsResourceResult[] | ApiError {

@@ -1,16 +1,16 @@
 // The common part of AlterConfigs and IncrementalAlterConfigs. It validates the resources and their changes, and
-// submits one controller command for all topics and one for all brokers.
+// submits one controller command for all topics, one for all brokers and one for all groups.
 //
-// The only dynamic broker configs are the defaults of topic configs (controller/alter-broker-configs.ts), and the stores of
-// one broker's listeners. A broker reads all others at startup. Groups and client metrics subscriptions have no configs (see 32-describe-configs.ts), so
-// there are none to set or delete.
+// The only dynamic broker configs are the defaults of topic configs (controller/configs/alter-broker-configs.ts), and the stores of
+// one broker's listeners. A broker reads all others at startup. Client metrics subscriptions have no configs.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
 import { FIXED_SECURITY, isFixedSecuritySetting, listenerOfStoreSetting } from '../config/security/stored-stores.ts'
-import type { ApiError, ConfigChange } from '../controller/commands.ts'
+import type { ApiError, ConfigChange, ConfigChanges } from '../controller/commands.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { groupSettingsOf } from './broker-config.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { authorizeConfigs } from './permissions.ts'
@@ -60,22 +60,23 @@ export async function alterConfigs(
     errors.set(key, error ?? validateStores(resource, { isWhole, validateOnly }, context))
     byKey.set(key, resource)
   }
-  const topics = [...byKey.values()].filter((each) => {
-    return each.resourceType === RESOURCE_TOPIC && errors.get(keyOf(each)) === null
-  })
-  if (topics.length > 0) {
-    const changed = topics.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) }))
-    const results = await context.submit('alter-topic-configs', { topics: changed, isWhole, validateOnly })
-    for (const [index, { error }] of results.entries()) errors.set(keyOf(topics[index]!), error)
+  const submit = async (
+    type: number,
+    command: (changed: ConfigChanges[]) => Promise<readonly { error: ApiError | null }[]>,
+  ) => {
+    const valid = [...byKey.values()].filter((each) => each.resourceType === type && errors.get(keyOf(each)) === null)
+    if (valid.length === 0) return
+    const results = await command(
+      valid.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) })),
+    )
+    for (const [index, { error }] of results.entries()) errors.set(keyOf(valid[index]!), error)
   }
-  const brokers = [...byKey.values()].filter((each) => {
-    return each.resourceType === RESOURCE_BROKER && errors.get(keyOf(each)) === null
-  })
-  if (brokers.length > 0) {
-    const changed = brokers.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) }))
-    const results = await context.submit('alter-broker-configs', { brokers: changed, isWhole, validateOnly })
-    for (const [index, { error }] of results.entries()) errors.set(keyOf(brokers[index]!), error)
-  }
+  const how = { isWhole, validateOnly }
+  await submit(RESOURCE_TOPIC, (topics) => context.submit('alter-topic-configs', { topics, ...how }))
+  await submit(RESOURCE_BROKER, (brokers) => context.submit('alter-broker-configs', { brokers, ...how }))
+  await submit(RESOURCE_GROUP, (groups) =>
+    context.submit('alter-group-configs', { groups, settings: groupSettingsOf(context), ...how }),
+  )
   return Array.from(byKey, ([key, { resourceType, resourceName }]) => {
     return { ...errorFields(errors.get(key)!), resourceType, resourceName }
   })
@@ -190,9 +191,7 @@ function validateResource(
       if (resourceName === '') return invalid("Subscription name can't be empty")
       return given.length === 0 ? null : invalid(`Unknown client metrics configuration: ${namesOf(given)}`)
     case RESOURCE_GROUP:
-      if (resourceName === '') return invalid('Default group resources are not allowed.')
-      if (given.length === 0) return null
-      return { code: ErrorCode.InvalidConfig, message: `Unknown group config name: ${namesOf(given)}` }
+      return resourceName === '' ? invalid('Default group resources are not allowed.') : null
     default:
       return invalid(`Unknown resource type ${resourceType}`)
   }

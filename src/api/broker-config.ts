@@ -37,6 +37,12 @@ export function effectiveConfigs({ brokerConfigs, image, nodeId }: ConfigSources
   )
 }
 
+/** Returns the numbers among the `group.*` settings, by name. */
+export function groupSettingsOf({ brokerConfigs }: Pick<ConfigSources, 'brokerConfigs'>): Record<string, number> {
+  const numbers = brokerConfigs.filter(({ name, type }) => name.startsWith('group.') && type === 'INT')
+  return Object.fromEntries(numbers.map(({ name, value }) => [name, Number(value)]))
+}
+
 /** The node's keystores and truststores, as AlterConfigs sees them. */
 export interface StoreCheck {
   /**

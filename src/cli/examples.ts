@@ -44,6 +44,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   group: ['millrace group describe readers', 'millrace group watch readers'],
   'group list': ['millrace group list', 'millrace group list --state Stable,Empty'],
   'group describe': ['millrace group describe readers', 'millrace group describe readers --members'],
+  'group history': ['millrace group history readers'],
   'group watch': ['millrace group watch readers --interval 5'],
   'group reset-offsets': [
     'millrace group reset-offsets readers --topic orders --to-earliest --dry-run',

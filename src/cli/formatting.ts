@@ -1,6 +1,7 @@
 // Turns the options of `millrace format` into a cluster's initial voters, feature levels and SCRAM credentials.
 import { loadSettings, type Settings, type SettingsSources } from '../config/settings.ts'
 import {
+  GROUP_FEATURE,
   METADATA_VERSION,
   registeredFeatures,
   TRANSACTION_FEATURE,
@@ -151,7 +152,7 @@ function featureRecords(
   const first = levels.get(METADATA) ?? METADATA_VERSION
   levels.delete(METADATA)
   if (!levels.has(TRANSACTION_FEATURE)) levels.set(TRANSACTION_FEATURE, TRANSACTION_VERSION)
-  if (!levels.has(ELR_FEATURE)) levels.set(ELR_FEATURE, 1)
+  for (const name of [ELR_FEATURE, GROUP_FEATURE]) if (!levels.has(name)) levels.set(name, 1)
   const others = [...levels].filter(([, level]) => level > 0).sort(([a], [b]) => (a < b ? -1 : 1))
   return [[METADATA, first] as const, ...others].map(([name, featureLevel]) => ({
     type: 'FeatureLevelRecord',

@@ -159,6 +159,11 @@ export class Client {
     return version
   }
 
+  /** @internal */
+  serves({ key }: ClientApi<never, unknown>): boolean {
+    return this.#served.has(key)
+  }
+
   /** @internal The levels of a feature that the node supports; null if it does not know the feature. */
   levelsOf(feature: string): { readonly min: number; readonly max: number } | null {
     const supported = this.#features.find(({ name }) => name === feature)

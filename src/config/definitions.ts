@@ -220,7 +220,42 @@ const KAFKA_DEFINITIONS = {
   'group.initial.rebalance.delay.ms': {
     documentation: 'How long the first rebalance of an empty group waits for more members.',
   },
-  'group.max.size': { documentation: 'The maximum number of members in a group.' },
+  'group.max.size': { documentation: 'The maximum number of members in a classic group.' },
+  'group.consumer.session.timeout.ms': {
+    documentation: 'A member of a consumer group (KIP-848) is removed if it sends no heartbeat for this long.',
+  },
+  'group.consumer.min.session.timeout.ms': { documentation: "The minimum of a group's `consumer.session.timeout.ms`." },
+  'group.consumer.max.session.timeout.ms': { documentation: "The maximum of a group's `consumer.session.timeout.ms`." },
+  'group.consumer.heartbeat.interval.ms': {
+    documentation: 'The heartbeat interval in a consumer group. During a rebalance it is shorter.',
+  },
+  'group.consumer.min.heartbeat.interval.ms': {
+    documentation: "The minimum of a group's `consumer.heartbeat.interval.ms`.",
+  },
+  'group.consumer.max.heartbeat.interval.ms': {
+    documentation: "The maximum of a group's `consumer.heartbeat.interval.ms`.",
+  },
+  'group.consumer.assignment.interval.ms': {
+    documentation: 'The least time between two target assignments of a consumer group.',
+  },
+  'group.consumer.min.assignment.interval.ms': {
+    documentation: "The minimum of a group's `consumer.assignment.interval.ms`.",
+  },
+  'group.consumer.max.assignment.interval.ms': {
+    documentation: "The maximum of a group's `consumer.assignment.interval.ms`.",
+  },
+  'group.consumer.max.size': { documentation: 'The maximum number of members in a consumer group.' },
+  'group.consumer.assignors': {
+    documentation:
+      'The assignors that members may choose, of `uniform` and `range`. The first is the default. A member that asks for a custom class is rejected.',
+  },
+  'group.consumer.migration.policy': {
+    documentation: 'Whether a classic group with members may become a consumer group, and back.',
+  },
+  'group.consumer.regex.refresh.interval.ms': {
+    documentation:
+      'How often a subscription by regular expression is checked against the ACLs again. New topics are found at once.',
+  },
   'offset.metadata.max.bytes': { documentation: 'The maximum size of the metadata of a committed offset.' },
   'offsets.retention.minutes': { documentation: 'How long the committed offsets of an empty group are retained.' },
   'offsets.retention.check.interval.ms': {

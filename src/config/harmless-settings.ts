@@ -63,7 +63,11 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: 'They apply to tiered storage, and tiered storage prevents startup.',
   },
   {
-    names: ['group.consumer.*', 'group.share.*', 'group.streams.*', 'group.coordinator.rebalance.protocols', 'share.*'],
+    names: ['group.coordinator.rebalance.protocols'],
+    reason: 'The feature `group.version` decides whether the consumer protocol is served.',
+  },
+  {
+    names: ['group.share.*', 'group.streams.*', 'share.*'],
     reason: 'They apply to group types that millrace does not support. The state of such groups is kept.',
   },
   {

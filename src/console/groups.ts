@@ -1,11 +1,13 @@
 // The console's group endpoints: a paged list with each group's lag, and the details of one group.
+
 import { unknownOf } from '../client/admin/brokers.ts'
 import type { Cluster } from '../client/admin/cluster.ts'
-import { describeGroup, listAllGroups } from '../client/admin/groups.ts'
+import { describeAt, describeGroup, historyOf, listAllGroups } from '../client/admin/groups.ts'
 import { nameOf, type TopicPartition } from '../client/admin/partitions.ts'
+import { pastRebalance } from '../client/admin/rebalances.ts'
 import { unknownLines } from '../client/admin/unknown-offsets.ts'
-import { describeGroups, offsetFetch } from '../client/apis.ts'
-import type { Client } from '../client/client.ts'
+import { offsetFetch } from '../client/apis.ts'
+import { type Client, RefusedError } from '../client/client.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { LATEST } from '../model/offset-marks.ts'
 import type { Link } from './broker-link.ts'
@@ -82,8 +84,7 @@ async function describeInto(
   coordinator: Client,
   groups: string[],
 ): Promise<void> {
-  const { groups: found } = await coordinator.request(describeGroups, { groups, includeAuthorizedOperations: false })
-  const members = new Map(found.map(({ groupId, members }) => [groupId, members.length]))
+  const members = new Map((await describeAt(coordinator, groups)).map(({ group, members }) => [group, members.length]))
   const fetched = await coordinator.request(offsetFetch, {
     groupId: '',
     topics: null,
@@ -102,6 +103,10 @@ async function describeInto(
 export async function groupOf({ cluster }: Link, query: Query): Promise<GroupResponse> {
   const { group, state, protocol, members, offsets, unknown } = await describeGroup(cluster, query.required('group'))
   const atMs = performance.now()
+  const history = await historyOf(cluster, group).catch((error) => {
+    if (error instanceof RefusedError) return null
+    throw error
+  })
   // A sum without some partitions would look like progress.
   const sumOf = (values: readonly (number | null)[]) =>
     unknown.length > 0 ? null : values.reduce<number>((sum, value) => sum + (value ?? 0), 0)
@@ -118,6 +123,7 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupRes
       partitions: assignment?.reduce((sum, { partitions }) => sum + partitions.length, 0) ?? null,
     })),
     memberCount: members.length,
+    rebalances: history?.map(pastRebalance).reverse() ?? null,
     offsets: offsets
       .map(({ topic, partition, currentOffset, logEndOffset, lag, member }) => ({
         ...{ topic, partition, currentOffset, logEndOffset },

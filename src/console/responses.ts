@@ -1,5 +1,7 @@
 // The JSON responses of the console's HTTP API. This file has only types, because the page is compiled without Node.
+
 import type { Status as ClusterStatus } from '../client/admin/health/report.ts'
+import type { PastRebalance } from '../client/admin/rebalances.ts'
 
 /** A key, value or header, possibly truncated. */
 export interface ShownBytes {
@@ -129,6 +131,8 @@ export interface GroupResponse {
     readonly partitions: number | null
   }[]
   readonly memberCount: number
+  /** The latest comes first. It is null if the coordinator keeps no history, as Apache Kafka's. */
+  readonly rebalances: readonly PastRebalance[] | null
   /** Unknown lags come first, then the largest. */
   readonly offsets: readonly {
     readonly topic: string

@@ -4,7 +4,13 @@ import { ELR_FEATURE } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { CommandOf } from './commands.ts'
 import { commonInSyncMin, isElrEnabled } from './eligible-replicas.ts'
-import { METADATA_VERSION, TRANSACTION_FEATURE, TRANSACTION_VERSION, VERSION_FEATURE } from './features.ts'
+import {
+  GROUP_FEATURE,
+  METADATA_VERSION,
+  TRANSACTION_FEATURE,
+  TRANSACTION_VERSION,
+  VERSION_FEATURE,
+} from './features.ts'
 import { fence } from './heartbeats.ts'
 import { isLeaderless, updatePartitions } from './partition-updates.ts'
 import { skipLostProducerIds } from './producer-ids.ts'
@@ -54,6 +60,7 @@ function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): 
   if (isUnformatted) {
     records.push({ type: 'FeatureLevelRecord', name: VERSION_FEATURE, featureLevel: METADATA_VERSION })
     records.push({ type: 'FeatureLevelRecord', name: TRANSACTION_FEATURE, featureLevel: TRANSACTION_VERSION })
+    records.push({ type: 'FeatureLevelRecord', name: GROUP_FEATURE, featureLevel: 1 })
   }
   records.push(...given)
   const isCluster = (state.settings.cluster ?? null) !== null

@@ -164,6 +164,16 @@ export interface Commands {
     }
     result: readonly { readonly name: string; readonly error: ApiError | null }[]
   }
+  'alter-group-configs': {
+    command: {
+      readonly groups: readonly ConfigChanges[]
+      /** The controller's `group.*` settings, which have the defaults and the bounds. */
+      readonly settings: Readonly<Record<string, number>>
+      readonly isWhole: boolean
+      readonly validateOnly: boolean
+    }
+    result: readonly { readonly name: string; readonly error: ApiError | null }[]
+  }
   'alter-broker-configs': {
     command: {
       /** Each is named by a broker's id, or by the empty name for all brokers. */

@@ -12,12 +12,13 @@
 import { assert } from '../lib/assert.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
-import { alterBrokerConfigs } from './alter-broker-configs.ts'
 import { alterPartition } from './alter-partition.ts'
-import { alterTopicConfigs } from './alter-topic-configs.ts'
 import { bootstrap } from './bootstrap.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import type { CommandOf, CommandType, ResultOf } from './commands.ts'
+import { alterBrokerConfigs } from './configs/alter-broker-configs.ts'
+import { alterGroupConfigs } from './configs/alter-group-configs.ts'
+import { alterTopicConfigs } from './configs/alter-topic-configs.ts'
 import { createPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
 import { deleteTopics } from './delete-topics.ts'
@@ -67,6 +68,7 @@ const handlers: {
   'create-partitions': createPartitions,
   'alter-topic-configs': alterTopicConfigs,
   'alter-broker-configs': alterBrokerConfigs,
+  'alter-group-configs': alterGroupConfigs,
   'allocate-producer-ids': allocateProducerIds,
   'update-features': updateFeatures,
   'elect-leaders': electLeaders,

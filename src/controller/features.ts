@@ -18,18 +18,22 @@ export const METADATA_VERSION_MAX = 30
 export const TRANSACTION_FEATURE = 'transaction.version'
 export const TRANSACTION_VERSION = 2
 
+/** Level 1 enables consumer groups (KIP-848). */
+export const GROUP_FEATURE = 'group.version'
+
 /** This node can finalize these features. Each protocol that has a feature adds it here once it is served. */
 export const supportedFeatures: readonly SupportedFeature[] = [
   { name: VERSION_FEATURE, minVersion: METADATA_VERSION, maxVersion: METADATA_VERSION_MAX },
   { name: TRANSACTION_FEATURE, minVersion: 0, maxVersion: TRANSACTION_VERSION },
   { name: ELR_FEATURE, minVersion: 0, maxVersion: 1 },
+  { name: GROUP_FEATURE, minVersion: 0, maxVersion: 1 },
 ]
 
 /**
  * These features enable kinds of groups that millrace's brokers do not serve, so the brokers do not register for them.
  * A controller only stores their levels, for brokers of Apache Kafka.
  */
-export const GROUP_FEATURES: readonly string[] = ['group.version', 'share.version', 'streams.version']
+export const GROUP_FEATURES: readonly string[] = ['share.version', 'streams.version']
 
 /** Clients are not told of these features. The values are their highest levels. */
 const keptFeatures: ReadonlyMap<string, number> = new Map(GROUP_FEATURES.map((name) => [name, 1]))

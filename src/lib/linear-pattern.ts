@@ -46,8 +46,9 @@ let last: { readonly text: string; readonly pattern: LinearPattern | null } | un
 let library: Library | undefined
 
 /** Returns null for an invalid pattern, or for one that is larger than any name needs. */
-export function linearPattern(text: string): LinearPattern | null {
-  const isSmall = text.length <= CHARACTERS_MAX && lengthWrittenOut(text) <= WRITTEN_OUT_MAX
+export function linearPattern(text: string, charactersMax = CHARACTERS_MAX): LinearPattern | null {
+  if (text.length > charactersMax) return null
+  const isSmall = lengthWrittenOut(text) <= WRITTEN_OUT_MAX
   if (last?.text !== text) last = { text, pattern: isSmall ? compile(text) : null }
   return last.pattern
 }

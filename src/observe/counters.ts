@@ -2,6 +2,7 @@
 // doubles, and the control thread's row is last.
 //
 // Each row has one writer. Readers see each number whole (an aligned 8-byte store), but a row is not a consistent snapshot.
+import { REBALANCE_CAUSES } from '../model/rebalance-causes.ts'
 
 export const COUNTER_NAMES = [
   'ticks',
@@ -74,6 +75,8 @@ export const COUNTER_NAMES = [
   /** The pauses that quotas have imposed, and their total length. */
   'throttledRequests',
   'throttledMs',
+  /** The completed rebalances of groups, by their first cause. */
+  ...REBALANCE_CAUSES.map((cause) => `rebalances:${cause}` as const),
 ] as const
 
 export type CounterName = (typeof COUNTER_NAMES)[number]

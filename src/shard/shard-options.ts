@@ -3,6 +3,7 @@
 import type { Arena, ArenaView } from '../memory/arena.ts'
 import type { Native } from '../native/contract.ts'
 import type { IsrChange } from '../replication/isr-tracker.ts'
+import type { Authorizer } from '../security/authorizer.ts'
 import type { OffsetChange, PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../storage/disk/shard-directory.ts'
 import type { UpkeepSetup } from '../upkeep/upkeep.ts'
@@ -24,6 +25,8 @@ export interface ShardOptions extends UpkeepSetup {
   hasOnlyRings?: boolean
   /** The connections to other brokers. If omitted, the shard follows no partition. */
   links?: BrokerLinks
+  /** Decides which topics a regular expression of a consumer group may match. If omitted, all. */
+  authorizer?: Authorizer
   /** The number of starts of this data directory. */
   runEpoch: number
   directory: string

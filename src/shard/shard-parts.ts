@@ -247,6 +247,7 @@ export abstract class ShardParts {
     const trustedMs = () => upkeep.trustedMs()
     const groups = new GroupCoordinators({
       ...common,
+      authorizer: options.authorizer,
       trustedMs,
       verifyTransaction: (route, producer) => this.produces.verifyTransaction(route, producer),
     })

@@ -104,6 +104,11 @@ export class Reader {
     return getInt64(this.view, this.take(8))
   }
 
+  readExactInt64(): string {
+    const at = this.take(8)
+    return [at, at + 4].map((half) => this.view.getUint32(half).toString(16).padStart(8, '0')).join('')
+  }
+
   readFloat64(): number {
     return this.view.getFloat64(this.take(8))
   }

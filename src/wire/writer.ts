@@ -145,6 +145,12 @@ export class Writer {
     setInt64(this.view, at, value)
   }
 
+  writeExactInt64(value: string): void {
+    const at = this.reserve(8)
+    this.view.setUint32(at, Number.parseInt(value.slice(0, 8), 16))
+    this.view.setUint32(at + 4, Number.parseInt(value.slice(8), 16))
+  }
+
   writeFloat64(value: number): void {
     const at = this.reserve(8)
     this.view.setFloat64(at, value)

@@ -121,16 +121,19 @@ test('a topic config that is stored as typed is returned in canonical form', asy
   expect(config('cleanup.policy').value).toBe('compact,delete')
 })
 
-test('groups and client metrics subscriptions have no configs, but need a name', async () => {
+test('client metrics subscriptions have no configs, but need a name, as groups do', async () => {
   const context = await controlContext({ image, brokerConfigs })
-  for (const resourceType of [16, 32]) {
-    const requested = send(['some', ''].map((resourceName) => ({ resourceType, resourceName })))
-    const { results } = await call(4, requested, context)
-    expect(results.map(({ errorCode, configs }) => [errorCode, configs])).toEqual([
-      [0, []],
-      [ErrorCode.InvalidRequest, []],
-    ])
-  }
+  const resources = [
+    { resourceType: 16, resourceName: 'some' },
+    { resourceType: 16, resourceName: '' },
+    { resourceType: 32, resourceName: '' },
+  ]
+  const { results } = await call(4, send(resources), context)
+  expect(results.map(({ errorCode, configs }) => [errorCode, configs])).toEqual([
+    [0, []],
+    [ErrorCode.InvalidRequest, []],
+    [ErrorCode.InvalidRequest, []],
+  ])
 })
 
 test('synonyms and documentation are included only on request', async () => {

@@ -19,9 +19,9 @@ test('kraft.version is upgraded together with the other features, or none is', a
       return { feature, maxVersionLevel, allowDowngrade: false, upgradeType: 1 }
     })
     const { errorCode } = await update(1, { timeoutMs: 1000, featureUpdates, validateOnly }, context)
-    return [errorCode, context.image.features.get('group.version') ?? 0]
+    return [errorCode, context.image.features.get('eligible.leader.replicas.version') ?? 0]
   }
-  const both = { 'kraft.version': 1, 'group.version': 1 }
+  const both = { 'kraft.version': 1, 'eligible.leader.replicas.version': 1 }
   expect(await raise(false, { ...both, 'unheard.of': 1 })).toEqual([ErrorCode.InvalidUpdateVersion, 0])
   expect(trials).toEqual([])
   expect(await raise(true, both)).toEqual([ErrorCode.None, 0])

@@ -19,6 +19,7 @@ const {
 
 const image = imageOf(
   brokerRecord(1),
+  { type: 'FeatureLevelRecord', name: 'group.version', featureLevel: 1 },
   topicRecord('orders', 7),
   partitionRecord(7, 0),
   topicRecord('__consumer_offsets', 8),
@@ -228,6 +229,8 @@ const cases: Record<number, [request: object, checks: string[], response: object
     ['Alter Cluster kafka-cluster'],
     { results: [denied(CLUSTER)] },
   ],
+  68: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  69: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
   74: [{ resourceTypes: [] }, ['DescribeConfigs Cluster kafka-cluster'], { ...denied(CLUSTER), configResources: [] }],
   75: [
     { topics: [{ name: 'orders' }], responsePartitionLimit: 10, cursor: null },

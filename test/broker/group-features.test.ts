@@ -17,13 +17,14 @@ const kafka = {}
 const lowerAll = (play: ClusterPlay) => setLevels(play, 0, 'safe-downgrade')
 
 function setLevels(play: ClusterPlay, level: number, direction: 'upgrade' | 'safe-downgrade') {
-  const updates = ['group', 'share', 'streams'].map((kind) => ({ name: `${kind}.version`, level, direction }))
+  const updates = ['share', 'streams'].map((kind) => ({ name: `${kind}.version`, level, direction }))
   return play.do('update-features', { updates, validateOnly: false, voterIds: [] }).result.error
 }
 
 test('a broker registers only for the features that it serves', () => {
   expect(millrace.features.map(({ name }) => name).sort()).toEqual([
     'eligible.leader.replicas.version',
+    'group.version',
     'kraft.version',
     'metadata.version',
     'transaction.version',
@@ -46,7 +47,7 @@ test('an upgraded broker keeps the levels of its earlier release until they are 
   const play = new ClusterPlay()
   expect([play.register(1, earlier).error, play.register(2, millrace).error]).toEqual([null, null])
   const namesOf = (id: number) => inheritedFeatures(play.committed, id).map(({ name }) => name)
-  expect([1, 2, 3].map(namesOf)).toEqual([['group.version', 'share.version', 'streams.version'], [], []])
+  expect([1, 2, 3].map(namesOf)).toEqual([['share.version', 'streams.version'], [], []])
   lowerAll(play)
   expect(namesOf(1)).toEqual([])
 })
@@ -55,7 +56,7 @@ test('a broker that replaces an Apache Kafka broker inherits nothing, and the er
   const play = new ClusterPlay().join(1)
   expect(inheritedFeatures(play.committed, 1)).toEqual([])
   expect(groupFeaturesAdvice(play.committed, millrace.features)).toMatch(
-    /has group.version=1, share.version=1, streams.version=1, .* downgrade --feature group.version=0 --feature share/,
+    /has share.version=1, streams.version=1, .* downgrade --feature share/,
   )
   lowerAll(play)
   expect(groupFeaturesAdvice(play.committed, millrace.features)).toBeNull()

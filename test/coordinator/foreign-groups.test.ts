@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Bench, bytes, SETTINGS } from './harness.ts'
 
-const KEYS = { consumer: 3, share: 11, streams: 17 }
+const KEYS = { share: 11, streams: 17 }
 const LONG_MS = 10 * SETTINGS.offsetsRetentionMs
 
 /** Logs the record that makes the group `g`, with epoch 1, or its tombstone. */
@@ -12,7 +12,7 @@ function logGroup(bench: Bench, kind: keyof typeof KEYS, exists = true): void {
   bench.restart()
 }
 
-test.each(['consumer', 'share', 'streams'] as const)('a %s group is neither expired nor deleted', (kind) => {
+test.each(['share', 'streams'] as const)('a %s group is neither expired nor deleted', (kind) => {
   const bench = new Bench()
   bench.commit({ 0: 5 })
   logGroup(bench, kind)
@@ -26,9 +26,9 @@ test.each(['consumer', 'share', 'streams'] as const)('a %s group is neither expi
   expect([bench.committed(0), bench.memory.heldBytes]).toEqual([-1, 0])
 })
 
-test('classic consumers resume from the offsets of a consumer group, which then becomes classic', () => {
+test('classic consumers resume from the offsets of a streams group, which then becomes classic', () => {
   const bench = new Bench()
-  logGroup(bench, 'consumer')
+  logGroup(bench, 'streams')
   bench.commit({ 0: 5 })
   const member = bench.stable()
   expect(bench.committed(0)).toBe(5)

@@ -7,6 +7,7 @@ import { CoordinatorMemory } from '../../src/coordinator/memory.ts'
 import { type GroupMetadataValue, readGroupMetadataValue } from '../../src/wire/generated/group-records.ts'
 import { callerNamed } from '../model/callers.ts'
 import { readerOf } from '../wire/support/messages.ts'
+import { CONSUMER_SETTINGS, surroundings } from './topics.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: tests inspect responses field by field
 export type Response = any
@@ -20,6 +21,7 @@ export const SETTINGS: GroupSettings = {
   offsetMetadataMaxBytes: 10,
   offsetsRetentionMs: 100_000,
   offsetsRetentionCheckIntervalMs: 10_000,
+  consumerGroup: () => CONSUMER_SETTINGS,
 }
 
 export const ORDERS = 'ordersAAAAAAAAAAAAAAAA'
@@ -55,6 +57,7 @@ export class Bench {
   jumpMs = 0
   readonly log: LoggedRecord[] = []
   readonly topicIds = new Map([['orders', ORDERS]])
+  readonly partitionCounts = new Map<string, number>()
   /** Appends wait for `settle`. */
   holds = false
   readonly #settings: GroupSettings
@@ -74,16 +77,12 @@ export class Bench {
 
   /** Starts a new machine from the log. */
   restart(): void {
-    const topics = {
-      idOf: (name: string) => this.topicIds.get(name),
-      nameOf: (id: string) => [...this.topicIds].find(([, own]) => own === id)?.[0],
-    }
     const newMemberId = (prefix: string): string => `${prefix}-${++this.#members}`
     this.#held = []
     this.memory = new CoordinatorMemory(this.#groupBytesMax)
     this.#machine = new GroupMachine({
       settings: this.#settings,
-      topics,
+      ...surroundings(this.topicIds, this.partitionCounts),
       memory: this.memory.part(),
       newMemberId,
       trustedMs: () => this.#wallMs - this.jumpMs,
@@ -147,6 +146,12 @@ export class Bench {
 
   get heldCount(): number {
     return this.#held.length
+  }
+
+  /** Settles the oldest held append with a timeout. Its records are in the log all the same. */
+  timeOut(): void {
+    this.log.push(...this.#held[0]!.records)
+    this.settle(7)
   }
 
   /** Returns the committed offsets as the metrics see them. */

@@ -5,6 +5,7 @@ import { GroupMachine } from '../../src/coordinator/groups/group-machine.ts'
 import { CoordinatorMemory } from '../../src/coordinator/memory.ts'
 import { callerNamed } from '../model/callers.ts'
 import { bytes, SETTINGS } from './harness.ts'
+import { surroundings } from './topics.ts'
 
 const MEMBERS = 10_000
 const ROUNDS = 20
@@ -15,7 +16,7 @@ test('heartbeats of 10,000 members move no timer and get one response each', () 
   const joined = new Map<number, string>()
   const machine = new GroupMachine({
     settings: { ...SETTINGS, groupMaxSize: MEMBERS },
-    topics: { idOf: () => undefined, nameOf: () => undefined },
+    ...surroundings(new Map()),
     memory: new CoordinatorMemory(Number.POSITIVE_INFINITY),
     newMemberId: (prefix) => `${prefix}-${++members}`,
   })

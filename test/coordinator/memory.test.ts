@@ -1,6 +1,7 @@
 // Groups account for their memory, and new state is rejected at the limit.
 import { expect, test } from 'vitest'
 import { subscribedTopicsOf } from '../../src/coordinator/groups/classic/consumer-protocol.ts'
+import { rebalanceBytes } from '../../src/coordinator/groups/history.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Random } from '../kit/random.ts'
 import { Bench, bytes, subscription } from './harness.ts'
@@ -155,7 +156,7 @@ test('an OffsetFetch for a million partitions is rejected', () => {
   expect(response.groups).toEqual([{ groupId: 'g', topics: [], errorCode: ErrorCode.InvalidRequest }])
 })
 
-test('a group’s memory returns to its earlier size after members and offsets have come and gone', () => {
+test('a group’s memory returns to its earlier size after members and offsets have come and gone, but for its history', () => {
   const bench = new Bench()
   const options = { sessionMs: 60_000, protocols: { range: subscription('payments') } }
   const stays = bench.stable(options)
@@ -181,7 +182,8 @@ test('a group’s memory returns to its earlier size after members and offsets h
   expect(bench.describe().groupState).toBe('Stable')
   bench.request(47, 0, { groupId: 'g', topics: [{ name: 'orders', partitions: [{ partitionIndex: 1 }] }] })
   expect(bench.committed(1)).toBe(-1)
-  expect(bench.memory.heldBytes).toBe(heldBytes)
+  const { history } = bench.request(69, 1, { groupIds: ['g'], onlyHistory: true }).groups[0]
+  expect(bench.memory.heldBytes).toBe(heldBytes + rebalanceBytes(history[1]) + rebalanceBytes(history[2]))
 })
 
 test.each([1, 2, 3, 4, 5])('no memory is held once all groups are gone: seed %d', (seed) => {

@@ -154,6 +154,14 @@ const groups = [
   of('DescribeGroups', 'Describe Group', ({ name }) => ({ groups: [name], includeAuthorizedOperations: true })),
   of('ListGroups', 'Describe Group', () => ({})),
   of('ListGroups', 'Describe Cluster', () => ({}), { variant: 'by the cluster' }),
+  of('ConsumerGroupHeartbeat', 'Read Group, Describe Topic', ({ name }) => ({
+    groupId: name,
+    memberId: 'm',
+    rebalanceTimeoutMs: timeoutMs,
+    subscribedTopicNames: [name],
+    topicPartitions: [],
+  })),
+  of('ConsumerGroupDescribe', 'Describe Group', ({ name }) => ({ groupIds: [name] })),
   of('DeleteGroups', 'Delete Group', ({ name }) => ({ groupsNames: [name] })),
 ]
 

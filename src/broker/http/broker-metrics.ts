@@ -8,6 +8,7 @@ import type { Calls } from '../../lib/thread-calls.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { errorName } from '../../model/error-codes.ts'
+import { REBALANCE_CAUSES } from '../../model/rebalance-causes.ts'
 import type { CounterName, Counters } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
 import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../../observe/histograms.ts'
@@ -204,6 +205,14 @@ export class BrokerMetrics {
       snapshots.map((each, shard) => ({ labels: { shard }, value: each[counted] }))
     return [
       ...COUNTED.map(([counted, name, help]) => counter(name, help, samplesOf(counted))),
+      counter(
+        'group_rebalances_total',
+        'Completed rebalances of the groups that this broker coordinates, by their first cause.',
+        REBALANCE_CAUSES.map((cause) => ({
+          labels: { cause },
+          value: snapshots.reduce((sum, each) => sum + each[`rebalances:${cause}`], 0),
+        })),
+      ),
       gauge(
         'journal_size_bytes',
         "Size of the journal's files, which grows under load.",

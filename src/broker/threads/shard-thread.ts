@@ -28,6 +28,7 @@ import { unpackMetadata } from '../../raft/packed-metadata.ts'
 import { BackgroundPool } from '../../shard/background-pool.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { Shard } from '../../shard/shard.ts'
+import { consumerGroupHeartbeatApi } from '../../wire/generated/68-consumer-group-heartbeat.ts'
 import { threadSecurity } from '../security/thread-security.ts'
 import { cleanOnOtherThread } from './cleaning-port.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
@@ -126,6 +127,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     beginsTogether: data.beginsTogether,
     hasOnlyRings: ownsThread && data.listenerNames.length === 0,
     links: loop.links,
+    authorizer: gate.authorizerOf(consumerGroupHeartbeatApi.key),
     runEpoch: data.runEpoch,
     directory: data.directory,
     isOnlyMemory: isOnlyMemory(data.directory),

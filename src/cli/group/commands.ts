@@ -22,6 +22,7 @@ import {
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
 import { describeGroupsOf } from './describe.ts'
+import { showHistory } from './history.ts'
 import { watchGroups } from './watch.ts'
 
 const INTERVAL_SECONDS = 2
@@ -65,6 +66,11 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
     .option('-o, --offsets', 'show committed offsets and lag (the default)')
     .action((groups: string[], options: DescribeOptions) =>
       runInView(options, terminal, (cluster) => describeGroupsOf(cluster, groups, options)),
+    )
+  remote(group.command('history').description('Show the last rebalances of a group, and who caused each.'))
+    .argument('<group>')
+    .action((groupId: string, options: RemoteOptions) =>
+      runInView(options, terminal, (cluster) => showHistory(cluster, groupId)),
     )
   bootstrapped(group.command('watch').description('Watch the consumer lag of groups until Ctrl-C.'))
     .argument('<groups...>')

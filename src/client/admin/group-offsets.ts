@@ -26,7 +26,7 @@ export async function resetOffsets(
   isDryRun: boolean,
 ) {
   const coordinator = await cluster.coordinatorOf(groupId)
-  const { groupState: state, errorCode } = await describeAt(coordinator, groupId)
+  const { state, errorCode } = (await describeAt(coordinator, [groupId]))[0]!
   // A group that does not exist is created by its first commit.
   if (errorCode !== ErrorCode.GroupIdNotFound) throwIfGroupError(errorCode)
   if (state !== 'Empty' && state !== 'Dead') {

@@ -5,8 +5,13 @@ import { OFFSETS_TOPIC } from '../../model/ids.ts'
 import { LATEST } from '../../model/offset-marks.ts'
 import type { DescribedGroup, DescribedGroupMember } from '../../wire/generated/15-describe-groups.ts'
 import type { ListedGroup } from '../../wire/generated/16-list-groups.ts'
+import {
+  consumerGroupDescribeApi,
+  type DescribedConsumerGroup,
+  type Rebalance,
+} from '../../wire/generated/69-consumer-group-describe.ts'
 import { describeGroups, listGroups, offsetFetch } from '../apis.ts'
-import { type Client, throwIfError } from '../client.ts'
+import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
 import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
 import { configsOf } from './configs.ts'
@@ -64,11 +69,11 @@ export async function listAllGroups(cluster: Cluster, statesFilter: string[] = [
 /** Throws a `RefusedError`, also if the group does not exist. */
 export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
   const { group, committed } = await cluster.callGroupCoordinator(groupId, async (coordinator) => {
-    const group = await describeAt(coordinator, groupId)
-    throwIfGroupError(group.groupState === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
+    const group = (await describeAt(coordinator, [groupId]))[0]!
+    throwIfGroupError(group.state === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
     return { group, committed: await committedOffsetsAt(coordinator, groupId) }
   })
-  const members = group.members.map((member) => memberOf(group, member))
+  const { state, protocolType, protocol, members } = group
   const owners = new Map(
     members.flatMap((member) =>
       (member.assignment ?? []).flatMap(({ topic, partitions }) =>
@@ -84,9 +89,9 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
   const held = await cluster.callGroupCoordinator(groupId, (broker) => topicsWithHold(broker, groupId, topics))
   return {
     group: groupId,
-    state: group.groupState,
-    protocolType: group.protocolType,
-    protocol: group.protocolData,
+    state,
+    protocolType,
+    protocol,
     members,
     unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
     offsets: ends.map((end) => {
@@ -123,12 +128,34 @@ async function topicsWithHold(client: Client, groupId: string, topics: ReadonlyS
   return new Set(held.map(({ resourceName }) => resourceName))
 }
 
-export async function describeAt(coordinator: Client, groupId: string): Promise<DescribedGroup> {
-  const { groups } = await coordinator.request(describeGroups, {
-    groups: [groupId],
-    includeAuthorizedOperations: false,
+/** A group of either kind. In a consumer group, `protocol` is the assignor. */
+export type DescribedMembers = Pick<GroupDescription, 'group' | 'state' | 'protocolType' | 'protocol' | 'members'> & {
+  readonly errorCode: number
+}
+
+/** Describes groups of one coordinator. DescribeGroups calls a consumer group (KIP-848) dead, so such groups are asked for again. */
+export async function describeAt(coordinator: Client, groupIds: string[]): Promise<DescribedMembers[]> {
+  const { groups } = await coordinator.request(describeGroups, { groups: groupIds, includeAuthorizedOperations: false })
+  const others = groups.filter(({ groupState }) => groupState === DEAD).map(({ groupId }) => groupId)
+  const request = { groupIds: others, includeAuthorizedOperations: false, onlyHistory: false }
+  const mayExist = others.length > 0 && coordinator.serves(consumerGroupDescribeApi)
+  const consumerGroups = mayExist ? (await coordinator.request(consumerGroupDescribeApi, request)).groups : []
+  const isFound = ({ errorCode }: DescribedConsumerGroup) =>
+    errorCode !== ErrorCode.GroupIdNotFound && errorCode !== ErrorCode.UnsupportedVersion
+  const found = new Map(consumerGroups.filter(isFound).map((group) => [group.groupId, ofConsumerGroup(group)]))
+  return groups.map((group) => found.get(group.groupId) ?? ofClassicGroup(group))
+}
+
+/** Resolves to the group's last rebalances, oldest first. Throws a `RefusedError`, also if the coordinator keeps no history. */
+export function historyOf(cluster: Cluster, groupId: string): Promise<Rebalance[]> {
+  return cluster.callGroupCoordinator(groupId, async (coordinator) => {
+    const request = { groupIds: [groupId], includeAuthorizedOperations: false, onlyHistory: true }
+    const { errorCode, history } = (await coordinator.request(consumerGroupDescribeApi, request)).groups[0]!
+    throwIfGroupError(errorCode)
+    if (history === null)
+      throw new RefusedError(ErrorCode.UnsupportedVersion, "the group's coordinator keeps no history")
+    return history
   })
-  return groups[0]!
 }
 
 /** Resolves to the group's committed offsets in all topics. Throws a `RefusedError`. */
@@ -156,4 +183,32 @@ function memberOf({ protocolType }: DescribedGroup, member: DescribedGroupMember
   const { memberId, groupInstanceId, clientHost, clientId, memberAssignment } = member
   const assignment = protocolType === CONSUMER ? assignedTopicsOf(memberAssignment) : null
   return { memberId, instanceId: groupInstanceId, host: clientHost, clientId, assignment }
+}
+
+function ofClassicGroup(described: DescribedGroup): DescribedMembers {
+  const { errorCode, groupId: group, groupState: state, protocolType, protocolData: protocol } = described
+  return {
+    errorCode,
+    group,
+    state,
+    protocolType,
+    protocol,
+    members: described.members.map((member) => memberOf(described, member)),
+  }
+}
+
+function ofConsumerGroup({
+  errorCode,
+  groupId,
+  groupState,
+  assignorName,
+  members,
+}: DescribedConsumerGroup): DescribedMembers {
+  return {
+    ...{ errorCode, group: groupId, state: groupState, protocolType: CONSUMER, protocol: assignorName },
+    members: members.map(({ memberId, instanceId, clientHost, clientId, assignment }) => ({
+      ...{ memberId, instanceId, host: clientHost, clientId },
+      assignment: assignment.topicPartitions.map(({ topicName, partitions }) => ({ topic: topicName, partitions })),
+    })),
+  }
 }

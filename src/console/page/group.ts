@@ -1,4 +1,4 @@
-// The view of one group: its consumer lag over time, its committed offsets, and its members.
+// The view of one group: its consumer lag over time, its committed offsets, its members, and its rebalances.
 import type { GroupResponse } from '../responses.ts'
 import { get, isDenied } from './api.ts'
 import { resetOffsets } from './changes.ts'
@@ -23,6 +23,7 @@ export function showGroup(context: ViewContext): void {
   const [lag, rates] = [new Plot(), new Plot()]
   const offsets = element('section')
   const members = element('section')
+  const rebalances = element('section')
   const reset = button('Reset offsets', () => resetOffsets(name, topicsOf(samples)), { hidden: !access.mayChange })
   fill(
     main,
@@ -33,10 +34,11 @@ export function showGroup(context: ViewContext): void {
     element('div', { class: 'plots' }, lag.element, rates.element),
     offsets,
     members,
+    rebalances,
   )
   keepPolling(context, POLL_MS, async () => {
     const group = await get<GroupResponse>('group', { group: name }, signal).catch((error) => {
-      if (isDenied(error)) for (const part of [state, offsets, members]) fill(part)
+      if (isDenied(error)) for (const part of [state, offsets, members, rebalances]) fill(part)
       else fill(state, element('p', { class: 'ill' }, 'The lag is unknown. The values below are out of date.'))
       throw error
     })
@@ -59,6 +61,7 @@ export function showGroup(context: ViewContext): void {
     })
     drawOffsets(offsets, group)
     drawMembers(members, group)
+    drawRebalances(rebalances, group)
   })
 }
 
@@ -121,6 +124,43 @@ function drawMembers(section: HTMLElement, { members, memberCount }: GroupRespon
             { title: 'Member ID', isMinor: true, cell: ({ memberId }) => memberId },
           ],
           members,
+        ),
+  )
+}
+
+function drawRebalances(section: HTMLElement, { rebalances }: GroupResponse): void {
+  type Member = NonNullable<typeof rebalances>[number]['member']
+  const nameOf = (member: Member) =>
+    member === null ? NONE : `${member.instanceId ?? member.clientId} at ${member.host}`
+  const none =
+    rebalances === null
+      ? "The group's coordinator keeps no history."
+      : 'The group has not rebalanced since its coordinator took it over.'
+  fill(
+    section,
+    element('h2', {}, 'Rebalances'),
+    rebalances === null || rebalances.length === 0
+      ? element('p', { class: 'quiet' }, none)
+      : table(
+          'Rebalances',
+          [
+            { title: 'Started', cell: ({ startedAt }) => startedAt },
+            { title: 'Member', cell: ({ member }) => nameOf(member) },
+            { title: 'Cause', cell: ({ reason }) => reason },
+            {
+              title: 'Milliseconds',
+              isNumber: true,
+              cell: ({ epoch, durationMs }) => (epoch === null ? 'in progress' : count(durationMs)),
+            },
+            {
+              title: 'Partitions moved',
+              isNumber: true,
+              isMinor: true,
+              cell: ({ movedPartitions }) => count(movedPartitions, UNKNOWN),
+            },
+            { title: 'Slowest member', isMinor: true, cell: ({ slowestMember }) => nameOf(slowestMember) },
+          ],
+          rebalances,
         ),
   )
 }

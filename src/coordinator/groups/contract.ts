@@ -1,5 +1,7 @@
 // The events, effects and options of the group machine, beyond those in ../contract.ts.
+import type { Caller } from '../../model/caller.ts'
 import type { Uuid } from '../../model/uuid.ts'
+import type { Rebalance } from '../../wire/generated/69-consumer-group-describe.ts'
 import type { CoordinatorEffects, CoordinatorEvent, Marker, Token } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
 
@@ -23,10 +25,24 @@ export interface GroupEffects extends CoordinatorEffects {
   appendMarker(ticket: number, marker: ReceivedMarker): void
 }
 
+/** The hash of no topics. A hash is 16 hexadecimal digits. */
+export const EMPTY_HASH = '0000000000000000'
+
+export interface TopicShape {
+  readonly id: Uuid
+  readonly partitionCount: number
+}
+
 /** Looks up topics in this thread's metadata image. */
-export interface TopicNames {
+export interface GroupTopics {
   idOf(name: string): Uuid | undefined
   nameOf(id: Uuid): string | undefined
+  shapeOf(name: string): TopicShape | undefined
+  /** The iteration may outlast changes of the metadata. */
+  names(): Iterable<string>
+  /** Hashes those of the topics that exist, as Apache Kafka does. A group's epoch rises when its hash changes. */
+  hashOf(names: Iterable<string>): string
+  mayDescribe(caller: Caller, name: string): boolean
 }
 
 export type VisitCommitted = (groupId: string, topic: string, partition: number, offset: number) => void
@@ -42,16 +58,33 @@ export interface GroupSettings {
   readonly offsetMetadataMaxBytes: number
   readonly offsetsRetentionMs: number
   readonly offsetsRetentionCheckIntervalMs: number
+  consumerGroup(groupId: string): ConsumerGroupSettings
+}
+
+/** The settings `group.consumer.*`, with the group's own configs applied. */
+export interface ConsumerGroupSettings {
+  readonly sessionTimeoutMs: number
+  readonly heartbeatIntervalMs: number
+  readonly assignmentIntervalMs: number
+  readonly regexRefreshMs: number
+  readonly maxSize: number
+  /** The first is the default. */
+  readonly assignors: readonly string[]
+  readonly allowsUpgrade: boolean
+  readonly allowsDowngrade: boolean
 }
 
 export interface GroupMachineOptions {
   readonly settings: GroupSettings
-  readonly topics: TopicNames
+  readonly topics: GroupTopics
+  /** The shard's machines share it: see consumer/pace.ts. */
+  readonly pace: { quickMs(usualMs: number, nowMs: number): number }
   readonly memory: CoordinatorMemory
   /** Returns a unique member id: the client id or instance id unless that is long, a dash, and a random suffix. */
   readonly newMemberId: (prefix: string) => string
   /** Logs an event for operators, such as a rebalance or an expired session. */
   readonly log?: (message: string) => void
+  readonly onRebalanced?: (groupId: string, rebalance: Rebalance) => void
   /** Returns the time that offsets expire by. The default is the wall clock, which may jump. */
   readonly trustedMs?: () => number
 }

@@ -1,4 +1,4 @@
-// DescribeGroups and ListGroups.
+// DescribeGroups, ConsumerGroupDescribe and ListGroups. Each API that describes knows only its own kind of group.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type {
@@ -7,50 +7,75 @@ import type {
   DescribeGroupsResponse,
 } from '../../wire/generated/15-describe-groups.ts'
 import type { ListGroupsRequest, ListGroupsResponse } from '../../wire/generated/16-list-groups.ts'
+import type {
+  ConsumerGroupDescribeRequest,
+  ConsumerGroupDescribeResponse,
+} from '../../wire/generated/69-consumer-group-describe.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
-import type { Group } from './classic/group.ts'
+import type { ClassicGroup } from './classic/group.ts'
 import { NO_ASSIGNMENT } from './classic/member.ts'
+import { describeConsumerGroup, undescribed } from './consumer/descriptions.ts'
+import type { GroupMachineOptions } from './contract.ts'
 import type { Groups } from './groups.ts'
 
 const GROUP_ID_NOT_FOUND_FROM = 6
 const NO_AUTHORIZED_OPERATIONS = -2147483648
-const GROUP_TYPE = 'classic'
 /** An error message shortens the group id, because the id alone may already be as long as a string can be. */
 const SHOWN_ID_CHARACTERS_MAX = 256
 
 export class Descriptions {
   readonly #turn: Turn
   readonly #groups: Groups
+  readonly #options: GroupMachineOptions
 
-  constructor(turn: Turn, groups: Groups) {
+  constructor(turn: Turn, groups: Groups, options: GroupMachineOptions) {
+    this.#options = options
     this.#turn = turn
     this.#groups = groups
   }
 
   onDescribe({ token, apiVersion, request }: RequestEvent<DescribeGroupsRequest, DescribeGroupsResponse>): void {
     const groups = request.groups.map((id) => {
-      const group = this.#groups.find(id)
+      const group = this.#groups.findClassic(id)
       return group ? described(group) : notFound(id, apiVersion)
     })
     this.#turn.respond(token, { groups })
   }
 
+  onDescribeConsumer({
+    token,
+    request,
+  }: RequestEvent<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>): void {
+    const groups = request.groupIds.map((id) => {
+      const [group, consumers] = [this.#groups.find(id), this.#groups.findConsumer(id)]
+      if (request.onlyHistory && group)
+        return { ...undescribed(id, ErrorCode.None, null), history: group.home.history.all(this.#turn.nowMs) }
+      if (consumers) return describeConsumerGroup(consumers, this.#options)
+      return undescribed(
+        id,
+        ErrorCode.GroupIdNotFound,
+        `Group ${id.slice(0, SHOWN_ID_CHARACTERS_MAX)} ${group ? 'is not a consumer group' : 'not found'}.`,
+      )
+    })
+    this.#turn.respond(token, { groups })
+  }
+
   onList({ token, request }: RequestEvent<ListGroupsRequest, ListGroupsResponse>): void {
-    const { statesFilter, typesFilter } = request
-    const states = new Set(statesFilter.map((state) => state.trim().toLowerCase()))
-    const isTypeListed =
-      typesFilter.length === 0 || typesFilter.some((type) => type.trim().toLowerCase() === GROUP_TYPE)
+    const [hasState, hasType] = [request.statesFilter, request.typesFilter].map((filter) => {
+      const wanted = new Set(filter.map((each) => each.trim().toLowerCase()))
+      return (value: string) => wanted.size === 0 || wanted.has(value.toLowerCase())
+    })
     const groups = []
-    for (const { id, protocolType, state } of isTypeListed ? this.#groups.all() : [])
-      if (states.size === 0 || states.has(state.toLowerCase()))
-        groups.push({ groupId: id, protocolType: protocolType ?? '', groupState: state, groupType: GROUP_TYPE })
+    for (const { id, protocolType, state, kind } of this.#groups.all())
+      if (hasState!(state) && hasType!(kind))
+        groups.push({ groupId: id, protocolType: protocolType ?? '', groupState: state, groupType: kind })
     this.#turn.respond(token, { errorCode: ErrorCode.None, groups })
   }
 }
 
 /** Member metadata is returned only for a stable group, whose selected protocol says which metadata applies. */
-function described(group: Group): DescribedGroup {
+function described(group: ClassicGroup): DescribedGroup {
   const isStable = group.state === 'Stable'
   return {
     ...notFound(group.id, 0),

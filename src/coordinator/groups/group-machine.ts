@@ -1,6 +1,7 @@
 // The group coordinator's state machine for one partition of __consumer_offsets. Pure: see ../contract.ts. This file only dispatches:
 //
 //   classic/: joins.ts → rebalance.ts → syncs.ts → heartbeats.ts   a generation of a classic group
+//   consumer/: heartbeats.ts → edit.ts → membership.ts             a heartbeat in a consumer group (KIP-848)
 //   offset-commits.ts, offset-fetches.ts, removals.ts              committed offsets and their removal
 //   transactional-commits.ts                                       offsets that wait for a transaction's marker
 //
@@ -18,19 +19,28 @@ import { listGroupsCodec } from '../../wire/generated/16-list-groups.ts'
 import { txnOffsetCommitCodec } from '../../wire/generated/28-txn-offset-commit.ts'
 import { deleteGroupsCodec } from '../../wire/generated/42-delete-groups.ts'
 import { offsetDeleteCodec } from '../../wire/generated/47-offset-delete.ts'
-import type { GroupMetadataValue } from '../../wire/generated/group-records.ts'
-import type { CoordinatorMachine } from '../contract.ts'
+import { consumerGroupHeartbeatCodec } from '../../wire/generated/68-consumer-group-heartbeat.ts'
+import { consumerGroupDescribeCodec } from '../../wire/generated/69-consumer-group-describe.ts'
+import type { CoordinatorMachine, MetadataEvent, RequestEvent } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
 import { Heartbeats } from './classic/heartbeats.ts'
 import { Joins } from './classic/joins.ts'
 import { Rebalances } from './classic/rebalance.ts'
 import { Syncs } from './classic/syncs.ts'
+import { ClassicMembers } from './consumer/classic-members.ts'
+import { Conversions } from './consumer/conversions.ts'
+import { ConsumerGroup } from './consumer/group.ts'
+import { ConsumerHeartbeats } from './consumer/heartbeats.ts'
+import { Membership } from './consumer/membership.ts'
+import { Regexes } from './consumer/regexes.ts'
 import type { GroupEffects, GroupEvent, GroupMachineOptions, VisitCommitted } from './contract.ts'
 import { Descriptions } from './descriptions.ts'
 import { readGroupRecord } from './group-records.ts'
+import { GroupWrites } from './group-writes.ts'
 import { Groups } from './groups.ts'
-import { loadGroup, startLoadedGroup, unloadGroup } from './loading.ts'
+import { Historian } from './history.ts'
+import { Loading } from './loading.ts'
 import { OffsetCommits } from './offset-commits.ts'
 import { OffsetFetches } from './offset-fetches.ts'
 import { Removals } from './removals.ts'
@@ -40,7 +50,10 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   readonly #turn = new Turn<GroupEffects>()
   readonly #options: GroupMachineOptions
   readonly #groups: Groups
-  readonly #rebalances: Rebalances
+  readonly #writes: GroupWrites
+  readonly #membership: Membership
+  readonly #regexes: Regexes
+  readonly #loading: Loading
   readonly #removals: Removals
   readonly #fetches: OffsetFetches
   readonly #transactionalCommits: TransactionalCommits
@@ -49,30 +62,53 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   constructor(options: GroupMachineOptions) {
     const { settings, topics, memory } = options
     const turn = this.#turn
-    const groups: Groups = new Groups(memory, (id, part) => rebalances.newGroup(id, part))
-    const rebalances = new Rebalances(turn, groups, settings, options.log ?? (() => {}))
+    const groups: Groups = new Groups(memory, (home) => rebalances.newGroup(home))
+    const writes = new GroupWrites(turn, memory, settings)
+    const historian = new Historian(turn, options)
+    const rebalances = new Rebalances(turn, groups, writes, historian, options)
+    const conversions = new Conversions(groups, rebalances, writes, options)
+    const membership = new Membership(turn, writes, conversions, historian, options)
+    const regexes = new Regexes(turn, groups, membership, options)
+    const parts = { turn, groups, writes, membership, conversions, regexes, options }
+    const consumerHeartbeats = new ConsumerHeartbeats(parts)
+    const classicMembers = new ClassicMembers(parts)
     const joins = new Joins(turn, groups, rebalances, options)
     const syncs = new Syncs(turn, groups, rebalances)
     const heartbeats = new Heartbeats(turn, groups, rebalances)
     const commits = new OffsetCommits(turn, groups, rebalances, options)
     const transactionalCommits = new TransactionalCommits(turn, groups, commits, memory)
     const fetches = new OffsetFetches(turn, groups, topics)
-    const removals = new Removals(turn, groups, rebalances, commits, options)
-    const descriptions = new Descriptions(turn, groups)
+    const removals = new Removals(turn, groups, rebalances, commits, conversions, writes, options)
+    const descriptions = new Descriptions(turn, groups, options)
     this.#options = options
     this.#groups = groups
-    this.#rebalances = rebalances
+    this.#writes = writes
+    this.#membership = membership
+    this.#regexes = regexes
+    this.#loading = new Loading(groups, rebalances)
     this.#removals = removals
     this.#fetches = fetches
     this.#transactionalCommits = transactionalCommits
+    const onJoin = this.#byKind(joins.onRequest.bind(joins), classicMembers.onJoin.bind(classicMembers))
     this.#handlers
       .on(offsetCommitCodec, commits.onCommit.bind(commits))
       .on(txnOffsetCommitCodec, transactionalCommits.onCommit.bind(transactionalCommits))
       .on(offsetFetchCodec, fetches.onRequest.bind(fetches))
-      .on(joinGroupCodec, joins.onRequest.bind(joins))
-      .on(heartbeatCodec, heartbeats.onHeartbeat.bind(heartbeats))
-      .on(leaveGroupCodec, heartbeats.onLeave.bind(heartbeats))
-      .on(syncGroupCodec, syncs.onRequest.bind(syncs))
+      .on(joinGroupCodec, (event) => {
+        conversions.makeClassicIfEmpty(event.request.groupId)
+        onJoin(event)
+      })
+      .on(syncGroupCodec, this.#byKind(syncs.onRequest.bind(syncs), classicMembers.onSync.bind(classicMembers)))
+      .on(
+        heartbeatCodec,
+        this.#byKind(heartbeats.onHeartbeat.bind(heartbeats), classicMembers.onHeartbeat.bind(classicMembers)),
+      )
+      .on(
+        leaveGroupCodec,
+        this.#byKind(heartbeats.onLeave.bind(heartbeats), classicMembers.onLeave.bind(classicMembers)),
+      )
+      .on(consumerGroupHeartbeatCodec, consumerHeartbeats.onRequest.bind(consumerHeartbeats))
+      .on(consumerGroupDescribeCodec, descriptions.onDescribeConsumer.bind(descriptions))
       .on(describeGroupsCodec, descriptions.onDescribe.bind(descriptions))
       .on(listGroupsCodec, descriptions.onList.bind(descriptions))
       .on(deleteGroupsCodec, removals.onDeleteGroup.bind(removals))
@@ -95,8 +131,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
         this.#turn.fireDue()
         return
       case 'metadata':
-        // The leader of a classic group finds new topics and partitions by itself.
-        this.#removals.onMetadata(event)
+        this.#onMetadata(event)
         return
       case 'marker':
         this.#transactionalCommits.onMarker(event)
@@ -114,15 +149,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   }
 
   replay(key: Uint8Array, value: Uint8Array | null): void {
-    const record = readGroupRecord(key, value)
-    if (record === undefined) return
-    const group = this.#groups.find(record.group)
-    if (record.type === 'offset') {
-      if (record.value) this.#groups.ensure(record.group).offsets.load(record)
-      else group?.offsets.load(record)
-    } else if (record.type === 'foreign') this.#groups.loadForeign(record.group, record.kind)
-    else if (record.value) this.#replayGroup(record.group, record.value)
-    else if (group) this.#forget(record.group)
+    this.#loading.replay(key, value)
   }
 
   /** Replays a record that belongs to a transaction. */
@@ -139,12 +166,8 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   /** Starts a new session for every loaded member. */
   loaded(nowMs: number, wallMs: number, effects: GroupEffects, areCommitted = true): void {
     this.#turn.begin(nowMs, wallMs, effects)
-    // An empty append makes fetches of stable offsets wait until the loaded records are committed.
-    if (!areCommitted) this.#turn.append([], () => undefined)
-    for (const group of this.#groups.all()) {
-      startLoadedGroup(group, this.#rebalances, this.#options)
-      this.#groups.forgetIfBlank(group)
-    }
+    if (!areCommitted) this.#writes.awaitLoaded()
+    this.#loading.finish(this.#membership, this.#writes, this.#options)
     this.#removals.start()
   }
 
@@ -152,16 +175,23 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     this.#options.memory.end()
   }
 
-  #replayGroup(id: string, value: GroupMetadataValue): void {
-    const group = this.#groups.ensure(id)
-    unloadGroup(group)
-    loadGroup(group, value, this.#rebalances)
+  /** Returns a handler of the classic protocol, which both kinds of group serve. */
+  #byKind<Event extends RequestEvent<{ readonly groupId: string }>>(
+    ofClassic: (event: Event) => void,
+    ofConsumer: (group: ConsumerGroup, event: Event) => void,
+  ) {
+    return (event: Event): void => {
+      const group = this.#groups.findConsumer(event.request.groupId)
+      if (group === undefined) ofClassic(event)
+      else ofConsumer(group, event)
+    }
   }
 
-  /** Replays a group's tombstone. Any offsets that remain belong to a group without members. */
-  #forget(id: string): void {
-    const group = this.#groups.find(id)!
-    unloadGroup(group)
-    if (group.offsets.isEmpty) this.#groups.delete(group)
+  /** The leader of a classic group finds new topics and partitions by itself. */
+  #onMetadata(event: MetadataEvent): void {
+    const groups = [...this.#groups.all()].filter((group) => group instanceof ConsumerGroup)
+    for (const group of groups) group.isHashStale = true
+    this.#regexes.onTopicsChanged(groups)
+    this.#removals.onMetadata(event)
   }
 }

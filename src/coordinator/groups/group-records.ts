@@ -16,7 +16,7 @@ import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
 import type { CoordinatorRecord } from '../contract.ts'
 import { openBytes } from '../record-bytes.ts'
-import type { Group } from './classic/group.ts'
+import type { ClassicGroup } from './classic/group.ts'
 import type { GroupMember } from './classic/member.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 
@@ -26,7 +26,6 @@ const OFFSET_COMMIT_KEY = 1
 const GROUP_METADATA_KEY = 2
 /** A group of another kind exists as long as it has a record with one of these keys. Such a key holds only the group id. */
 const FOREIGN_KEYS: ReadonlyMap<number, ForeignKind> = new Map([
-  [3, 'consumer'],
   [11, 'share'],
   [17, 'streams'],
 ])
@@ -37,7 +36,7 @@ const GROUP_METADATA_VERSION = 3
 const VALUE_VERSION_MAX = 4
 
 /** The kinds of groups that Apache Kafka coordinates and millrace does not. */
-export type ForeignKind = 'consumer' | 'share' | 'streams'
+export type ForeignKind = 'share' | 'streams'
 
 export type ReplayedRecord =
   | ({ readonly type: 'offset'; readonly group: string } & OffsetWrite)
@@ -47,7 +46,7 @@ export type ReplayedRecord =
 const reader = new Reader()
 const writer = new Writer()
 
-/** Returns undefined for the members and assignments of another kind of group. Throws a DecodeError for a corrupt record. */
+/** Returns undefined for the records of consumer groups, and for the members of a foreign kind. Throws a DecodeError for a corrupt record. */
 export function readGroupRecord(key: Uint8Array, value: Uint8Array | null): ReplayedRecord | undefined {
   openBytes(reader, key)
   const kind = reader.readInt16()
@@ -110,7 +109,7 @@ export function offsetRecord(group: string, { topic, partition, value }: OffsetW
 }
 
 /** Encodes the group's current state with the given assignments. */
-export function groupRecord(group: Group, assignmentOf: (member: GroupMember) => Uint8Array): CoordinatorRecord {
+export function groupRecord(group: ClassicGroup, assignmentOf: (member: GroupMember) => Uint8Array): CoordinatorRecord {
   const key = groupKey(group.id)
   writer.rewind()
   writer.writeInt16(GROUP_METADATA_VERSION)

@@ -1,23 +1,36 @@
-// The groups of one partition of __consumer_offsets, by id.
+// The groups of one partition of __consumer_offsets, by id. An id has one kind at a time, and begins as a classic group.
 
 import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
-import { GROUP_BYTES, type Group } from './classic/group.ts'
+import type { Change } from './change.ts'
+import { ClassicGroup } from './classic/group.ts'
+import { ConsumerGroup } from './consumer/group.ts'
+import { GROUP_BYTES, type Group, GroupHome } from './group.ts'
 import type { ForeignKind } from './group-records.ts'
 
 export class Groups {
   readonly #byId = new Map<string, Group>()
-  /** The groups that the log has as another kind. Their committed offsets are in a group of the same id. */
+  /** The groups that the log has as a kind that millrace does not serve. Their committed offsets are in a group of the same id. */
   readonly #foreign = new Map<string, ForeignKind>()
   readonly #memory: CoordinatorMemory
-  readonly #make: (id: string, memory: CoordinatorMemory) => Group
+  readonly #make: (home: GroupHome) => ClassicGroup
 
-  constructor(memory: CoordinatorMemory, make: (id: string, memory: CoordinatorMemory) => Group) {
+  constructor(memory: CoordinatorMemory, make: (home: GroupHome) => ClassicGroup) {
     this.#memory = memory
     this.#make = make
   }
 
   find(id: string): Group | undefined {
     return this.#byId.get(id)
+  }
+
+  findClassic(id: string): ClassicGroup | undefined {
+    const group = this.find(id)
+    return group instanceof ClassicGroup ? group : undefined
+  }
+
+  findConsumer(id: string): ConsumerGroup | undefined {
+    const group = this.find(id)
+    return group instanceof ConsumerGroup ? group : undefined
   }
 
   /** Finds or creates the group. Returns undefined if it does not exist and there is no memory for it. */
@@ -28,13 +41,23 @@ export class Groups {
   ensure(id: string): Group {
     let group = this.#byId.get(id)
     if (!group) {
-      group = this.#make(id, this.#memory.part())
+      group = this.#make(new GroupHome(id, this.#memory.part()))
       this.#byId.set(id, group)
     }
     return group
   }
 
-  /** Replays the record that creates a group of another kind, or its tombstone. */
+  /** Gives an id another kind. The new group has the home of the old one. */
+  replace(old: Group, group: Group, change: Change): void {
+    this.#byId.set(group.id, group)
+    change.onUndo(() => {
+      this.#byId.set(old.id, old)
+      group.memory.end()
+    })
+    change.onAccept(() => old.memory.end())
+  }
+
+  /** Replays the record that creates a group of a kind that millrace does not serve, or its tombstone. */
   loadForeign(id: string, kind: ForeignKind | null): void {
     if (this.#foreign.delete(id)) this.#memory.add(-VALUE_BYTES - textBytes(id))
     if (kind === null) return
@@ -42,19 +65,22 @@ export class Groups {
     this.#memory.add(VALUE_BYTES + textBytes(id))
   }
 
-  /** Returns undefined for a classic group. As in Kafka, an id is classic again once classic members have joined under it. */
+  /** Returns undefined for the kinds that millrace serves. As in Kafka, an id is classic again once classic members have joined under it. */
   foreignKindOf(id: string): ForeignKind | undefined {
     return (this.find(id)?.protocolType ?? null) === null ? this.#foreign.get(id) : undefined
   }
 
-  forgetIfBlank(group: Group): void {
-    if (group.isBlank) this.delete(group)
+  /** The id may have another kind by now. */
+  forgetIfBlank({ id, home }: Group): void {
+    const group = this.find(id)
+    if (group?.home === home && group.isBlank) this.delete(group)
   }
 
   delete(group: Group): void {
     if (this.#byId.get(group.id) !== group) return
     this.#byId.delete(group.id)
     group.memory.end()
+    group.home.memory.end()
   }
 
   all(): IterableIterator<Group> {

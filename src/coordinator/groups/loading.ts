@@ -1,52 +1,80 @@
-// Rebuilds classic groups from the log. Each record holds the whole group except its offsets, and the last record wins.
-
+// Rebuilds the groups of a partition from its records, which may come in any order.
 import type { GroupMetadataValue } from '../../wire/generated/group-records.ts'
-import type { Group } from './classic/group.ts'
+import { Change } from './change.ts'
+import { loadGroup, startLoadedGroup, unloadGroup } from './classic/loading.ts'
 import type { Rebalances } from './classic/rebalance.ts'
+import { LoadedConsumerGroup } from './consumer/loading.ts'
+import type { Membership } from './consumer/membership.ts'
+import { type ConsumerRecord, groupTombstones, readConsumerRecord } from './consumer/records.ts'
 import type { GroupMachineOptions } from './contract.ts'
+import { groupTombstone, readGroupRecord } from './group-records.ts'
+import type { GroupWrites } from './group-writes.ts'
+import type { Groups } from './groups.ts'
 
-/** Resets everything but the group's offsets. */
-export function unloadGroup(group: Group): void {
-  for (const member of [...group.members.values()]) group.remove(member)
-  group.state = 'Empty'
-  group.generation = 0
-  group.protocolType = null
-  group.protocolName = null
-  group.leaderId = null
-  group.stateSinceMs = -1
-  group.updateSubscriptions()
-}
+export class Loading {
+  readonly #groups: Groups
+  readonly #rebalances: Rebalances
+  readonly #consumerGroups = new Map<string, LoadedConsumerGroup>()
 
-export function loadGroup(group: Group, value: GroupMetadataValue, rebalances: Rebalances): void {
-  group.generation = value.generation
-  group.protocolType = value.protocolType === '' ? null : value.protocolType
-  group.protocolName = value.protocol
-  group.stateSinceMs = value.currentStateTimestamp
-  for (const each of value.members) {
-    const member = rebalances.newMember(group, {
-      id: each.memberId,
-      instanceId: each.groupInstanceId,
-      clientId: each.clientId,
-      clientHost: each.clientHost,
-      rebalanceTimeoutMs: each.rebalanceTimeout < 0 ? each.sessionTimeout : each.rebalanceTimeout,
-      sessionTimeoutMs: each.sessionTimeout,
-      protocols: [{ name: value.protocol ?? '', metadata: each.subscription }],
-    })
-    member.assignment = each.assignment
-    group.add(member)
+  constructor(groups: Groups, rebalances: Rebalances) {
+    this.#groups = groups
+    this.#rebalances = rebalances
   }
-  if (value.leader !== null && group.members.has(value.leader)) group.leaderId = value.leader
-  if (group.members.size > 0) group.state = 'Stable'
-  group.updateSubscriptions()
-}
 
-/** Starts the members' sessions, and gives old offsets their topic ids. */
-export function startLoadedGroup(
-  group: Group,
-  rebalances: Rebalances,
-  { settings, topics }: GroupMachineOptions,
-): void {
-  for (const member of group.members.values()) rebalances.renewSession(member)
-  group.offsets.assignTopicIds(topics.idOf)
-  if (group.members.size > settings.groupMaxSize) rebalances.prepare(group, 'it is larger than group.max.size')
+  replay(key: Uint8Array, value: Uint8Array | null): void {
+    const record = readGroupRecord(key, value)
+    if (record === undefined) this.#replayConsumer(readConsumerRecord(key, value))
+    else if (record.type === 'foreign') this.#groups.loadForeign(record.group, record.kind)
+    else if (record.type === 'group') this.#replayClassic(record.group, record.value)
+    else (record.value ? this.#groups.ensure(record.group) : this.#groups.find(record.group))?.offsets.load(record)
+  }
+
+  /** Builds the consumer groups, and starts every member's session. Of two kinds under one id the later stays, and the other is deleted. */
+  finish(membership: Membership, writes: GroupWrites, options: GroupMachineOptions): void {
+    for (const [id, loaded] of this.#consumerGroups) {
+      this.#groups.ensure(id)
+      const classic = this.#groups.findClassic(id)!
+      const group = loaded.build(classic.home)
+      const change = new Change()
+      this.#groups.replace(classic, group, change)
+      if (loaded.isSuperseded && classic.protocolType !== null) {
+        change.undo()
+        writes.write(id, groupTombstones(group))
+      } else {
+        change.accept()
+        if (classic.protocolType !== null) writes.write(id, [groupTombstone(id)])
+        membership.start(group)
+      }
+    }
+    this.#consumerGroups.clear()
+    for (const group of this.#groups.all()) {
+      group.offsets.assignTopicIds(options.topics.idOf)
+      const classic = this.#groups.findClassic(group.id)
+      if (classic !== undefined) startLoadedGroup(classic, this.#rebalances, options)
+      this.#groups.forgetIfBlank(group)
+    }
+  }
+
+  #replayConsumer(record: ConsumerRecord | undefined): void {
+    if (record === undefined) return
+    const loaded = this.#consumerGroups.get(record.groupId) ?? new LoadedConsumerGroup()
+    loaded.add(record)
+    if (loaded.isEmpty) this.#consumerGroups.delete(record.groupId)
+    else this.#consumerGroups.set(record.groupId, loaded)
+  }
+
+  /** After a tombstone, any offsets that remain belong to a group without members. */
+  #replayClassic(id: string, value: GroupMetadataValue | null): void {
+    if (value !== null) this.#groups.ensure(id)
+    const group = this.#groups.findClassic(id)
+    if (group === undefined) return
+    unloadGroup(group)
+    if (value === null) {
+      if (group.offsets.isEmpty) this.#groups.delete(group)
+      return
+    }
+    loadGroup(group, value, this.#rebalances)
+    const other = this.#consumerGroups.get(id)
+    if (other !== undefined) other.isSuperseded = true
+  }
 }

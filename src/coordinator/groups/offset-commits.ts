@@ -11,10 +11,10 @@ import type { OffsetDeleteRequest, OffsetDeleteResponse } from '../../wire/gener
 import { appendError } from '../append-error.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
-import type { Group } from './classic/group.ts'
+import { ClassicGroup } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
 import type { GroupMachineOptions } from './contract.ts'
-import { validateMember } from './errors.ts'
+import type { Committer, Group } from './group.ts'
 import { offsetRecord } from './group-records.ts'
 import type { Groups } from './groups.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
@@ -41,7 +41,12 @@ export class OffsetCommits {
   onCommit(event: RequestEvent<OffsetCommitRequest, OffsetCommitResponse>): void {
     const { request } = event
     const group = this.#groupOf(request)
-    const groupError = validateCommit(group, request, event.apiVersion)
+    const { memberId, groupInstanceId: instanceId, generationIdOrMemberEpoch: epoch } = request
+    const { apiVersion } = event
+    const every = this.everyOf(request, apiVersion)
+    const groupError =
+      group?.validateCommit({ memberId, instanceId, epoch, isTransactional: false, apiVersion, every }) ??
+      missingError(epoch, apiVersion)
     const growthOf = (write: OffsetWrite) => group!.offsets.growthOf(write)
     const { errors, writes } = this.validateOffsets(group, groupError, request, event.apiVersion, growthOf)
     const respond = (writeError: number): void => {
@@ -63,6 +68,15 @@ export class OffsetCommits {
     if (writes.length === 0) respond(ErrorCode.None)
     else this.write(group, writes, (error) => respond(appendError(error)))
     this.#groups.forgetIfBlank(group)
+  }
+
+  /** Returns `Committer.every` for the request's partitions in known topics. */
+  everyOf({ topics }: RequestedOffsets, apiVersion: number): Committer['every'] {
+    return (test) =>
+      topics.every(({ name, topicId, partitions }) => {
+        const found = this.#topicOf(name, topicId, apiVersion)
+        return typeof found === 'number' || partitions.every(({ partitionIndex }) => test(found.id, partitionIndex))
+      })
   }
 
   /** Returns the offsets that may be written, and an error for each partition. `growthOf` returns the memory that an offset needs. */
@@ -97,7 +111,8 @@ export class OffsetCommits {
   onDelete(event: RequestEvent<OffsetDeleteRequest, OffsetDeleteResponse>): void {
     const { request } = event
     const group = this.#groups.find(request.groupId)
-    const groupError = request.groupId === '' ? ErrorCode.InvalidGroupId : validateOffsetDelete(group)
+    const groupError =
+      request.groupId === '' ? ErrorCode.InvalidGroupId : (group?.validateOffsetDelete() ?? ErrorCode.GroupIdNotFound)
     if (!group || groupError !== ErrorCode.None) {
       this.#turn.respond(event.token, { errorCode: groupError, topics: [] })
       return
@@ -158,28 +173,16 @@ export class OffsetCommits {
     }
   }
 
-  /** A commit counts as a heartbeat, except while the group waits for its assignment. */
+  /** In a classic group a commit counts as a heartbeat, except while the group waits for its assignment. */
   #renewSession(group: Group, memberId: string): void {
+    if (!(group instanceof ClassicGroup)) return
     const member = group.members.get(memberId)
     if (member && group.state !== 'CompletingRebalance') this.#rebalances.renewSession(member)
   }
 }
 
-function validateCommit(group: Group | undefined, request: OffsetCommitRequest, apiVersion: number): ErrorCode {
-  const { memberId, groupInstanceId, generationIdOrMemberEpoch: generation } = request
-  if (!group && generation < 0) return ErrorCode.CoordinatorNotAvailable
-  if (!group) return apiVersion >= GROUP_ID_NOT_FOUND_FROM ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration
-  if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-  if (generation < 0 && group.state === 'Empty') return ErrorCode.None
-  if (generation < 0 && memberId === '' && groupInstanceId === null) return ErrorCode.UnknownMemberId
-  const error = validateMember(group, memberId, groupInstanceId)
-  if (error !== ErrorCode.None) return error
-  if (generation !== group.generation) return ErrorCode.IllegalGeneration
-  return group.state === 'CompletingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None
-}
-
-function validateOffsetDelete(group: Group | undefined): ErrorCode {
-  if (!group) return ErrorCode.GroupIdNotFound
-  if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-  return group.state === 'Empty' || group.usesConsumerProtocol ? ErrorCode.None : ErrorCode.NonEmptyGroup
+/** Without an epoch the group would have been created, if there had been memory. */
+function missingError(epoch: number, apiVersion: number): ErrorCode {
+  if (epoch < 0) return ErrorCode.CoordinatorNotAvailable
+  return apiVersion >= GROUP_ID_NOT_FOUND_FROM ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration
 }

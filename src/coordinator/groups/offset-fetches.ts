@@ -10,8 +10,8 @@ import type {
 } from '../../wire/generated/09-offset-fetch.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
-import type { Group } from './classic/group.ts'
-import type { TopicNames, VisitCommitted } from './contract.ts'
+import type { GroupTopics, VisitCommitted } from './contract.ts'
+import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
 import type { CommittedOffset } from './offsets.ts'
 
@@ -31,9 +31,9 @@ interface RequestedTopic {
 export class OffsetFetches {
   readonly #turn: Turn
   readonly #groups: Groups
-  readonly #topics: TopicNames
+  readonly #topics: GroupTopics
 
-  constructor(turn: Turn, groups: Groups, topics: TopicNames) {
+  constructor(turn: Turn, groups: Groups, topics: GroupTopics) {
     this.#turn = turn
     this.#groups = groups
     this.#topics = topics
@@ -66,11 +66,14 @@ export class OffsetFetches {
       this.#turn.respond(token, { ...base, topics })
       return
     }
-    const groups = request.groups.map(({ groupId, topics }) => ({
-      groupId,
-      topics: this.#lookUp(groupId, topics, apiVersion, request.requireStable),
-      errorCode: ErrorCode.None,
-    }))
+    const groups = request.groups.map(({ groupId, memberId, memberEpoch, topics }) => {
+      const errorCode = this.#groups.find(groupId)?.validateFetch(memberId, memberEpoch) ?? ErrorCode.None
+      return {
+        groupId,
+        errorCode,
+        topics: errorCode === ErrorCode.None ? this.#lookUp(groupId, topics, apiVersion, request.requireStable) : [],
+      }
+    })
     this.#turn.respond(token, { ...base, groups })
   }
 

@@ -2,18 +2,21 @@
 // tombstone, and from memory once the tombstone is durable.
 //
 // Invariants: a group is deleted only if none of its writes is in flight, or all of them are deleted with it. Until its tombstone settles
-//             the group is Dead, and its members are told to retry. A group of another kind never expires and is never deleted, because
-//             its members are unknown here.
+//             the group is Dead, and its members are told to retry. A consumer group becomes a classic one first. A group
+//             of a foreign kind never expires and is never deleted, because its members are unknown here.
 
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { DeleteGroupsRequest, DeleteGroupsResponse } from '../../wire/generated/42-delete-groups.ts'
 import { appendError } from '../append-error.ts'
 import type { MetadataEvent, RequestEvent } from '../contract.ts'
 import { Timer, type Turn } from '../turn.ts'
-import type { Group } from './classic/group.ts'
+import type { ClassicGroup } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
+import type { Conversions } from './consumer/conversions.ts'
 import type { GroupMachineOptions, GroupSettings } from './contract.ts'
+import type { Group } from './group.ts'
 import { groupTombstone } from './group-records.ts'
+import type { GroupWrites } from './group-writes.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
@@ -27,6 +30,8 @@ export class Removals {
   readonly #groups: Groups
   readonly #rebalances: Rebalances
   readonly #commits: OffsetCommits
+  readonly #conversions: Conversions
+  readonly #writes: GroupWrites
   readonly #settings: GroupSettings
   readonly #trustedMs: () => number
   readonly #timer = new Timer(() => this.#onCheck())
@@ -36,12 +41,16 @@ export class Removals {
     groups: Groups,
     rebalances: Rebalances,
     commits: OffsetCommits,
+    conversions: Conversions,
+    writes: GroupWrites,
     { settings, trustedMs }: GroupMachineOptions,
   ) {
     this.#turn = turn
     this.#groups = groups
     this.#rebalances = rebalances
     this.#commits = commits
+    this.#conversions = conversions
+    this.#writes = writes
     this.#settings = settings
     this.#trustedMs = trustedMs ?? (() => turn.wallMs)
   }
@@ -59,7 +68,7 @@ export class Removals {
     else if (!group) respond(ErrorCode.GroupIdNotFound)
     else if (group.state === 'Dead') respond(ErrorCode.CoordinatorNotAvailable)
     else if (group.state !== 'Empty') respond(ErrorCode.NonEmptyGroup)
-    else this.#deleteGroup(group, (error) => respond(appendError(error)))
+    else this.#delete(group, (error) => respond(appendError(error)))
   }
 
   onMetadata({ deletedTopicIds }: MetadataEvent): void {
@@ -93,18 +102,15 @@ export class Removals {
       if (isSettled && this.#isExpired(group, topic, latest, timeMs)) expired.push({ topic, partition, value: null })
       else keepsSome = true
     })
-    if (keepsSome || group.state !== 'Empty' || group.pendingCount > 0) this.#deleteOffsets(group, expired)
-    else this.#deleteGroup(group, () => {})
+    const hasPending = (this.#groups.findClassic(group.id)?.pendingCount ?? 0) > 0
+    if (keepsSome || group.state !== 'Empty' || hasPending) this.#deleteOffsets(group, expired)
+    else this.#delete(group, () => {})
   }
 
-  /** Retention counts from when the group became empty. In an active group, only the offsets of unsubscribed topics expire. */
+  /** In an active group, only the offsets of unsubscribed topics expire. */
   #isExpired(group: Group, topic: string, value: CommittedOffset, timeMs: number): boolean {
-    if (group.isSubscribedTo(topic)) return false
-    let since = value.commitTimestampMs
-    if (group.protocolType !== null) {
-      if (group.state === 'Empty') since = group.stateSinceMs >= 0 ? group.stateSinceMs : since
-      else if (group.state !== 'Stable' || !group.knowsSubscriptions) return false
-    }
+    const since = group.isSubscribedTo(topic) ? null : group.retainedSinceMs(value)
+    if (since === null) return false
     if (value.expireTimestampMs >= 0) return timeMs >= value.expireTimestampMs
     return timeMs - since >= this.#settings.offsetsRetentionMs
   }
@@ -125,8 +131,14 @@ export class Removals {
     if (batch.length > 0) this.#commits.write(group, batch, () => {})
   }
 
+  #delete({ id }: Group, settled: (error: number) => void): void {
+    const error = this.#conversions.makeClassicIfEmpty(id)
+    if (error !== ErrorCode.None) settled(error)
+    else this.#deleteClassic(this.#groups.findClassic(id)!, settled)
+  }
+
   /** The group's tombstone is appended last. Appends settle in order, so by then the offsets' tombstones have settled. */
-  #deleteGroup(group: Group, settled: (error: number) => void): void {
+  #deleteClassic(group: ClassicGroup, settled: (error: number) => void): void {
     const writes: OffsetWrite[] = []
     group.offsets.forEach(({ topic, partition }) => {
       writes.push({ topic, partition, value: null })
@@ -135,7 +147,7 @@ export class Removals {
     const { stateSinceMs } = group
     group.transitionTo('Dead', stateSinceMs)
     this.#deleteOffsets(group, writes)
-    this.#turn.append([groupTombstone(group.id)], (error) => {
+    this.#writes.writeClassic(group.id, groupTombstone(group.id), (error) => {
       if (error === 0 && group.offsets.isEmpty) this.#groups.delete(group)
       else group.transitionTo('Empty', stateSinceMs)
       settled(error === 0 && !group.offsets.isEmpty ? ErrorCode.NotCoordinator : error)

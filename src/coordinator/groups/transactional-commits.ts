@@ -9,9 +9,8 @@ import { appendError } from '../append-error.ts'
 import type { RequestEvent } from '../contract.ts'
 import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
 import type { Turn } from '../turn.ts'
-import type { Group } from './classic/group.ts'
 import type { GroupEffects, MarkerEvent } from './contract.ts'
-import { validateMember } from './errors.ts'
+import type { Committer, Group } from './group.ts'
 import { offsetRecord } from './group-records.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
@@ -38,9 +37,9 @@ export class TransactionalCommits {
   onCommit(event: RequestEvent<TxnOffsetCommitRequest, TxnOffsetCommitResponse>): void {
     const { request } = event
     const group = request.generationId < 0 ? this.#groups.admit(request.groupId) : this.#groups.find(request.groupId)
-    const groupError = validateCommit(group, request)
     const topics = request.topics.map(({ name, partitions }) => ({ name, topicId: ZERO_UUID, partitions }))
     const requested = { topics, retentionTimeMs: -1 }
+    const groupError = validateCommit(group, event, this.#commits.everyOf(requested, BY_NAME_VERSION))
     const growthOf = (write: OffsetWrite) => group!.offsets.pendingGrowthOf(write)
     const { errors, writes } = this.#commits.validateOffsets(group, groupError, requested, BY_NAME_VERSION, growthOf)
     const respond = (writeError: number): void => {
@@ -114,15 +113,13 @@ function trackedBytes(groupId: string): number {
   return VALUE_BYTES + textBytes(groupId)
 }
 
-/** A rebalance in progress is no error here, because clients would treat it as fatal for the producer. */
-function validateCommit(group: Group | undefined, request: TxnOffsetCommitRequest): ErrorCode {
-  const { groupId, memberId, groupInstanceId, generationId } = request
+function validateCommit(
+  group: Group | undefined,
+  { request, apiVersion }: RequestEvent<TxnOffsetCommitRequest>,
+  every: Committer['every'],
+): ErrorCode {
+  const { groupId, memberId, groupInstanceId: instanceId, generationId: epoch } = request
   if (groupId === '') return ErrorCode.InvalidGroupId
-  if (!group) return generationId < 0 ? ErrorCode.CoordinatorNotAvailable : ErrorCode.IllegalGeneration
-  if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-  const isStandalone = generationId < 0 && memberId === '' && groupInstanceId === null
-  if (isStandalone || (generationId < 0 && group.state === 'Empty')) return ErrorCode.None
-  const error = validateMember(group, memberId, groupInstanceId)
-  if (error !== ErrorCode.None) return error
-  return generationId === group.generation ? ErrorCode.None : ErrorCode.IllegalGeneration
+  if (!group) return epoch < 0 ? ErrorCode.CoordinatorNotAvailable : ErrorCode.IllegalGeneration
+  return group.validateCommit({ memberId, instanceId, epoch, isTransactional: true, apiVersion, every })
 }

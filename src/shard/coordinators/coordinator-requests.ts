@@ -29,6 +29,8 @@ import { deleteGroupsCodec } from '../../wire/generated/42-delete-groups.ts'
 import { offsetDeleteCodec } from '../../wire/generated/47-offset-delete.ts'
 import { describeTransactionsCodec } from '../../wire/generated/65-describe-transactions.ts'
 import { listTransactionsCodec } from '../../wire/generated/66-list-transactions.ts'
+import { consumerGroupHeartbeatCodec } from '../../wire/generated/68-consumer-group-heartbeat.ts'
+import { consumerGroupDescribeCodec } from '../../wire/generated/69-consumer-group-describe.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
 import { CoordinatorCancel, CoordinatorMessage, CoordinatorResponseMessage } from '../cross-shard/messages/group.ts'
@@ -55,6 +57,8 @@ const codecs: ReadonlyMap<number, AnyCodec> = new Map(
     listGroupsCodec,
     deleteGroupsCodec,
     offsetDeleteCodec,
+    consumerGroupHeartbeatCodec,
+    consumerGroupDescribeCodec,
     initProducerIdCodec,
     addPartitionsToTxnCodec,
     addOffsetsToTxnCodec,

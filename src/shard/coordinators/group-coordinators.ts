@@ -4,19 +4,25 @@
 
 import { shortened } from '../../api/errors.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { VisitCommitted } from '../../coordinator/groups/contract.ts'
+import { HeartbeatPace } from '../../coordinator/groups/consumer/pace.ts'
+import type { GroupMachineOptions, VisitCommitted } from '../../coordinator/groups/contract.ts'
 import { GroupMachine } from '../../coordinator/groups/group-machine.ts'
 import { CoordinatorMemory } from '../../coordinator/memory.ts'
 import type { Clock, Random } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
+import type { RebalanceCause } from '../../model/rebalance-causes.ts'
+import { COUNTER, type Counters } from '../../observe/counters.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
 import type { Log } from '../../observe/log.ts'
+import { type Authorizer, allowAll } from '../../security/authorizer.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import type { Produces } from '../produce/produces.ts'
 import type { CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 import { GroupCoordinator } from './group-coordinator.ts'
+import { groupSettings } from './group-settings.ts'
+import { ImageTopics } from './group-topics.ts'
 
 /** A longer prefix, in characters, is omitted, because the member id must still fit into a string of the protocol. */
 const MEMBER_PREFIX_MAX = 1024
@@ -24,6 +30,9 @@ const MEMBER_PREFIX_MAX = 1024
 export interface GroupCoordinatorsOptions {
   image: MetadataImage
   settings: Settings
+  /** Decides which topics a regular expression may match. If omitted, all. */
+  authorizer?: Authorizer | undefined
+  counters: Pick<Counters, 'add'>
   clock: Clock
   random: Random
   /** Returns the wall-clock time, following a jump of the clock only as far as it is trusted. */
@@ -41,10 +50,16 @@ export class GroupCoordinators implements CoordinatorKind {
   /** Clients decide how much groups log, so the rate is limited. */
   readonly #log: LimitedLog
   readonly #memory: CoordinatorMemory
+  readonly #shared: Pick<GroupMachineOptions, 'settings' | 'topics' | 'pace'>
   readonly #coordinators = new Set<GroupCoordinator>()
 
   constructor(options: GroupCoordinatorsOptions) {
-    const { settings, clock, log } = options
+    const { settings, clock, log, image, authorizer = allowAll } = options
+    this.#shared = {
+      settings: groupSettings(settings, image),
+      topics: new ImageTopics(image, authorizer),
+      pace: new HeartbeatPace(),
+    }
     this.#options = options
     this.loadBytesMax = settings['offsets.load.buffer.size']
     this.#memory = new CoordinatorMemory(settings['millrace.shard.group.bytes.max'])
@@ -61,22 +76,10 @@ export class GroupCoordinators implements CoordinatorKind {
   }
 
   create(route: PartitionRoute, host: CoordinatorHost): GroupCoordinator {
-    const { image, settings, random, trustedMs } = this.#options
+    const { random, trustedMs, counters } = this.#options
     const machine = new GroupMachine({
-      settings: {
-        groupMinSessionTimeoutMs: settings['group.min.session.timeout.ms'],
-        groupMaxSessionTimeoutMs: settings['group.max.session.timeout.ms'],
-        groupInitialRebalanceDelayMs: settings['group.initial.rebalance.delay.ms'],
-        groupMaxSize: settings['group.max.size'],
-        batchBytesMax: settings['message.max.bytes'],
-        offsetMetadataMaxBytes: settings['offset.metadata.max.bytes'],
-        offsetsRetentionMs: settings['offsets.retention.minutes'] * 60_000,
-        offsetsRetentionCheckIntervalMs: settings['offsets.retention.check.interval.ms'],
-      },
-      topics: {
-        idOf: (name) => image.topics.byName(name)?.topicId,
-        nameOf: (id) => image.topics.byId(id)?.name,
-      },
+      ...this.#shared,
+      onRebalanced: (_, { cause }) => counters.add(COUNTER[`rebalances:${cause as RebalanceCause}`], 1),
       memory: this.#memory.part(),
       trustedMs,
       newMemberId: (prefix) => `${prefix.length <= MEMBER_PREFIX_MAX ? prefix : ''}-${randomHex(random)}`,

@@ -80,6 +80,8 @@ export const apis: readonly Api[] = [
   { key: 65, name: 'DescribeTransactions', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
   { key: 66, name: 'ListTransactions', minVersion: 0, maxVersion: 2, flexibleFrom: 0 },
   { key: 67, name: 'AllocateProducerIds', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 68, name: 'ConsumerGroupHeartbeat', minVersion: 0, maxVersion: 1, flexibleFrom: 0 },
+  { key: 69, name: 'ConsumerGroupDescribe', minVersion: 0, maxVersion: 1, flexibleFrom: 0 },
   { key: 70, name: 'ControllerRegistration', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
   { key: 73, name: 'AssignReplicasToDirs', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
   { key: 74, name: 'ListConfigResources', minVersion: 0, maxVersion: 1, flexibleFrom: 0 },

@@ -1,6 +1,6 @@
 // Bugs that are injected into the machine. The simulation must find each, or its checks are too weak.
 import type { RequestEvent } from '../../../src/coordinator/contract.ts'
-import { Group } from '../../../src/coordinator/groups/classic/group.ts'
+import { ClassicGroup } from '../../../src/coordinator/groups/classic/group.ts'
 import { Rebalances } from '../../../src/coordinator/groups/classic/rebalance.ts'
 import { replaceMethod } from '../replace-method.ts'
 import type { Canary } from './coordinator.ts'
@@ -52,10 +52,10 @@ export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonl
     canary: {
       install: () =>
         replaceMethod(
-          Group.prototype,
+          ClassicGroup.prototype,
           'startGeneration',
           (original: (wallMs: number) => void) =>
-            function (this: Group, wallMs: number): void {
+            function (this: ClassicGroup, wallMs: number): void {
               if (this.generation > 0) this.generation--
               original.call(this, wallMs)
             },
@@ -64,7 +64,7 @@ export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonl
   },
   'offsets of an active group expire': {
     seeds: 20,
-    canary: { install: () => replaceMethod(Group.prototype, 'isSubscribedTo', () => () => false) },
+    canary: { install: () => replaceMethod(ClassicGroup.prototype, 'isSubscribedTo', () => () => false) },
   },
   'sessions never expire': {
     seeds: 20,
@@ -74,7 +74,7 @@ export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonl
   },
   'a rebalance does not wait for the existing members': {
     seeds: 20,
-    canary: { install: () => replaceMethod(Group.prototype, 'allHaveJoined', () => () => true) },
+    canary: { install: () => replaceMethod(ClassicGroup.prototype, 'allHaveJoined', () => () => true) },
   },
   'a SyncGroup of an interrupted rebalance succeeds': {
     seeds: 200,
@@ -84,7 +84,7 @@ export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonl
           Rebalances.prototype,
           'failSyncs',
           () =>
-            function (this: Rebalances, group: Group): void {
+            function (this: Rebalances, group: ClassicGroup): void {
               for (const member of group.members.values()) this.respondToSync(group, member, 0)
             },
         ),

@@ -1,9 +1,11 @@
 // One coordinator under test: the machine, its log, a disk that takes its time, and power cuts that lose what is not
 // durable yet. Bugs for canaries are put around the machine or over its parts, here and in canaries.ts.
+
 import type { CoordinatorRecord, RequestEvent } from '../../../src/coordinator/contract.ts'
-import type { GroupSettings, TopicNames } from '../../../src/coordinator/groups/contract.ts'
+import type { GroupSettings, GroupTopics } from '../../../src/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../src/coordinator/groups/group-machine.ts'
 import { CoordinatorMemory } from '../../../src/coordinator/memory.ts'
+import { CONSUMER_SETTINGS, surroundings } from '../../coordinator/topics.ts'
 import type { Random } from '../../kit/random.ts'
 import { callerNamed } from '../../model/callers.ts'
 import type { Schedule } from './schedule.ts'
@@ -30,8 +32,8 @@ interface Append {
 export interface CoordinatorOptions {
   readonly schedule: Schedule
   readonly random: Random
-  readonly settings: GroupSettings
-  readonly topics: TopicNames
+  readonly settings: Omit<GroupSettings, 'consumerGroup'>
+  readonly topics: Pick<GroupTopics, 'idOf' | 'nameOf'>
   readonly canary: Canary
 }
 
@@ -76,7 +78,14 @@ export class Coordinator {
     const { settings, topics } = this.#options
     const newMemberId = (prefix: string): string => `${prefix}-${this.#nextMember++}`
     const seen = this.#options.canary.seesOneTopicId ? { ...topics, idOf: () => 'BBBBBBBBBBBBBBBBBBBBBA' } : topics
-    const machine = new GroupMachine({ settings, topics: seen, memory: new CoordinatorMemory(1 << 30), newMemberId })
+    const unused = surroundings(new Map())
+    const machine = new GroupMachine({
+      settings: { ...settings, consumerGroup: () => CONSUMER_SETTINGS },
+      topics: { ...unused.topics, ...seen },
+      pace: unused.pace,
+      memory: new CoordinatorMemory(1 << 30),
+      newMemberId,
+    })
     this.#machine = machine
     this.#toldTicket = 0
     for (const { key, value } of this.log) machine.replay(key, value)

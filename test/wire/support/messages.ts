@@ -113,6 +113,8 @@ function randomElement(field: Field, version: number, random: Random): unknown {
       return random.chance(2)
     case 'string':
       return random.oneOf(TEXTS)
+    case 'exactInt64':
+      return random.oneOf(['0000000000000000', 'ffffffffffffffff', '5d69b1c2e4a70356', '8000000000000001'])
     case 'uuid':
       return random.chance(3) ? ZERO_UUID : Buffer.from(randomBytes(16, random)).toString('base64url')
     case 'records':
@@ -148,6 +150,8 @@ function defaultOf(field: Field): unknown {
     case 'string':
     case 'bytes':
       return ''
+    case 'exactInt64':
+      return '0000000000000000'
     case 'uuid':
       return ZERO_UUID
     case 'records':

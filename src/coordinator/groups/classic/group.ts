@@ -8,17 +8,17 @@
 //   when no member is left. An Empty group is Dead while its tombstones are being written.
 
 import { assert } from '../../../lib/assert.ts'
+import { ErrorCode } from '../../../model/error-codes.ts'
 import type { JoinGroupRequestProtocol } from '../../../wire/generated/11-join-group.ts'
-import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../../memory.ts'
+import { textBytes, VALUE_BYTES } from '../../memory.ts'
 import type { Timer } from '../../turn.ts'
-import { GroupOffsets } from '../offsets.ts'
+import { type Committer, Group, type GroupHome } from '../group.ts'
+import type { CommittedOffset } from '../offsets.ts'
 import { CONSUMER_PROTOCOL_TYPE, SUBSCRIBED_TOPICS_MAX, subscribedTopicsOf } from './consumer-protocol.ts'
 import { type GroupMember, protocolsBytes } from './member.ts'
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead'
 
-/** The memory overhead of a group, without its id and the parts that are accounted for separately. */
-export const GROUP_BYTES = 2048
 /** The memory overhead of a pending member, without its id. */
 const PENDING_BYTES = 384
 
@@ -37,10 +37,8 @@ export interface GroupTimers {
   readonly sync: Timer
 }
 
-export class Group {
-  readonly id: string
-  readonly memory: CoordinatorMemory
-  readonly offsets: GroupOffsets
+export class ClassicGroup extends Group {
+  readonly kind = 'classic'
   readonly timers: GroupTimers
   state: GroupState = 'Empty'
   /** Whether PreparingRebalance began in Empty. Then the group waits for more members. */
@@ -71,20 +69,23 @@ export class Group {
   storingGeneration = -1
   readonly #supporters = new Map<string, number>()
 
-  constructor(id: string, stateSinceMs: number, timers: GroupTimers, memory: CoordinatorMemory) {
-    this.id = id
+  /** The assignments from before the rebalance in progress, by instance id or member id. */
+  assignmentsBefore: ReadonlyMap<string, Uint8Array> = new Map()
+
+  constructor(home: GroupHome, stateSinceMs: number, timers: GroupTimers) {
+    super(home)
     this.stateSinceMs = stateSinceMs
     this.timers = timers
-    this.memory = memory
-    this.offsets = new GroupOffsets(memory)
-    memory.add(GROUP_BYTES + textBytes(id))
+  }
+
+  get epoch(): number {
+    return this.generation
   }
 
   get usesConsumerProtocol(): boolean {
     return this.protocolType === CONSUMER_PROTOCOL_TYPE
   }
 
-  /** Whether the group has nothing in the log, so that it can be dropped without a tombstone. */
   get isBlank(): boolean {
     return (
       this.state === 'Empty' &&
@@ -100,6 +101,53 @@ export class Group {
     this.isInitialRebalance = state === 'PreparingRebalance' && this.state === 'Empty'
     this.state = state
     this.stateSinceMs = wallMs
+  }
+
+  /** Makes a stable generation of the members, which come from a consumer group. */
+  restore(protocolType: string, generation: number): void {
+    this.protocolType = protocolType
+    this.generation = generation
+    this.protocolName = this.selectProtocol()
+    this.state = 'Stable'
+    this.updateSubscriptions()
+  }
+
+  /** Returns why this is not a member of the group, or None. A static member's id must also match its instance id (KIP-345). */
+  validateMember(memberId: string, instanceId: string | null): ErrorCode {
+    if (instanceId !== null) {
+      const current = this.memberIdOfInstance.get(instanceId)
+      if (current === undefined) return ErrorCode.UnknownMemberId
+      if (current !== memberId) return ErrorCode.FencedInstanceId
+    }
+    return this.members.has(memberId) ? ErrorCode.None : ErrorCode.UnknownMemberId
+  }
+
+  /** In a transaction, a rebalance in progress is no error, because clients would treat it as fatal for the producer. */
+  validateCommit({ memberId, instanceId, epoch, isTransactional }: Committer): ErrorCode {
+    if (this.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
+    if (epoch < 0 && this.state === 'Empty') return ErrorCode.None
+    if (epoch < 0 && memberId === '' && instanceId === null)
+      return isTransactional ? ErrorCode.None : ErrorCode.UnknownMemberId
+    const error = this.validateMember(memberId, instanceId)
+    if (error !== ErrorCode.None) return error
+    if (epoch !== this.generation) return ErrorCode.IllegalGeneration
+    return this.state === 'CompletingRebalance' && !isTransactional ? ErrorCode.RebalanceInProgress : ErrorCode.None
+  }
+
+  validateFetch(): ErrorCode {
+    return ErrorCode.None
+  }
+
+  validateOffsetDelete(): ErrorCode {
+    if (this.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
+    return this.state === 'Empty' || this.usesConsumerProtocol ? ErrorCode.None : ErrorCode.NonEmptyGroup
+  }
+
+  /** Retention counts from when the group became empty (KIP-211). */
+  retainedSinceMs({ commitTimestampMs }: CommittedOffset): number | null {
+    if (this.protocolType === null) return commitTimestampMs
+    if (this.state === 'Empty') return this.stateSinceMs >= 0 ? this.stateSinceMs : commitTimestampMs
+    return this.state === 'Stable' && this.#subscribedTopics !== null ? commitTimestampMs : null
   }
 
   add(member: GroupMember): void {
@@ -227,10 +275,6 @@ export class Group {
     this.#subscribedBytes = 0
     for (const topic of this.#subscribedTopics ?? []) this.#subscribedBytes += VALUE_BYTES + textBytes(topic)
     this.memory.add(this.#subscribedBytes)
-  }
-
-  get knowsSubscriptions(): boolean {
-    return this.#subscribedTopics !== null
   }
 
   isSubscribedTo(topic: string): boolean {

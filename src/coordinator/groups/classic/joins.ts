@@ -9,16 +9,14 @@ import type {
 import { appendError } from '../../append-error.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
-import type { GroupMachineOptions } from '../contract.ts'
-import { validateMember } from '../errors.ts'
-import { groupRecord } from '../group-records.ts'
+import type { GroupMachineOptions, GroupSettings } from '../contract.ts'
 import type { Groups } from '../groups.ts'
-import type { Group } from './group.ts'
+import type { ClassicGroup } from './group.ts'
 import { type GroupMember, type MemberOptions, memberBytes, protocolsBytes, type WaitingRequest } from './member.ts'
-import { currentGeneration, type JoinFields, joinResponse, type Rebalances } from './rebalance.ts'
+import { causeBy, currentGeneration, type JoinFields, joinResponse, type Rebalances } from './rebalance.ts'
 
 /** From this version on, a new member first gets its id and then joins with it, so that a retry adds no second member (KIP-394). */
-const MEMBER_ID_REQUIRED_FROM = 4
+export const MEMBER_ID_REQUIRED_FROM = 4
 /** From this version on, a static leader that rejoins a stable group can be told to skip the assignment (KIP-814). */
 const SKIP_ASSIGNMENT_FROM = 9
 
@@ -42,7 +40,7 @@ export class Joins {
     const { memberId } = request
     const reject = (errorCode: number, knownId = memberId): void =>
       this.#respond(event, { errorCode, memberId: knownId })
-    const invalid = this.#validate(request)
+    const invalid = validateJoin(request, this.#options.settings)
     if (event.apiVersion === 0) request.rebalanceTimeoutMs = request.sessionTimeoutMs
     const group = this.#groupOf(request, invalid)
     if (typeof group === 'number') {
@@ -63,27 +61,23 @@ export class Joins {
     this.#groups.forgetIfBlank(group)
   }
 
-  #validate({ groupId, sessionTimeoutMs }: JoinGroupRequest): ErrorCode {
-    const { groupMinSessionTimeoutMs, groupMaxSessionTimeoutMs } = this.#options.settings
-    if (groupId === '') return ErrorCode.InvalidGroupId
-    const isInRange = sessionTimeoutMs >= groupMinSessionTimeoutMs && sessionTimeoutMs <= groupMaxSessionTimeoutMs
-    return isInRange ? ErrorCode.None : ErrorCode.InvalidSessionTimeout
-  }
-
   /** Only a new member creates a group. A member that has an id got it from a group that no longer exists. */
-  #groupOf({ groupId, memberId }: JoinGroupRequest, invalid: ErrorCode): Group | ErrorCode {
+  #groupOf({ groupId, memberId }: JoinGroupRequest, invalid: ErrorCode): ClassicGroup | ErrorCode {
     if (invalid !== ErrorCode.None) return invalid
     // A share group's progress is not in committed offsets. A classic group under its id would take its place in Kafka.
     if (this.#groups.foreignKindOf(groupId) === 'share') return ErrorCode.InconsistentGroupProtocol
-    if (memberId === '') return this.#groups.admit(groupId) ?? ErrorCode.CoordinatorNotAvailable
-    return this.#groups.find(groupId) ?? ErrorCode.UnknownMemberId
+    if (memberId === '') this.#groups.admit(groupId)
+    return (
+      this.#groups.findClassic(groupId) ??
+      (memberId === '' ? ErrorCode.CoordinatorNotAvailable : ErrorCode.UnknownMemberId)
+    )
   }
 
   /**
    * Applies `group.max.size`. During PreparingRebalance only members that have rejoined count, so the last members of an oversized group
    * are rejected.
    */
-  #hasRoomFor(group: Group, memberId: string): boolean {
+  #hasRoomFor(group: ClassicGroup, memberId: string): boolean {
     const { groupMaxSize } = this.#options.settings
     if (group.state === 'Empty') return true
     const member = group.members.get(memberId)
@@ -92,26 +86,26 @@ export class Joins {
   }
 
   /** A member may rejoin with larger metadata. If there is no memory for that, the request fails and the member stays. */
-  #mayGrow(group: Group, request: JoinGroupRequest): boolean {
+  #mayGrow(group: ClassicGroup, request: JoinGroupRequest): boolean {
     const { protocols } = request
     const known = group.members.get(knownIdOf(group, request))
     return !known || group.memory.hasRoomToGrow(protocolsBytes(protocols) - protocolsBytes(known.protocols))
   }
 
-  #hasMemoryForNew(group: Group, { caller }: JoinEvent, request: JoinGroupRequest): boolean {
+  #hasMemoryForNew(group: ClassicGroup, { caller }: JoinEvent, request: JoinGroupRequest): boolean {
     const { memberId, groupInstanceId } = request
     const isNew = memberId === '' ? !group.memberIdOfInstance.has(groupInstanceId ?? '') : group.isPending(memberId)
     if (!isNew) return true
     return group.memory.hasRoomFor(memberBytes(this.#member(request, memberId, caller.clientId, caller.clientHost)))
   }
 
-  #remove(group: Group, memberId: string): void {
+  #remove(group: ClassicGroup, memberId: string): void {
     const member = group.members.get(memberId)
     if (member) this.#rebalances.drop(group, member)
     this.#rebalances.dropPending(group, memberId)
   }
 
-  #joinAsNew(event: JoinEvent, request: JoinGroupRequest, group: Group): void {
+  #joinAsNew(event: JoinEvent, request: JoinGroupRequest, group: ClassicGroup): void {
     const { groupInstanceId } = request
     const { clientId, clientHost } = event.caller
     const newId = this.#options.newMemberId(groupInstanceId ?? clientId)
@@ -125,7 +119,7 @@ export class Joins {
     else this.#rebalances.admit(group, this.#member(request, newId, clientId, clientHost), request.protocolType, event)
   }
 
-  #rejoin(event: JoinEvent, request: JoinGroupRequest, group: Group): void {
+  #rejoin(event: JoinEvent, request: JoinGroupRequest, group: ClassicGroup): void {
     const { memberId, groupInstanceId, protocols } = request
     const { clientId, clientHost } = event.caller
     if (group.isPending(memberId) && groupInstanceId === null) {
@@ -133,7 +127,7 @@ export class Joins {
       this.#rebalances.admit(group, member, request.protocolType, event)
       return
     }
-    const error = validateMember(group, memberId, groupInstanceId)
+    const error = group.validateMember(memberId, groupInstanceId)
     if (error !== ErrorCode.None) {
       this.#respond(event, { errorCode: error, memberId })
       return
@@ -149,7 +143,13 @@ export class Joins {
   }
 
   /** A restarted static member replaces itself under a new member id, and the old id is fenced (KIP-345). */
-  #replaceStatic(event: JoinEvent, request: JoinGroupRequest, group: Group, old: GroupMember, newId: string): void {
+  #replaceStatic(
+    event: JoinEvent,
+    request: JoinGroupRequest,
+    group: ClassicGroup,
+    old: GroupMember,
+    newId: string,
+  ): void {
     const oldLeaderId = group.leaderId
     const member = this.#replace(group, old, newId)
     this.#rebalances.update(group, member, request.protocols, request.rebalanceTimeoutMs, request.sessionTimeoutMs)
@@ -157,11 +157,12 @@ export class Joins {
     if (group.state === 'Stable' && group.selectProtocol() === group.protocolName)
       this.#storeReplacement(event, group, member, old, oldLeaderId)
     else if (group.state === 'PreparingRebalance') this.#rebalances.completeIfAllJoined(group)
-    else this.#rebalances.prepare(group, `static member ${request.groupInstanceId} is replaced`)
+    else
+      this.#rebalances.prepare(group, causeBy(member, 'join', 'it has replaced the static member with its instance id'))
   }
 
   /** Replaces a member, whose waiting requests get FENCED_INSTANCE_ID. */
-  #replace(group: Group, old: GroupMember, newId: string): GroupMember {
+  #replace(group: ClassicGroup, old: GroupMember, newId: string): GroupMember {
     const wasLeader = group.leaderId === old.id
     this.#rebalances.respondToJoin(group, old, { memberId: old.id, errorCode: ErrorCode.FencedInstanceId })
     this.#rebalances.respondToSync(group, old, ErrorCode.FencedInstanceId)
@@ -178,35 +179,39 @@ export class Joins {
   /** Only the member id changes, so there is no rebalance. The new id must be durable before the member learns it. */
   #storeReplacement(
     event: JoinEvent,
-    group: Group,
+    group: ClassicGroup,
     member: GroupMember,
     old: GroupMember,
     oldLeaderId: string | null,
   ): void {
     const { generation } = group
-    this.#turn.append([groupRecord(group, ({ assignment }) => assignment)], (error) => {
-      // A rebalance that began meanwhile responds to this JoinGroup, and stores the new id with its assignment.
-      if (group.state !== 'Stable' || group.generation !== generation) return
-      if (group.members.get(member.id) !== member || member.join?.token !== event.token) return
-      if (error !== 0) {
-        this.#restore(group, member, old)
-        this.#respond(event, { errorCode: appendError(error) })
-        return
-      }
-      const skips = event.apiVersion >= SKIP_ASSIGNMENT_FROM
-      const isLeader = group.leaderId === member.id
-      this.#rebalances.renewSession(member)
-      this.#rebalances.respondToJoin(group, member, {
-        ...currentGeneration(group, member, skips && isLeader),
-        skipAssignment: skips && isLeader,
-        // A client that cannot skip the assignment must not learn that it is the leader, or it would compute a new one.
-        leader: (skips ? group.leaderId : oldLeaderId) ?? '',
-      })
-    })
+    this.#rebalances.store(
+      group,
+      ({ assignment }) => assignment,
+      (error) => {
+        // A rebalance that began meanwhile responds to this JoinGroup, and stores the new id with its assignment.
+        if (group.state !== 'Stable' || group.generation !== generation) return
+        if (group.members.get(member.id) !== member || member.join?.token !== event.token) return
+        if (error !== 0) {
+          this.#restore(group, member, old)
+          this.#respond(event, { errorCode: appendError(error) })
+          return
+        }
+        const skips = event.apiVersion >= SKIP_ASSIGNMENT_FROM
+        const isLeader = group.leaderId === member.id
+        this.#rebalances.renewSession(member)
+        this.#rebalances.respondToJoin(group, member, {
+          ...currentGeneration(group, member, skips && isLeader),
+          skipAssignment: skips && isLeader,
+          // A client that cannot skip the assignment must not learn that it is the leader, or it would compute a new one.
+          leader: (skips ? group.leaderId : oldLeaderId) ?? '',
+        })
+      },
+    )
   }
 
   /** Restores the old member after its replacement could not be written. */
-  #restore(group: Group, member: GroupMember, old: GroupMember): void {
+  #restore(group: ClassicGroup, member: GroupMember, old: GroupMember): void {
     group.setJoin(member, null)
     const back = this.#replace(group, member, old.id)
     this.#rebalances.update(group, back, old.protocols, old.rebalanceTimeoutMs, old.sessionTimeoutMs)
@@ -222,13 +227,20 @@ export class Joins {
   }
 }
 
+export function validateJoin({ groupId, sessionTimeoutMs }: JoinGroupRequest, settings: GroupSettings): ErrorCode {
+  if (groupId === '') return ErrorCode.InvalidGroupId
+  const isInRange =
+    sessionTimeoutMs >= settings.groupMinSessionTimeoutMs && sessionTimeoutMs <= settings.groupMaxSessionTimeoutMs
+  return isInRange ? ErrorCode.None : ErrorCode.InvalidSessionTimeout
+}
+
 /** Returns the member id, which for a restarted static member is looked up by its instance id. It is empty for an unknown member. */
-function knownIdOf(group: Group, { memberId, groupInstanceId }: JoinGroupRequest): string {
+function knownIdOf(group: ClassicGroup, { memberId, groupInstanceId }: JoinGroupRequest): string {
   return memberId === '' ? (group.memberIdOfInstance.get(groupInstanceId ?? '') ?? '') : memberId
 }
 
 /** Keeps only the first protocol of each name, because votes are counted by name. */
-function withoutDuplicates(request: JoinGroupRequest): JoinGroupRequest {
+export function withoutDuplicates(request: JoinGroupRequest): JoinGroupRequest {
   const byName = new Map<string, JoinGroupRequestProtocol>()
   for (const protocol of request.protocols) if (!byName.has(protocol.name)) byName.set(protocol.name, protocol)
   return { ...request, protocols: [...byName.values()] }

@@ -13,12 +13,15 @@ import type {
   JoinGroupResponse,
 } from '../../../wire/generated/11-join-group.ts'
 import type { SyncGroupResponse } from '../../../wire/generated/14-sync-group.ts'
-import type { CoordinatorMemory } from '../../memory.ts'
-import { Timer, type Turn } from '../../turn.ts'
-import type { GroupSettings } from '../contract.ts'
+import { type Settled, Timer, type Turn } from '../../turn.ts'
+import type { GroupMachineOptions, GroupSettings } from '../contract.ts'
+import type { GroupHome } from '../group.ts'
 import { groupRecord } from '../group-records.ts'
+import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
-import { Group } from './group.ts'
+import { type Cause, type Historian, rebalanceMember, UNKNOWN } from '../history.ts'
+import { countGained, subscribedTopicsOf } from './consumer-protocol.ts'
+import { ClassicGroup } from './group.ts'
 import { GroupMember, type MemberOptions, NO_ASSIGNMENT, type WaitingRequest } from './member.ts'
 
 /** The time that a new member's JoinGroup may wait. The member has no id yet, so it cannot send heartbeats. */
@@ -32,31 +35,79 @@ export class Rebalances {
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #settings: GroupSettings
+  readonly #writes: GroupWrites
+  readonly #historian: Historian
   readonly #log: (message: string) => void
 
-  constructor(turn: Turn, groups: Groups, settings: GroupSettings, log: (message: string) => void) {
+  constructor(
+    turn: Turn,
+    groups: Groups,
+    writes: GroupWrites,
+    historian: Historian,
+    { settings, log }: GroupMachineOptions,
+  ) {
     this.#turn = turn
     this.#groups = groups
     this.#settings = settings
-    this.#log = log
+    this.#writes = writes
+    this.#historian = historian
+    this.#log = log ?? (() => {})
   }
 
-  newGroup(id: string, memory: CoordinatorMemory): Group {
+  newGroup(home: GroupHome): ClassicGroup {
     const timers = {
       join: new Timer(() => this.#onJoinTimer(group)),
       sync: new Timer(() => this.#onSyncTimer(group)),
     }
-    const group: Group = new Group(id, this.#turn.wallMs, timers, memory)
+    const group: ClassicGroup = new ClassicGroup(home, this.#turn.wallMs, timers)
     return group
   }
 
-  newMember(group: Group, options: MemberOptions): GroupMember {
+  /** Ends a group that has become a consumer group. Its waiting members are told to join again. */
+  retire(group: ClassicGroup): void {
+    for (const member of group.members.values()) {
+      this.respondToJoin(group, member, { memberId: member.id, errorCode: ErrorCode.RebalanceInProgress })
+      this.respondToSync(group, member, ErrorCode.RebalanceInProgress)
+      this.#turn.cancel(member.session)
+    }
+    for (const memberId of [...group.pendingIds()]) this.dropPending(group, memberId)
+    this.#turn.cancel(group.timers.join)
+    this.#turn.cancel(group.timers.sync)
+    group.state = 'Dead'
+  }
+
+  /** Appends the group's record with these assignments. */
+  store(group: ClassicGroup, assignmentOf: (member: GroupMember) => Uint8Array, settled: Settled): void {
+    this.#writes.writeClassic(group.id, groupRecord(group, assignmentOf), settled)
+  }
+
+  /** The group is Stable or Empty again. The coordinator does not see when members stop and start to consume. */
+  onSettled(group: ClassicGroup): void {
+    const { open } = group.home.history
+    if (open === null) return
+    const gains = Array.from(group.members.values(), ({ id, instanceId, assignment }) =>
+      group.usesConsumerProtocol
+        ? countGained(group.assignmentsBefore.get(instanceId ?? id) ?? NO_ASSIGNMENT, assignment)
+        : null,
+    )
+    open.movedPartitions = gains.includes(null) ? UNKNOWN : gains.reduce<number>((sum, gain) => sum + gain!, 0)
+    open.longestUnownedMs = UNKNOWN
+    group.assignmentsBefore = new Map()
+    this.#historian.onSettled(group)
+  }
+
+  newMember(group: ClassicGroup, options: MemberOptions): GroupMember {
     const member: GroupMember = new GroupMember(options, new Timer(() => this.#onSessionTimer(group, member)))
     return member
   }
 
   /** Adds a new member, whose JoinGroup waits. */
-  admit(group: Group, options: MemberOptions, protocolType: string, join: WaitingRequest<JoinGroupResponse>): void {
+  admit(
+    group: ClassicGroup,
+    options: MemberOptions,
+    protocolType: string,
+    join: WaitingRequest<JoinGroupResponse>,
+  ): void {
     this.dropPending(group, options.id)
     const member = this.newMember(group, options)
     member.isNew = true
@@ -65,18 +116,26 @@ export class Rebalances {
     if (group.members.size === 0) group.protocolType = protocolType
     group.add(member)
     this.#turn.schedule(member.session, NEW_MEMBER_JOIN_TIMEOUT_MS)
-    this.rebalanceOrComplete(group, `member ${member.id} joined`)
+    this.rebalanceOrComplete(group, causeBy(member, 'join', 'it has joined'))
   }
 
   /** Takes the JoinGroup of a known member, whose protocols and timeouts may have changed. */
-  rejoin(group: Group, member: GroupMember, request: JoinGroupRequest, join: WaitingRequest<JoinGroupResponse>): void {
+  rejoin(
+    group: ClassicGroup,
+    member: GroupMember,
+    request: JoinGroupRequest,
+    join: WaitingRequest<JoinGroupResponse>,
+  ): void {
+    const cause = causeOfRejoining(group, member, request)
     this.update(group, member, request.protocols, request.rebalanceTimeoutMs, request.sessionTimeoutMs)
     this.wait(group, member, join)
-    this.rebalanceOrComplete(group, `member ${member.id} rejoined`)
+    // A member that follows a rebalance is not one of its causes.
+    if (group.state === 'PreparingRebalance') this.#afterJoin(group, member)
+    else this.prepare(group, cause)
   }
 
   update(
-    group: Group,
+    group: ClassicGroup,
     member: GroupMember,
     protocols: readonly JoinGroupRequestProtocol[],
     rebalanceTimeoutMs: number,
@@ -88,22 +147,30 @@ export class Rebalances {
   }
 
   /** Makes the JoinGroup wait. An earlier one, which the client has timed out, gets REBALANCE_IN_PROGRESS. */
-  wait(group: Group, member: GroupMember, join: WaitingRequest<JoinGroupResponse>): void {
+  wait(group: ClassicGroup, member: GroupMember, join: WaitingRequest<JoinGroupResponse>): void {
     this.respondToJoin(group, member, { memberId: member.id, errorCode: ErrorCode.RebalanceInProgress })
     group.setJoin(member, { token: join.token, apiVersion: join.apiVersion })
   }
 
-  rebalanceOrComplete(group: Group, reason: string): void {
-    if (group.state === 'PreparingRebalance') this.completeIfAllJoined(group)
-    else this.prepare(group, reason)
+  rebalanceOrComplete(group: ClassicGroup, cause: Cause): void {
+    if (group.state !== 'PreparingRebalance') this.prepare(group, cause)
+    else {
+      this.#historian.onCause(group, cause)
+      this.completeIfAllJoined(group)
+    }
   }
 
-  prepare(group: Group, reason: string): void {
+  prepare(group: ClassicGroup, cause: Cause): void {
+    if (group.state === 'Stable') {
+      group.assignmentsBefore = new Map(
+        Array.from(group.members.values(), ({ id, instanceId, assignment }) => [instanceId ?? id, assignment]),
+      )
+    }
+    this.#historian.onCause(group, cause)
     if (group.state === 'CompletingRebalance') this.failSyncs(group, ErrorCode.RebalanceInProgress)
     group.pendingSyncs.clear()
     this.#turn.cancel(group.timers.sync)
     group.transitionTo('PreparingRebalance', this.#turn.wallMs)
-    this.#log(`group ${group.id} rebalances after generation ${group.generation}: ${reason}`)
     if (group.isInitialRebalance) {
       const delayMs = this.#settings.groupInitialRebalanceDelayMs
       group.newMemberAdded = false
@@ -115,16 +182,21 @@ export class Rebalances {
   }
 
   /** Only its timer ends the initial rebalance. */
-  completeIfAllJoined(group: Group): void {
+  completeIfAllJoined(group: ClassicGroup): void {
     if (group.state === 'PreparingRebalance' && !group.isInitialRebalance && group.allHaveJoined)
       this.completeJoin(group)
   }
 
-  completeJoin(group: Group): void {
+  completeJoin(group: ClassicGroup): void {
     this.#turn.cancel(group.timers.join)
     for (const member of group.members.values()) {
-      if (member.join || member.instanceId !== null) continue
-      this.#log(`group ${group.id}: member ${member.id} did not rejoin within the rebalance timeout`)
+      if (member.join) continue
+      this.#blame(group, member)
+      if (member.instanceId !== null) continue
+      this.#historian.onCause(
+        group,
+        causeBy(member, 'max-poll-interval', 'it has not rejoined within max.poll.interval.ms'),
+      )
       this.drop(group, member)
     }
     if (!group.electJoinedLeader() && group.members.size > 0) {
@@ -137,20 +209,20 @@ export class Rebalances {
   }
 
   /** Removes a member. Its waiting requests get UNKNOWN_MEMBER_ID. */
-  drop(group: Group, member: GroupMember): void {
+  drop(group: ClassicGroup, member: GroupMember): void {
     this.#turn.cancel(member.session)
     this.respondToJoin(group, member, { errorCode: ErrorCode.UnknownMemberId })
     this.respondToSync(group, member, ErrorCode.UnknownMemberId)
     group.remove(member)
   }
 
-  dropPending(group: Group, memberId: string): void {
+  dropPending(group: ClassicGroup, memberId: string): void {
     const timer = group.removePending(memberId)
     if (timer) this.#turn.cancel(timer)
   }
 
   /** Registers a pending member, which rebalances wait for until its session timeout. */
-  addPending(group: Group, memberId: string, sessionTimeoutMs: number): void {
+  addPending(group: ClassicGroup, memberId: string, sessionTimeoutMs: number): void {
     const timer = new Timer(() => {
       group.removePending(memberId)
       this.#completeAfterRemoval(group)
@@ -164,7 +236,7 @@ export class Rebalances {
     this.#turn.schedule(member.session, member.sessionTimeoutMs)
   }
 
-  failSyncs(group: Group, errorCode: number): void {
+  failSyncs(group: ClassicGroup, errorCode: number): void {
     for (const member of group.members.values()) {
       group.setAssignment(member, NO_ASSIGNMENT)
       if (this.respondToSync(group, member, errorCode)) this.renewSession(member)
@@ -172,7 +244,7 @@ export class Rebalances {
   }
 
   /** Returns whether a SyncGroup was waiting. */
-  respondToSync(group: Group, member: GroupMember, errorCode: number): boolean {
+  respondToSync(group: ClassicGroup, member: GroupMember, errorCode: number): boolean {
     const { sync } = member
     if (!sync) return false
     member.sync = null
@@ -180,15 +252,24 @@ export class Rebalances {
     return true
   }
 
-  respondToJoin(group: Group, member: GroupMember, fields: JoinFields): void {
+  respondToJoin(group: ClassicGroup, member: GroupMember, fields: JoinFields): void {
     const { join } = member
     if (!join) return
     group.setJoin(member, null)
     this.#turn.respond(join.token, joinResponse(join.apiVersion, fields))
   }
 
-  #announce(group: Group): void {
-    this.#log(`group ${group.id} has generation ${group.generation} with ${group.members.size} members`)
+  #afterJoin(group: ClassicGroup, member: GroupMember): void {
+    this.#blame(group, member)
+    this.completeIfAllJoined(group)
+  }
+
+  /** The slowest member is the last that the rebalance has waited for. */
+  #blame({ home }: ClassicGroup, member: GroupMember): void {
+    if (home.history.open !== null) home.history.open.slowestMember = rebalanceMember(member.id, member)
+  }
+
+  #announce(group: ClassicGroup): void {
     for (const member of group.members.values()) {
       this.respondToJoin(group, member, currentGeneration(group, member, member.id === group.leaderId))
       this.renewSession(member)
@@ -199,15 +280,19 @@ export class Rebalances {
   }
 
   /** No response depends on this record. If it is lost, the earlier members are loaded again and their sessions expire. */
-  #writeEmpty(group: Group): void {
-    this.#log(`group ${group.id} is empty with generation ${group.generation}`)
-    this.#turn.append([groupRecord(group, () => NO_ASSIGNMENT)], (error) => {
-      if (error !== 0)
-        this.#log(`group ${group.id}: the record of the empty group could not be written (error ${error})`)
-    })
+  #writeEmpty(group: ClassicGroup): void {
+    this.onSettled(group)
+    this.store(
+      group,
+      () => NO_ASSIGNMENT,
+      (error) => {
+        if (error !== 0)
+          this.#log(`group ${group.id}: the record of the empty group could not be written (error ${error})`)
+      },
+    )
   }
 
-  #onJoinTimer(group: Group): void {
+  #onJoinTimer(group: ClassicGroup): void {
     if (!group.isInitialRebalance || !group.newMemberAdded || group.initialRemainingMs === 0) {
       this.completeJoin(group)
       return
@@ -219,28 +304,46 @@ export class Rebalances {
     this.#turn.schedule(group.timers.join, delayMs)
   }
 
-  #onSyncTimer(group: Group): void {
+  #onSyncTimer(group: ClassicGroup): void {
     if (group.pendingSyncs.size === 0) return
-    for (const memberId of [...group.pendingSyncs]) this.drop(group, group.members.get(memberId)!)
-    this.prepare(group, 'members did not send SyncGroup within the rebalance timeout')
+    const late = Array.from(group.pendingSyncs, (memberId) => group.members.get(memberId)!)
+    for (const member of late) this.drop(group, member)
+    this.prepare(group, causeBy(late[0]!, 'max-poll-interval', 'it has sent no SyncGroup within max.poll.interval.ms'))
   }
 
-  #onSessionTimer(group: Group, member: GroupMember): void {
+  #onSessionTimer(group: ClassicGroup, member: GroupMember): void {
     if (member.isWaiting) return
-    this.#log(`group ${group.id}: the session of member ${member.id} has expired`)
+    if (group.state === 'PreparingRebalance') this.#blame(group, member)
     this.drop(group, member)
-    if (group.state === 'Stable' || group.state === 'CompletingRebalance')
-      this.prepare(group, "a member's session has expired")
-    else this.#completeAfterRemoval(group)
+    const cause = causeBy(member, 'session-timeout', 'it has sent no heartbeat within the session timeout')
+    if (group.state !== 'PreparingRebalance') this.prepare(group, cause)
+    else {
+      this.#historian.onCause(group, cause)
+      this.#completeAfterRemoval(group)
+    }
   }
 
-  #completeAfterRemoval(group: Group): void {
+  #completeAfterRemoval(group: ClassicGroup): void {
     if (group.state === 'PreparingRebalance' && group.allHaveJoined) this.completeJoin(group)
   }
 }
 
+export function causeBy(member: GroupMember, kind: Cause['kind'], reason: string): Cause {
+  return { kind, member: rebalanceMember(member.id, member), reason }
+}
+
+/** Clients say why they rejoin (KIP-800). */
+function causeOfRejoining(group: ClassicGroup, member: GroupMember, { protocols, reason }: JoinGroupRequest): Cause {
+  const [before, after] = [member.protocols, protocols].map((each) =>
+    [...(subscribedTopicsOf(each[0]!.metadata) ?? [])].sort().join(),
+  )
+  if (group.usesConsumerProtocol && before !== after)
+    return causeBy(member, 'subscription', 'its subscription has changed')
+  return causeBy(member, 'rejoin', reason ? `it has rejoined: ${reason}` : 'it has rejoined')
+}
+
 /** Returns the fields of a JoinGroup response that describe the current generation. */
-export function currentGeneration(group: Group, member: GroupMember, withMembers: boolean): JoinFields {
+export function currentGeneration(group: ClassicGroup, member: GroupMember, withMembers: boolean): JoinFields {
   const members = withMembers
     ? Array.from(group.members.values(), (each) => ({
         memberId: each.id,
@@ -275,7 +378,7 @@ export function joinResponse(apiVersion: number, fields: JoinFields): Unthrottle
   return response
 }
 
-function syncResponse(group: Group, member: GroupMember, errorCode: number): Unthrottled<SyncGroupResponse> {
+function syncResponse(group: ClassicGroup, member: GroupMember, errorCode: number): Unthrottled<SyncGroupResponse> {
   const isSuccess = errorCode === ErrorCode.None
   return {
     errorCode,

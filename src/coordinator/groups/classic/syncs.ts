@@ -5,10 +5,8 @@ import type { SyncGroupRequest, SyncGroupResponse } from '../../../wire/generate
 import { appendError } from '../../append-error.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
-import { validateMember } from '../errors.ts'
-import { groupRecord } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
-import type { Group } from './group.ts'
+import type { ClassicGroup } from './group.ts'
 import { type GroupMember, NO_ASSIGNMENT } from './member.ts'
 import type { Rebalances } from './rebalance.ts'
 
@@ -27,7 +25,7 @@ export class Syncs {
 
   onRequest(event: RequestEvent<SyncGroupRequest, SyncGroupResponse>): void {
     const { request } = event
-    const group = this.#groups.find(request.groupId)
+    const group = this.#groups.findClassic(request.groupId)
     const error = validateSync(group, request, event.apiVersion)
     if (error !== ErrorCode.None || !group) {
       const fields = { errorCode: error, protocolType: null, protocolName: null }
@@ -44,7 +42,7 @@ export class Syncs {
     else if (group.leaderId === member.id && group.storingGeneration !== group.generation) this.#store(group, request)
   }
 
-  #store(group: Group, request: SyncGroupRequest): void {
+  #store(group: ClassicGroup, request: SyncGroupRequest): void {
     const { generation } = group
     const assigned = new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment]))
     const assignmentOf = ({ id }: GroupMember): Uint8Array => assigned.get(id) ?? NO_ASSIGNMENT
@@ -53,7 +51,7 @@ export class Syncs {
       return
     }
     group.storingGeneration = generation
-    this.#turn.append([groupRecord(group, assignmentOf)], (error) => {
+    this.#rebalances.store(group, assignmentOf, (error) => {
       if (group.storingGeneration === generation) group.storingGeneration = -1
       if (group.state !== 'CompletingRebalance' || group.generation !== generation) return
       if (error !== 0) {
@@ -65,29 +63,30 @@ export class Syncs {
         group.setAssignment(member, assignmentOf(member))
         if (this.#rebalances.respondToSync(group, member, ErrorCode.None)) this.#rebalances.renewSession(member)
       }
+      this.#rebalances.onSettled(group)
     })
   }
 
-  #fail(group: Group, errorCode: number, reason: string): void {
+  #fail(group: ClassicGroup, errorCode: number, reason: string): void {
     this.#rebalances.failSyncs(group, errorCode)
-    this.#rebalances.prepare(group, reason)
+    this.#rebalances.prepare(group, { kind: 'coordinator', member: null, reason })
   }
 }
 
-function hasRoomFor(group: Group, assignmentOf: (member: GroupMember) => Uint8Array): boolean {
+function hasRoomFor(group: ClassicGroup, assignmentOf: (member: GroupMember) => Uint8Array): boolean {
   let growth = 0
   for (const member of group.members.values()) growth += assignmentOf(member).length - member.assignment.length
   return group.memory.hasRoomToGrow(growth)
 }
 
-function validateSync(group: Group | undefined, request: SyncGroupRequest, apiVersion: number): ErrorCode {
+function validateSync(group: ClassicGroup | undefined, request: SyncGroupRequest, apiVersion: number): ErrorCode {
   const { groupId, protocolType, protocolName, generationId } = request
   if (groupId === '') return ErrorCode.InvalidGroupId
   if (apiVersion >= PROTOCOL_REQUIRED_FROM && (protocolType === null || protocolName === null))
     return ErrorCode.InconsistentGroupProtocol
   if (!group || group.state === 'Empty') return ErrorCode.UnknownMemberId
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
-  const error = validateMember(group, request.memberId, request.groupInstanceId)
+  const error = group.validateMember(request.memberId, request.groupInstanceId)
   if (error !== ErrorCode.None) return error
   if (generationId !== group.generation) return ErrorCode.IllegalGeneration
   if (differs(protocolType, group.protocolType) || differs(protocolName, group.protocolName))

@@ -1,9 +1,9 @@
 // Applies config changes of a topic or a broker, and turns them into records. Pure.
-import { listOf } from '../config/config-value.ts'
-import type { ResourceConfigs } from '../metadata/configs.ts'
-import { ErrorCode } from '../model/error-codes.ts'
-import type { ConfigRecord } from '../wire/generated/metadata-records.ts'
-import type { ApiError, ConfigChange } from './commands.ts'
+import { listOf } from '../../config/config-value.ts'
+import type { ResourceConfigs } from '../../metadata/configs.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { ConfigRecord } from '../../wire/generated/metadata-records.ts'
+import type { ApiError, ConfigChange } from '../commands.ts'
 
 interface Definition {
   readonly type: string

@@ -1,15 +1,15 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only topic defaults and
 // stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
 // only be deleted. Pure.
-import { changeableDefaults } from '../config/changeable-defaults.ts'
-import { parseValue } from '../config/values.ts'
-import { RESOURCE_BROKER, type ResourceConfigs } from '../metadata/configs.ts'
-import { ErrorCode } from '../model/error-codes.ts'
-import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import type { ApiError, CommandOf, ConfigChanges, ResultOf } from './commands.ts'
+import { changeableDefaults } from '../../config/changeable-defaults.ts'
+import { parseValue } from '../../config/values.ts'
+import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { MetadataRecord } from '../../wire/generated/metadata-records.ts'
+import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import { clearedBy, IN_SYNC_MIN, isElrEnabled } from '../eligible-replicas.ts'
+import type { ControllerState, Outcome } from '../state.ts'
 import { applyChange, configRecords } from './config-changes.ts'
-import { clearedBy, IN_SYNC_MIN, isElrEnabled } from './eligible-replicas.ts'
-import type { ControllerState, Outcome } from './state.ts'
 
 export function alterBrokerConfigs(
   state: ControllerState,

@@ -1,14 +1,14 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
 // error leaves that topic unchanged, and does not affect the others. Pure.
-import { topicConfigs, validateTopicConfigs } from '../config/topic-configs.ts'
-import { RESOURCE_TOPIC, type ResourceConfigs } from '../metadata/configs.ts'
-import { ErrorCode } from '../model/error-codes.ts'
-import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import type { ApiError, CommandOf, ConfigChanges, ResultOf } from './commands.ts'
+import { topicConfigs, validateTopicConfigs } from '../../config/topic-configs.ts'
+import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { MetadataRecord } from '../../wire/generated/metadata-records.ts'
+import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import { clearedBy } from '../eligible-replicas.ts'
+import type { ControllerState, Outcome } from '../state.ts'
+import { isInternalTopic, validateTopicName } from '../topic-names.ts'
 import { applyChange, configRecords } from './config-changes.ts'
-import { clearedBy } from './eligible-replicas.ts'
-import type { ControllerState, Outcome } from './state.ts'
-import { isInternalTopic, validateTopicName } from './topic-names.ts'
 
 export function alterTopicConfigs(
   state: ControllerState,

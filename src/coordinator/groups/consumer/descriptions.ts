@@ -1,0 +1,64 @@
+// Describes a consumer group for ConsumerGroupDescribe. Pure.
+import { ErrorCode } from '../../../model/error-codes.ts'
+import type { DescribedAssignment, DescribedConsumerGroup } from '../../../wire/generated/69-consumer-group-describe.ts'
+import type { GroupMachineOptions } from '../contract.ts'
+import type { ConsumerGroup } from './group.ts'
+import { isClassic } from './member.ts'
+import { type Partitions, toList, union } from './partitions.ts'
+
+const NO_AUTHORIZED_OPERATIONS = -2147483648
+const [CLASSIC_MEMBER, CONSUMER_MEMBER] = [0, 1]
+
+export function describeConsumerGroup(
+  group: ConsumerGroup,
+  { topics, settings }: GroupMachineOptions,
+): DescribedConsumerGroup {
+  const described = (all: Partitions): DescribedAssignment => ({
+    topicPartitions: toList(all).flatMap(({ topicId, partitions }) => {
+      const topicName = topics.nameOf(topicId)
+      return topicName === undefined ? [] : [{ topicId, topicName, partitions }]
+    }),
+  })
+  return {
+    ...undescribed(group.id, ErrorCode.None, null),
+    groupState: group.state,
+    groupEpoch: group.epochs.epoch,
+    assignmentEpoch: group.epochs.targetEpoch,
+    assignorName: group.preferredAssignor ?? settings.consumerGroup(group.id).assignors[0]!,
+    members: Array.from(group.members.values(), (member) => {
+      const { instanceId, rackId, clientId, clientHost, subscribedTopicNames, subscribedTopicRegex } =
+        member.subscription
+      return {
+        ...{
+          memberId: member.id,
+          instanceId,
+          rackId,
+          clientId,
+          clientHost,
+          subscribedTopicNames,
+          subscribedTopicRegex,
+        },
+        memberEpoch: member.current.epoch,
+        assignment: described(union(member.current.assigned, member.current.revoking)),
+        targetAssignment: described(member.target),
+        memberType: isClassic(member) ? CLASSIC_MEMBER : CONSUMER_MEMBER,
+      }
+    }),
+  }
+}
+
+export function undescribed(groupId: string, errorCode: number, errorMessage: string | null): DescribedConsumerGroup {
+  return {
+    ...{
+      errorCode,
+      errorMessage,
+      groupId,
+      groupState: '',
+      groupEpoch: 0,
+      assignmentEpoch: 0,
+      assignorName: '',
+      members: [],
+    },
+    ...{ authorizedOperations: NO_AUTHORIZED_OPERATIONS, history: null },
+  }
+}

@@ -1,0 +1,241 @@
+// ConsumerGroupHeartbeat: a member joins, reports what it owns, learns its assignment, and leaves. The response waits until the group's
+// records are committed.
+import { ErrorCode } from '../../../model/error-codes.ts'
+import type { Unthrottled } from '../../../wire/codec.ts'
+import type {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+} from '../../../wire/generated/68-consumer-group-heartbeat.ts'
+import { appendError } from '../../append-error.ts'
+import type { RequestEvent } from '../../contract.ts'
+import type { Turn } from '../../turn.ts'
+import { Change } from '../change.ts'
+import type { GroupMachineOptions } from '../contract.ts'
+import type { GroupWrites } from '../group-writes.ts'
+import type { Groups } from '../groups.ts'
+import type { Conversions } from './conversions.ts'
+import type { Edit } from './edit.ts'
+import type { ConsumerGroup } from './group.ts'
+import { isClassic, LEAVE_EPOCH, type Member, newMember, STATIC_LEAVE_EPOCH, type Subscription } from './member.ts'
+import type { Membership } from './membership.ts'
+import { areSame, fromList, has, NO_PARTITIONS, type Partitions, since, some, toList } from './partitions.ts'
+import { distinct } from './records.ts'
+import { isValidRegex, type Regexes } from './regexes.ts'
+import { validateHeartbeat } from './validation.ts'
+
+type HeartbeatEvent = RequestEvent<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>
+type Response = Unthrottled<ConsumerGroupHeartbeatResponse>
+
+export interface HeartbeatParts {
+  readonly turn: Turn
+  readonly groups: Groups
+  readonly writes: GroupWrites
+  readonly membership: Membership
+  readonly conversions: Conversions
+  readonly regexes: Regexes
+  readonly options: GroupMachineOptions
+}
+
+export class ConsumerHeartbeats {
+  readonly #parts: HeartbeatParts
+
+  constructor(parts: HeartbeatParts) {
+    this.#parts = parts
+  }
+
+  onRequest(event: HeartbeatEvent): void {
+    const { turn, writes, options } = this.#parts
+    const { request, apiVersion, token } = event
+    const invalid = validateHeartbeat(request, apiVersion, options.settings.consumerGroup(request.groupId))
+    if (invalid !== null) {
+      turn.respond(token, failure(invalid.code, invalid.message))
+      return
+    }
+    const response = request.memberEpoch < 0 ? this.#leave(request) : this.#heartbeat(event)
+    // An error too may rest on a change that is not durable yet.
+    writes.whenCommitted(request.groupId, (error) =>
+      turn.respond(token, error === ErrorCode.None ? response : appendFailure(error)),
+    )
+  }
+
+  #heartbeat(event: HeartbeatEvent): Response {
+    const { groups, membership, regexes, options } = this.#parts
+    const { request, caller } = event
+    const { groupId, memberEpoch } = request
+    const known = memberEpoch === 0 ? groups.admit(groupId) : groups.find(groupId)
+    if (known === undefined && memberEpoch === 0)
+      return failure(ErrorCode.CoordinatorNotAvailable, 'The coordinator has no memory for another group.')
+    const heldBytes = known?.home.memory.heldBytes ?? 0
+    const change = new Change()
+    const fail = (response: Response) => {
+      change.undo()
+      if (known !== undefined) groups.forgetIfBlank(known)
+      return response
+    }
+    const group = this.#groupOf(request, change)
+    if ('errorCode' in group) return fail(group)
+    const id = request.memberId || options.newMemberId(caller.clientId)
+    const owned = request.topicPartitions && fromList(request.topicPartitions)
+    const edit = membership.edit(group, change)
+    const rejected = this.#admit(edit, request, id, owned)
+    if (rejected !== null) return fail(rejected)
+    const old = group.members.get(id) ?? newMember(id)
+    const subscription = subscriptionOf(event, old.subscription)
+    const regex = subscription.subscribedTopicRegex
+    if (regex && !group.regexes.has(regex) && !isValidRegex(regex)) {
+      return fail(
+        failure(
+          ErrorCode.InvalidRegularExpression,
+          'SubscribedTopicRegex is not a valid regular expression of RE2, or is too large.',
+        ),
+      )
+    }
+    membership.subscribe(edit, id, subscription)
+    membership.advance(edit, id)
+    edit.reconcile(id, owned)
+    const error = membership.commit(edit, heldBytes)
+    // A member must not lose its session because the coordinator cannot write.
+    const member = group.members.get(id)
+    if (member !== undefined && groups.find(groupId) === group) membership.renewSession(group, member)
+    if (error !== ErrorCode.None) {
+      groups.forgetIfBlank(group)
+      return appendFailure(error)
+    }
+    const { epoch, assigned } = member!.current
+    // A client sends every field after it has missed a response.
+    const isFull =
+      request.rebalanceTimeoutMs !== -1 &&
+      (request.subscribedTopicNames ?? request.subscribedTopicRegex) !== null &&
+      owned !== null
+    const hasAssignment = memberEpoch !== old.current.epoch || isFull || !areSame(old.current.assigned, assigned)
+    return {
+      ...{ errorCode: ErrorCode.None, errorMessage: null, memberId: id, memberEpoch: epoch },
+      heartbeatIntervalMs: membership.nextHeartbeatMs(group, member!, regexes.onHeartbeat(group, member!, caller)),
+      assignment: hasAssignment ? { topicPartitions: toList(assigned) } : null,
+    }
+  }
+
+  /** A join converts a classic group. */
+  #groupOf({ groupId, memberEpoch }: ConsumerGroupHeartbeatRequest, change: Change): ConsumerGroup | Response {
+    const { groups, conversions, membership } = this.#parts
+    const classic = groups.findClassic(groupId)
+    if (memberEpoch !== 0 || classic === undefined || groups.foreignKindOf(groupId) !== undefined)
+      return groups.findConsumer(groupId) ?? notFound(groups, groupId)
+    if (classic.state === 'Dead') return failure(ErrorCode.CoordinatorNotAvailable, 'The group is being deleted.')
+    const group = conversions.upgrade(classic, change)
+    if (typeof group === 'string')
+      return failure(ErrorCode.GroupIdNotFound, `The classic group cannot become a consumer group: ${group}.`)
+    change.onAccept(() => membership.start(group))
+    return group
+  }
+
+  /** Returns the error if the member may not go on. */
+  #admit(
+    edit: Edit,
+    { memberEpoch, instanceId }: ConsumerGroupHeartbeatRequest,
+    id: string,
+    owned: Partitions | null,
+  ): Response | null {
+    const { group } = edit
+    if (memberEpoch !== 0) {
+      const member = findMember(group, id, instanceId)
+      return 'errorCode' in member ? member : validateEpoch(member, memberEpoch, owned)
+    }
+    const predecessor = instanceId === null ? undefined : group.staticMember(instanceId)
+    if (predecessor === undefined) {
+      const { maxSize } = this.#parts.options.settings.consumerGroup(group.id)
+      const isFull = group.members.size >= maxSize && !group.members.has(id)
+      return isFull
+        ? failure(
+            ErrorCode.GroupMaxSizeReached,
+            `The consumer group has reached its maximum capacity of ${maxSize} members.`,
+          )
+        : null
+    }
+    if (!isClassic(predecessor) && predecessor.current.epoch !== STATIC_LEAVE_EPOCH) {
+      return failure(ErrorCode.UnreleasedInstanceId, 'Another member has this instance id, and has not left.')
+    }
+    if (id !== predecessor.id && group.members.has(id))
+      return failure(ErrorCode.InvalidRequest, 'Another member has this member id.')
+    edit.succeed(predecessor, id)
+    return null
+  }
+
+  #leave({ groupId, memberId, memberEpoch, instanceId }: ConsumerGroupHeartbeatRequest): Response {
+    const { groups, membership } = this.#parts
+    const group = groups.findConsumer(groupId)
+    if (group === undefined) return notFound(groups, groupId)
+    const member = findMember(group, memberId, instanceId)
+    if ('errorCode' in member) return member
+    let error: ErrorCode
+    if (memberEpoch === LEAVE_EPOCH) error = membership.remove(group, [member], 'leave', 'it has left')
+    else {
+      const edit = membership.edit(group)
+      const { heldBytes } = group.home.memory
+      edit.assign(member.id, {
+        ...member.current,
+        epoch: STATIC_LEAVE_EPOCH,
+        assigned: since(member.current.assigned, 0),
+        revoking: NO_PARTITIONS,
+      })
+      error = membership.commit(edit, heldBytes)
+    }
+    return error === ErrorCode.None ? { ...failure(error, null), memberId, memberEpoch } : appendFailure(error)
+  }
+}
+
+export function findMember(group: ConsumerGroup, id: string, instanceId: string | null): Member | Response {
+  const member = instanceId === null ? group.members.get(id) : group.staticMember(instanceId)
+  if (member === undefined)
+    return failure(
+      ErrorCode.UnknownMemberId,
+      `The group has no member with this ${instanceId === null ? 'member' : 'instance'} id.`,
+    )
+  return member.id === id
+    ? member
+    : failure(ErrorCode.FencedInstanceId, 'Another member has taken over this instance id.')
+}
+
+/** The previous epoch passes after a lost response, if the member owns nothing that it should have given up. */
+function validateEpoch({ current }: Member, epoch: number, owned: Partitions | null): Response | null {
+  if (epoch === current.epoch) return null
+  const ownsOnlyAssigned =
+    owned !== null && !some(owned, (topicId, partition) => !has(current.assigned, topicId, partition))
+  if (epoch < current.epoch && epoch === current.previousEpoch && ownsOnlyAssigned) return null
+  return failure(
+    ErrorCode.FencedMemberEpoch,
+    `The member has epoch ${epoch}, and the coordinator knows ${current.epoch}. It must abandon all its partitions and rejoin.`,
+  )
+}
+
+function subscriptionOf({ request, caller }: HeartbeatEvent, old: Subscription): Subscription {
+  return {
+    instanceId: request.instanceId ?? old.instanceId,
+    rackId: request.rackId ?? old.rackId,
+    clientId: caller.clientId,
+    clientHost: caller.clientHost,
+    subscribedTopicNames:
+      request.subscribedTopicNames === null ? old.subscribedTopicNames : distinct(request.subscribedTopicNames),
+    subscribedTopicRegex: request.subscribedTopicRegex ?? old.subscribedTopicRegex,
+    rebalanceTimeoutMs: request.rebalanceTimeoutMs === -1 ? old.rebalanceTimeoutMs : request.rebalanceTimeoutMs,
+    serverAssignor: request.serverAssignor ?? old.serverAssignor,
+    classicMemberMetadata: null,
+  }
+}
+
+function notFound(groups: Groups, groupId: string): Response {
+  const exists = groups.find(groupId) !== undefined || groups.foreignKindOf(groupId) !== undefined
+  return failure(ErrorCode.GroupIdNotFound, exists ? 'The group is not a consumer group.' : 'The group does not exist.')
+}
+
+function appendFailure(error: number): Response {
+  const isTooLarge = error === ErrorCode.MessageTooLarge
+  return failure(
+    appendError(error),
+    isTooLarge ? "The group's records do not fit into one batch: raise message.max.bytes." : null,
+  )
+}
+
+function failure(errorCode: number, errorMessage: string | null): Response {
+  return { errorCode, errorMessage, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null }
+}

@@ -1,0 +1,53 @@
+// Decodes and encodes what consumers put into JoinGroup and SyncGroup. Brokers pass these bytes on unchecked, so they may be anything.
+import { DecodeError } from './errors.ts'
+import {
+  type ConsumerProtocolAssignment,
+  type ConsumerProtocolSubscription,
+  type NamedPartitions,
+  readConsumerProtocolAssignment,
+  readConsumerProtocolSubscription,
+  writeConsumerProtocolAssignment,
+} from './generated/consumer-protocol.ts'
+import { Reader } from './reader.ts'
+import { Writer } from './writer.ts'
+
+const VERSION_MAX = 3
+/** The decoded names and numbers may take this many bytes of memory for each encoded byte. */
+const DECODED_FACTOR = 32
+
+const reader = new Reader()
+
+/** Returns null if the bytes are not a subscription. */
+export function readSubscription(bytes: Uint8Array): ConsumerProtocolSubscription | null {
+  return readVersioned(bytes, readConsumerProtocolSubscription)
+}
+
+/** Returns null if the bytes are not an assignment. */
+export function readAssignment(bytes: Uint8Array): ConsumerProtocolAssignment | null {
+  return readVersioned(bytes, readConsumerProtocolAssignment)
+}
+
+/** Encodes an assignment in the version of the member's subscription. */
+export function assignmentBytes(assignedPartitions: NamedPartitions[], subscription: Uint8Array): Uint8Array {
+  const version = readVersioned(subscription, (_, found) => found) ?? 0
+  const writer = new Writer()
+  writer.writeInt16(version)
+  writeConsumerProtocolAssignment(writer, version, { assignedPartitions, userData: null })
+  return writer.written().slice()
+}
+
+/** `read` may stop before the end. Returns null if the bytes cannot be decoded. */
+export function readVersioned<Value>(
+  bytes: Uint8Array,
+  read: (reader: Reader, version: number) => Value,
+): Value | null {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  reader.reset(bytes, view, 0, bytes.length, 1024 + bytes.length * DECODED_FACTOR)
+  try {
+    const version = reader.readInt16()
+    return version < 0 ? null : read(reader, Math.min(version, VERSION_MAX))
+  } catch (error) {
+    if (error instanceof DecodeError) return null
+    throw error
+  }
+}

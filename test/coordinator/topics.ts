@@ -1,0 +1,34 @@
+// What a group machine needs beside its settings, over a table of topic ids. Every topic has six partitions unless `counts` has it.
+import { createHash } from 'node:crypto'
+import { HeartbeatPace } from '../../src/coordinator/groups/consumer/pace.ts'
+import { type ConsumerGroupSettings, EMPTY_HASH, type GroupTopics } from '../../src/coordinator/groups/contract.ts'
+
+export const CONSUMER_SETTINGS: ConsumerGroupSettings = {
+  ...{
+    sessionTimeoutMs: 45_000,
+    heartbeatIntervalMs: 5000,
+    assignmentIntervalMs: 0,
+    regexRefreshMs: 600_000,
+    maxSize: 1000,
+  },
+  ...{ assignors: ['uniform', 'range'], allowsUpgrade: true, allowsDowngrade: true },
+}
+
+export function surroundings(ids: ReadonlyMap<string, string>, counts: ReadonlyMap<string, number> = new Map()) {
+  const shapeOf = (name: string) =>
+    ids.has(name) ? { id: ids.get(name)!, partitionCount: counts.get(name) ?? 6 } : undefined
+  const topics: GroupTopics = {
+    idOf: (name) => ids.get(name),
+    nameOf: (id) => [...ids].find(([, own]) => own === id)?.[0],
+    shapeOf,
+    names: () => ids.keys(),
+    hashOf(names) {
+      const shapes = [...names].sort().flatMap((name) => shapeOf(name) ?? [])
+      return shapes.length === 0
+        ? EMPTY_HASH
+        : createHash('sha1').update(JSON.stringify(shapes)).digest('hex').slice(0, 16)
+    },
+    mayDescribe: (_, name) => !name.includes('secret'),
+  }
+  return { topics, pace: new HeartbeatPace() }
+}

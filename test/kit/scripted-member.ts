@@ -1,0 +1,96 @@
+// A member of a consumer group without a client library. It obeys each heartbeat interval, and applies an assignment at once.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
+import {
+  type ConsumerGroupHeartbeatRequest,
+  consumerGroupHeartbeatApi,
+  type TopicPartitions,
+} from '../../src/wire/generated/68-consumer-group-heartbeat.ts'
+import { type Client, ConnectionEnded } from './client.ts'
+
+const RETRIABLE: readonly number[] = [
+  ErrorCode.NotCoordinator,
+  ErrorCode.CoordinatorNotAvailable,
+  ErrorCode.CoordinatorLoadInProgress,
+]
+const RETRY_MS = 100
+
+export const UNCHANGED: ConsumerGroupHeartbeatRequest = {
+  ...{ groupId: '', memberId: '', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: -1 },
+  ...{ subscribedTopicNames: null, subscribedTopicRegex: null, serverAssignor: null, topicPartitions: null },
+}
+
+export class ScriptedMember {
+  epoch = 0
+  /** The heartbeats that have succeeded. */
+  heartbeats = 0
+  owned: TopicPartitions[] = []
+  /** The error that has ended it. */
+  failure: string | null = null
+  readonly #ending = new AbortController()
+  readonly #running: Promise<void>
+
+  /** `connect` resolves to a connection with the group's coordinator. */
+  constructor(connect: () => Promise<Client>, identity: Partial<ConsumerGroupHeartbeatRequest>) {
+    this.#running = this.#run(connect, identity)
+  }
+
+  get partitions(): number[] {
+    return this.owned.flatMap(({ partitions }) => partitions)
+  }
+
+  /** It ends without leaving. */
+  async end(): Promise<void> {
+    this.#ending.abort()
+    await this.#running
+  }
+
+  async #run(connect: () => Promise<Client>, identity: Partial<ConsumerGroupHeartbeatRequest>): Promise<void> {
+    const { signal } = this.#ending
+    const { groupId, memberId, instanceId = null } = identity
+    let client = await connect()
+    for (let [isFull, hasNews] = [true, false]; !signal.aborted; ) {
+      const own = isFull
+        ? { ...identity, rebalanceTimeoutMs: 60_000 }
+        : { groupId: groupId!, memberId: memberId!, instanceId }
+      const request = {
+        ...UNCHANGED,
+        ...own,
+        memberEpoch: this.epoch,
+        topicPartitions: isFull || hasNews ? this.owned : null,
+      }
+      const response = await client.call(consumerGroupHeartbeatApi, request).catch((error) => {
+        if (error instanceof ConnectionEnded) return null
+        throw error
+      })
+      isFull = response?.errorCode !== ErrorCode.None
+      if (response === null || RETRIABLE.includes(response.errorCode)) {
+        client.close()
+        await sleep(RETRY_MS)
+        client = await connect()
+      } else if (isFull) {
+        this.failure = `${memberId}: ${errorName(response.errorCode)}`
+        break
+      } else {
+        const assigned = response.assignment?.topicPartitions ?? this.owned
+        hasNews = JSON.stringify(assigned) !== JSON.stringify(this.owned)
+        this.heartbeats++
+        this.epoch = response.memberEpoch
+        this.owned = assigned
+        if (!hasNews) await sleep(response.heartbeatIntervalMs, undefined, { signal }).catch(() => undefined)
+      }
+    }
+    client.close()
+  }
+}
+
+/** Every partition has exactly one owner, and the owners' shares differ by one at most. */
+export function isBalanced(members: readonly ScriptedMember[], partitionCount: number): boolean {
+  const counts = members.map(({ partitions }) => partitions.length)
+  const all = members.flatMap(({ partitions }) => partitions)
+  return (
+    all.length === partitionCount &&
+    new Set(all).size === partitionCount &&
+    Math.max(...counts) - Math.min(...counts) <= 1
+  )
+}

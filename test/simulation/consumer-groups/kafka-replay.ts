@@ -1,0 +1,50 @@
+// The rules by which Apache Kafka refuses to load a partition of __consumer_offsets, for one group.
+import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
+import type { Member } from '../../../src/coordinator/groups/consumer/member.ts'
+import { each } from '../../../src/coordinator/groups/consumer/partitions.ts'
+import { readConsumerRecord } from '../../../src/coordinator/groups/consumer/records.ts'
+
+const CLASSIC_GROUP = 2
+
+/** Returns the first rule that the records break, or null. */
+export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
+  const parts = {
+    epoch: new Set(),
+    targetEpoch: new Set(),
+    subscription: new Set(),
+    target: new Set(),
+    current: new Set(),
+    regex: new Set(),
+  }
+  const held = new Map<string, { epoch: number; partitions: string[] }>()
+  let isClassic = false
+  for (const { key, value: bytes } of log) {
+    if (key[1] === CLASSIC_GROUP) {
+      isClassic = bytes !== null
+      if (isClassic && Object.values(parts).some(({ size }) => size > 0))
+        return 'a classic group replaces a consumer group that is not deleted'
+    }
+    const record = readConsumerRecord(key, bytes)
+    if (record === undefined) continue
+    const { part, name, value } = record
+    if (part === 'current') held.delete(name)
+    if (value === null) {
+      parts[part].delete(name)
+      if (part === 'subscription' && (parts.current.has(name) || parts.target.has(name)))
+        return 'a member is deleted before its assignments'
+      if (part === 'targetEpoch' && parts.target.size > 0) return 'the target epoch is deleted before the targets'
+      if (part === 'epoch' && parts.subscription.size + parts.targetEpoch.size > 0)
+        return 'a group is deleted before its members or its target epoch'
+      continue
+    }
+    if (isClassic) return 'a consumer group replaces a classic group that is not deleted'
+    parts[part].add(name)
+    if (part !== 'current') continue
+    const { epoch, assigned, revoking } = (value as Member).current
+    const partitions = [...each(assigned), ...each(revoking)].map(([topicId, partition]) => `${topicId} ${partition}`)
+    if ([...held.values()].some((other) => other.partitions.some((one) => partitions.includes(one))))
+      return 'two members own a partition'
+    held.set(name, { epoch, partitions })
+  }
+  return null
+}

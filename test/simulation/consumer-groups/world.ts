@@ -1,0 +1,191 @@
+// One run: clients of both protocols use one group while messages get lost, appends fail and the coordinator restarts.
+import { ErrorCode } from '../../../src/model/error-codes.ts'
+import { benchWith, describeGroup } from '../../coordinator/consumer/members.ts'
+import { type Bench, ORDERS } from '../../coordinator/harness.ts'
+import { Random } from '../../kit/random.ts'
+import { ClassicClient, type Client, NewClient, SESSION_MS } from './clients.ts'
+import { refusalOf } from './kafka-replay.ts'
+
+const STEP_MS = 100
+const FAULTS_MS = 60_000
+/** The sessions of crashed members end in this time, also after a rebalance has waited for them. */
+const SETTLING_MS = 240_000
+const TOPICS = ['orders', 'refunds']
+const CLIENTS_MAX = 6
+
+interface Call {
+  readonly token: number
+  readonly sentMs: number
+  /** A lost response is noticed then. */
+  readonly lostAtMs: number
+}
+
+export class World {
+  readonly random: Random
+  readonly violations: string[] = []
+  readonly seen = { moves: 0, conversions: 0 }
+  readonly #bench: Bench
+  readonly #clients = new Map<Client, Call | null>()
+  readonly #owners = new Map<string, Client>()
+  readonly #classicOneIn: number
+  readonly #uncompacted: Bench['log'] = []
+  #compactedCount = 0
+  #names = 0
+  #hasFaults = true
+
+  constructor(seed: number) {
+    this.random = new Random(seed)
+    this.#classicOneIn = this.random.oneOf([2, 4, 1e9])
+    this.#bench = benchWith({
+      assignmentIntervalMs: this.random.oneOf([0, 1000]),
+      assignors: [this.random.oneOf(['uniform', 'range'])],
+    })
+    this.#bench.holds = true
+    this.#bench.topicIds.set('orders', ORDERS).set('refunds', 'refundsAAAAAAAAAAAAAAA')
+    for (const topic of TOPICS) this.#bench.partitionCounts.set(topic, 1 + this.random.below(5))
+  }
+
+  get topicIds() {
+    return this.#bench.topicIds
+  }
+
+  get partitionCounts() {
+    return this.#bench.partitionCounts
+  }
+
+  run(): this {
+    const bench = this.#bench
+    while (bench.nowMs < FAULTS_MS && this.violations.length === 0) {
+      if (this.random.chance(12)) this.#disturb()
+      this.#step()
+    }
+    this.#hasFaults = false
+    for (
+      let settledMs = 0;
+      settledMs < 12_000 && this.violations.length === 0;
+      settledMs = this.#isSettled() ? settledMs + STEP_MS : 0
+    ) {
+      if (bench.nowMs > FAULTS_MS + SETTLING_MS) this.violations.push('the group does not settle')
+      this.#step()
+    }
+    while (bench.heldCount > 0) bench.settle()
+    this.#checkLog()
+    return this
+  }
+
+  #disturb(): void {
+    const { random } = this
+    const bench = this.#bench
+    const client: Client | undefined = random.oneOf([...this.#clients.keys(), undefined as never])
+    const topics = random.oneOf([TOPICS, TOPICS, ['orders'], ['refunds']])
+    const choice = random.below(12)
+    if (client === undefined || (choice < 3 && this.#clients.size < CLIENTS_MAX)) this.#start(topics)
+    else if (choice < 5) client.isLeaving = true
+    else if (choice < 6) this.#clients.delete(client)
+    else if (choice < 8) client.topics = topics
+    else if (choice < 9 && client instanceof NewClient) client.usesRegex = !client.usesRegex
+    else if (choice < 10) {
+      bench.partitionCounts.set(topics[0]!, bench.partitionCounts.get(topics[0]!)! + 1)
+      bench.topicsDeleted()
+    } else {
+      // An append in flight may have reached the log.
+      if (bench.heldCount > 0 && random.chance(2)) bench.timeOut()
+      if (random.chance(3)) this.#compact()
+      bench.restart()
+      for (const [each, call] of this.#clients)
+        if (call !== null) this.#clients.set(each, { ...call, lostAtMs: bench.nowMs })
+    }
+  }
+
+  /** An instance id is reused only after its client has ended. */
+  #start(topics: string[]): void {
+    const instanceId = this.random.oneOf([null, null, 'one', 'two'])
+    if (instanceId !== null && [...this.#clients.keys()].some((each) => each.instanceId === instanceId)) return
+    const Kind = this.random.chance(this.#classicOneIn) ? ClassicClient : NewClient
+    this.#clients.set(new Kind(this, `consumer-${++this.#names}`, instanceId, topics), null)
+  }
+
+  #step(): void {
+    const bench = this.#bench
+    const fails = (oneIn: number) => this.#hasFaults && this.random.chance(oneIn)
+    for (const [client, call] of this.#clients) {
+      if (bench.nowMs - client.confirmedMs > SESSION_MS - 1000 && client.owned.size > 0) client.abandon()
+      if (call === null && client.dueMs <= bench.nowMs) {
+        const { apiKey, version, body } = client.request()
+        const token = fails(30) ? -1 : bench.send(apiKey, version, body)
+        const lostAtMs = token < 0 || fails(15) ? bench.nowMs + this.random.below(2000) : Number.POSITIVE_INFINITY
+        if (client.hasLeft) this.#clients.delete(client)
+        else this.#clients.set(client, { token, sentMs: bench.nowMs, lostAtMs })
+      } else if (call !== null) {
+        const response =
+          call.lostAtMs === Number.POSITIVE_INFINITY
+            ? bench.response(call.token)
+            : call.lostAtMs <= bench.nowMs
+              ? null
+              : undefined
+        if (response === undefined) continue
+        if (response?.errorCode === 0) client.confirmedMs = call.sentMs
+        this.#clients.set(client, null)
+        client.dueMs = bench.nowMs + client.onResponse(response)
+      }
+    }
+    this.#checkOwners()
+    while (bench.heldCount > 0 && !fails(2)) {
+      if (!fails(12)) bench.settle()
+      else if (this.random.chance(2)) bench.settle(ErrorCode.NotEnoughReplicas)
+      else bench.timeOut()
+    }
+    bench.pass(STEP_MS)
+  }
+
+  #checkOwners(): void {
+    const owners = new Set<string>()
+    for (const client of this.#clients.keys()) {
+      for (const partition of client.owned) {
+        if (owners.has(partition)) this.violations.push(`${partition} has two owners at ${this.#bench.nowMs} ms`)
+        owners.add(partition)
+        if (this.#owners.get(partition) !== client) this.seen.moves++
+        this.#owners.set(partition, client)
+      }
+    }
+  }
+
+  /** Every client owns only partitions of its topics, and every such partition has an owner. */
+  #isSettled(): boolean {
+    const clients = [...this.#clients.keys()]
+    const ofTopics = (topics: Iterable<string>) =>
+      [...topics].flatMap((topic) =>
+        Array.from({ length: this.partitionCounts.get(topic)! }, (_, i) => `${this.topicIds.get(topic)} ${i}`),
+      )
+    const owned = clients.reduce((sum, { owned }) => sum + owned.size, 0)
+    if (owned !== ofTopics(new Set(clients.flatMap(({ topics }) => topics))).length) return false
+    return clients.every(({ owned, topics }) => [...owned].every((partition) => ofTopics(topics).includes(partition)))
+  }
+
+  #checkLog(): void {
+    const bench = this.#bench
+    const state = () => {
+      const { members, ...group } = describeGroup(bench)
+      const order = (a: { memberId: string }, b: { memberId: string }) => (a.memberId < b.memberId ? -1 : 1)
+      return JSON.stringify(group.errorCode === 0 ? [group, members.sort(order)] : null, (key, value) =>
+        key === 'topicPartitions' ? value.map(JSON.stringify).sort() : value,
+      )
+    }
+    const before = state()
+    this.#compact()
+    bench.restart()
+    if (state() !== before) this.violations.push('the log does not hold the state')
+  }
+
+  /** Checks the records since the last compaction as Kafka would, and then keeps each key's last one. */
+  #compact(): void {
+    const { log } = this.#bench
+    this.#uncompacted.push(...log.slice(this.#compactedCount))
+    const refusal = refusalOf(this.#uncompacted)
+    if (refusal !== null) this.violations.push(`Kafka would not load the log: ${refusal}`)
+    this.seen.conversions = this.#uncompacted.filter(({ key, value }) => value === null && key[1]! <= 3).length
+    const last = new Map(log.map((record) => [`${record.key}`, record]))
+    log.splice(0, log.length, ...log.filter((record) => last.get(`${record.key}`) === record))
+    this.#compactedCount = log.length
+  }
+}
