@@ -2,7 +2,7 @@
 // consumers share a topic while they join, leave and are killed.
 //
 //   npm run clients -- [--broker=millrace|kafka|127.0.0.1:PORT] [--only=kcat,aiokafka,…] [--small] [--checks=corpus,group]
-//                      [--json=FILE] [--markdown=docs/clients.md]
+//                      [--strategy=consumer] [--json=FILE] [--markdown=docs/clients.md]
 //
 // The clients are installed in a cache outside git, in exact versions. That needs kcat, a JDK and Maven, Python, Go, a C++ compiler with the
 // headers of OpenSSL, zlib and zstd, and apt's package lists for the corpus. `--markdown` replaces the table of that page.
@@ -13,7 +13,7 @@ import { forEachLine, numberLines, readCorpus } from '../verify/lib/corpus.ts'
 import { verify } from '../verify/lib/verify.ts'
 import { openBroker } from './lib/brokers.ts'
 import { CLIENT_KEYS, installClient } from './lib/client.ts'
-import { checkGroup } from './lib/group-check.ts'
+import { checkGroup, SHORT_SESSIONS } from './lib/group-check.ts'
 import { roundTrip } from './lib/round-trip.ts'
 
 const GROUP_LINES = 20_000
@@ -33,6 +33,7 @@ const options = {
   broker: { type: 'string', default: 'millrace' },
   only: { type: 'string', default: CLIENT_KEYS.join() },
   checks: { type: 'string', default: 'corpus,group' },
+  strategy: { type: 'string' },
   json: { type: 'string' },
   markdown: { type: 'string' },
 } as const
@@ -43,7 +44,7 @@ await verify('clients', options, async (flags, { directory, check, say }) => {
   writeFileSync(file, corpus)
   const lines: Buffer[] = []
   forEachLine(corpus, (line) => lines.push(line.subarray(0, -1)))
-  const broker = await openBroker(flags.broker, directory, { 'num.partitions': 6 })
+  const broker = await openBroker(flags.broker, directory, { 'num.partitions': 6, ...SHORT_SESSIONS })
   /** Topics and groups are unique to this run, since the broker may have served another. */
   const runId = Date.now().toString(36)
   const results: Result[] = []
@@ -83,6 +84,7 @@ await verify('clients', options, async (flags, { directory, check, say }) => {
     if (!flags.checks.includes('group')) return
     // Each assignment strategy and each way to commit is used at least once.
     for (let i = 0; i < Math.max(strategies.length, commits.length); i++) {
+      if (flags.strategy !== undefined && strategies[i] !== flags.strategy) continue
       const [strategy, commit] = [strategies[i % strategies.length]!, commits[i % commits.length]!]
       const topic = `group-${runId}-${key}-${strategy}-${commit}`
       const found = await checkGroup(client, installation, {

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { KAFKA_VERSION, kafkaClassPath, kafkaCommand } from '../../../test/kit/kafka.ts'
 import { runToEnd } from '../../../test/kit/run.ts'
 import { CODECS } from '../../verify/lib/records.ts'
-import type { ClientDriver, ClientEvent } from '../lib/client.ts'
+import { ALL_STRATEGIES, type ClientDriver, type ClientEvent } from '../lib/client.ts'
 import { compiled } from '../lib/java.ts'
 import { allowingUrl, javaProperties, type Security } from '../lib/security.ts'
 
@@ -17,7 +17,7 @@ export default {
   name: 'Apache Kafka (Java)',
   codecs: CODECS,
   isIdempotent: true,
-  strategies: ['eager', 'cooperative'],
+  strategies: ALL_STRATEGIES,
   commits: ['manual', 'auto'],
   groupOnly: true,
   transformers: 2,
@@ -44,8 +44,9 @@ export default {
 
   consume(_, { bootstrap, topic, group, strategy, commit, sessionMs, security }) {
     const parameters = ['--bootstrap-server', bootstrap, '--topic', topic, '--group-id', group!, '--verbose']
-    const options = ['--session-timeout', `${sessionMs}`, '--reset-policy', 'earliest']
-    const assignor = ['--assignment-strategy', STRATEGIES[strategy]!]
+    const options = ['--reset-policy', 'earliest']
+    const classic = ['--session-timeout', `${sessionMs}`, '--assignment-strategy', STRATEGIES[strategy]!]
+    const assignor = strategy === 'consumer' ? ['--group-protocol', 'consumer'] : classic
     const auto = commit === 'auto' ? ['--enable-autocommit'] : []
     const all = [...parameters, ...options, ...assignor, ...auto]
     return { ...tool('VerifiableConsumer', all, security), translate: fromVerifiable }

@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClientDriver } from '../lib/client.ts'
-import { PROGRAM_DEFAULTS } from '../lib/client.ts'
+import { ALL_STRATEGIES, PROGRAM_DEFAULTS } from '../lib/client.ts'
 import { buildLibrdkafka, CONFLUENT_PACKAGE, CONFLUENT_VERSION, confluentPackage } from '../lib/librdkafka.ts'
 import { npmPackages, placeProgram } from '../lib/node-programs.ts'
 
 export default {
   ...PROGRAM_DEFAULTS,
+  strategies: ALL_STRATEGIES,
   name: CONFLUENT_PACKAGE,
   groupOnly: true,
   /** The package is linked against the cached librdkafka, which its own build would compile again from the same source. */

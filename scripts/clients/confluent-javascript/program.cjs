@@ -49,14 +49,17 @@ import('./protocol.mjs').then(async (protocol) => {
   }
 
   async function consume() {
-    const consumer = kafka.consumer({
-      'group.id': group,
+    const classic = {
       'session.timeout.ms': sessionMs,
       'heartbeat.interval.ms': 500,
+      'partition.assignment.strategy': strategy === 'cooperative' ? 'cooperative-sticky' : 'range',
+    }
+    const consumer = kafka.consumer({
+      'group.id': group,
+      ...(strategy === 'consumer' ? { 'group.protocol': 'consumer' } : classic),
       'auto.offset.reset': 'earliest',
       'enable.auto.commit': commit === 'auto',
       'auto.commit.interval.ms': 500,
-      'partition.assignment.strategy': strategy === 'cooperative' ? 'cooperative-sticky' : 'range',
       rebalance_cb: (error, assignment) => {
         const partitions = assignment.map(({ partition }) => partition)
         say(error.code === ErrorCodes.ERR__ASSIGN_PARTITIONS ? 'assigned' : 'revoked', { partitions })

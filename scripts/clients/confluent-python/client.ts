@@ -1,11 +1,12 @@
 import type { ClientDriver } from '../lib/client.ts'
-import { PROGRAM_DEFAULTS } from '../lib/client.ts'
+import { ALL_STRATEGIES, PROGRAM_DEFAULTS } from '../lib/client.ts'
 import { pythonProgram, virtualPython } from '../lib/python-programs.ts'
 
 const VERSION = '2.16.1'
 
 export default {
   ...PROGRAM_DEFAULTS,
+  strategies: ALL_STRATEGIES,
   name: 'confluent-kafka (Python)',
   transformers: 2,
   installed() {

@@ -54,6 +54,11 @@ def told(event):
 def consume():
     is_manual = parameters["commit"] == "manual"
     is_cooperative = parameters["strategy"] == "cooperative"
+    classic = {
+        "session.timeout.ms": parameters["sessionMs"],
+        "heartbeat.interval.ms": 500,
+        "partition.assignment.strategy": "cooperative-sticky" if is_cooperative else "range",
+    }
     consumer = Consumer(
         {
             **BROKERS,
@@ -61,9 +66,7 @@ def consume():
             "auto.offset.reset": "earliest",
             "enable.auto.commit": parameters["group"] is not None and not is_manual,
             "auto.commit.interval.ms": 500,
-            "session.timeout.ms": parameters["sessionMs"],
-            "heartbeat.interval.ms": 500,
-            "partition.assignment.strategy": "cooperative-sticky" if is_cooperative else "range",
+            **({"group.protocol": "consumer"} if parameters["strategy"] == "consumer" else classic),
         }
     )
     if parameters["group"] is None:

@@ -3,13 +3,14 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { cached, install, versionOf } from '../../../test/kit/cache.ts'
 import type { ClientDriver } from '../lib/client.ts'
-import { PROGRAM_DEFAULTS } from '../lib/client.ts'
+import { ALL_STRATEGIES, PROGRAM_DEFAULTS } from '../lib/client.ts'
 
 const folder = fileURLToPath(new URL('.', import.meta.url))
 const VERSION = /franz-go v(\S+)/.exec(readFileSync(join(folder, 'go.mod'), 'utf8'))![1]!
 
 export default {
   ...PROGRAM_DEFAULTS,
+  strategies: ALL_STRATEGIES,
   name: 'franz-go',
   transformers: 2,
   /** It gives up when connections to the coordinator are refused repeatedly. */

@@ -112,7 +112,7 @@ func consume(p parameters) {
 		sayPartitions("assigned", offsets)
 	} else {
 		balancer := kgo.RangeBalancer()
-		if p.Strategy == "cooperative" {
+		if p.Strategy != "eager" {
 			balancer = kgo.CooperativeStickyBalancer()
 		}
 		told := func(event string) func(context.Context, *kgo.Client, map[string][]int32) {
@@ -136,6 +136,9 @@ func consume(p parameters) {
 			kgo.OnPartitionsAssigned(told("assigned")),
 			kgo.OnPartitionsRevoked(told("revoked")),
 			kgo.OnPartitionsLost(told("lost")),
+		}
+		if p.Strategy == "consumer" {
+			options = append(options, kgo.ServerSideBalancer())
 		}
 		if isManual {
 			options = append(options, kgo.DisableAutoCommit())

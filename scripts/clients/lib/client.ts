@@ -10,6 +10,9 @@ export const CLIENT_KEYS = [
   ...['python-kafka', 'confluent-python', 'aiokafka', 'franz-go'],
 ]
 
+/** With `consumer` the coordinator assigns (KIP-848), and the broker's settings give the session timeout. */
+export const ALL_STRATEGIES = ['eager', 'consumer', 'cooperative']
+
 /** The events are listed in protocol.mjs. */
 export interface ClientEvent {
   readonly event: string

@@ -13,8 +13,15 @@ import { Member } from './member.ts'
 import { Changes } from './until.ts'
 
 const PARTITIONS = 6
-const STEP_TIMEOUT_MS = 45_000
+const STEP_TIMEOUT_MS = 60_000
 const SESSION_MS = 6000
+/** These broker settings give consumer groups (KIP-848) the same sessions. */
+export const SHORT_SESSIONS = {
+  'group.consumer.session.timeout.ms': SESSION_MS,
+  'group.consumer.min.session.timeout.ms': SESSION_MS,
+  'group.consumer.heartbeat.interval.ms': 500,
+  'group.consumer.min.heartbeat.interval.ms': 500,
+}
 /** Records are produced with one member, with three, with two, while one is dead, and with the last. */
 const STAGES = 5
 

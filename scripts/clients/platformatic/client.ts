@@ -1,11 +1,12 @@
 import type { ClientDriver } from '../lib/client.ts'
-import { PROGRAM_DEFAULTS } from '../lib/client.ts'
+import { ALL_STRATEGIES, PROGRAM_DEFAULTS } from '../lib/client.ts'
 import { node24, npmPackages, placeProgram } from '../lib/node-programs.ts'
 
 const VERSION = '2.12.1'
 
 export default {
   ...PROGRAM_DEFAULTS,
+  strategies: ALL_STRATEGIES,
   name: '@platformatic/kafka',
   groupOnly: true,
   installed() {

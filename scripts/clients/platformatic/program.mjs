@@ -73,27 +73,32 @@ async function feed() {
 }
 
 async function consume() {
+  const classic = {
+    sessionTimeout: sessionMs,
+    rebalanceTimeout: 10_000,
+    heartbeatInterval: 500,
+    protocols: [{ name: strategy === 'cooperative' ? 'cooperative-sticky' : 'roundrobin', version: 1 }],
+  }
   const consumer = new Consumer({
     clientId: 'consumer',
     groupId: group,
     ...BROKERS,
-    sessionTimeout: sessionMs,
-    rebalanceTimeout: 10_000,
-    heartbeatInterval: 500,
+    ...(strategy === 'consumer' ? { groupProtocol: 'consumer' } : classic),
     maxWaitTime: 200,
     ...BRIEF,
     autocommit: commit === 'auto' ? 500 : false,
-    protocols: [{ name: strategy === 'cooperative' ? 'cooperative-sticky' : 'roundrobin', version: 1 }],
   })
   let owned = []
-  consumer.on('consumer:group:join', ({ assignments }) => {
+  // With the consumer protocol, no event carries the assignment.
+  consumer.on(strategy === 'consumer' ? 'consumer:heartbeat:end' : 'consumer:group:join', (event) => {
+    const assignments = strategy === 'consumer' ? consumer.assignments : event.assignments
     const now = assignments?.find((each) => each.topic === topic)?.partitions ?? []
-    const isKept = strategy === 'cooperative' ? (partition) => now.includes(partition) : () => false
+    const isKept = strategy !== 'eager' ? (partition) => now.includes(partition) : () => false
     const revoked = owned.filter((partition) => !isKept(partition))
     const added = now.filter((partition) => !owned.includes(partition) || !isKept(partition))
     owned = [...now]
     if (revoked.length > 0) say('revoked', { partitions: revoked })
-    say('assigned', { partitions: added })
+    if (strategy !== 'consumer' || added.length > 0) say('assigned', { partitions: added })
   })
   const pending = new Map()
   let stream

@@ -1,0 +1,76 @@
+// The coordinator of a live group moves between a broker of Apache Kafka and one of millrace, and a member joins after every second move.
+import { consumerGroupDescribeApi } from '../../../src/wire/generated/69-consumer-group-describe.ts'
+import { Client } from '../../../test/kit/client.ts'
+import { startCluster } from '../../../test/kit/cluster.ts'
+import { MIXED_CLUSTER_FEATURES } from '../../../test/kit/kafka-process.ts'
+import { isBalanced, ScriptedMember } from '../../../test/kit/scripted-member.ts'
+import { SHORT_SESSIONS } from '../../clients/lib/group-check.ts'
+import { coordinatorOf, createTopic, makeLeader, untilInSync, waitFor } from '../lib/cluster-admin.ts'
+import { listed } from '../lib/parts.ts'
+import type { Report } from '../lib/verify.ts'
+
+const [CONTROLLER, KAFKA, MILLRACE] = [1, 2, 3]
+const [GROUP, TOPIC, OFFSETS] = ['readers', 'orders', '__consumer_offsets']
+const PARTITIONS = 24
+
+export async function moves({ directory, check }: Report, count: number): Promise<void> {
+  const cluster = await startCluster(directory, {
+    isKafka: (id) => id === KAFKA,
+    rolesOf: (id) => (id === CONTROLLER ? 'controller' : 'broker'),
+    formatting: MIXED_CLUSTER_FEATURES,
+    settings: {
+      ...SHORT_SESSIONS,
+      'broker.rack': 'zürich',
+      'auto.leader.rebalance.enable': false,
+      'offsets.topic.num.partitions': 1,
+      'offsets.topic.replication.factor': 2,
+    },
+  })
+  await createTopic(
+    cluster,
+    MILLRACE,
+    TOPIC,
+    Array.from({ length: PARTITIONS }, () => [KAFKA, MILLRACE]),
+  )
+  await waitFor('a coordinator', async () => (await coordinatorOf(cluster, MILLRACE, GROUP)) >= 0)
+  await untilInSync(cluster, MILLRACE, [OFFSETS])
+  const connect = async () => Client.connect(cluster.portOf(await coordinatorOf(cluster, MILLRACE, GROUP)))
+  const members: ScriptedMember[] = []
+  const join = (identity: object) =>
+    members.push(new ScriptedMember(connect, { groupId: GROUP, memberId: `member-${members.length}`, ...identity }))
+  const kinds = [{ subscribedTopicNames: [TOPIC] }, { subscribedTopicRegex: 'ord.*' }]
+  const stableEpoch = async (id: number) => {
+    let epoch = -1
+    await waitFor('a stable group', async () => {
+      const request = { groupIds: [GROUP], includeAuthorizedOperations: false, onlyHistory: false }
+      const [group] = (await cluster.withClient(id, (client) => client.request(consumerGroupDescribeApi, request)))
+        .groups
+      epoch = group!.groupEpoch
+      return (
+        members.some(({ failure }) => failure !== null) ||
+        (group!.groupState === 'Stable' && group!.members.length === members.length && isBalanced(members, PARTITIONS))
+      )
+    })
+    return epoch
+  }
+  join({ ...kinds[0], instanceId: 'first' })
+  join(kinds[1]!)
+  let epoch = await stableEpoch(await coordinatorOf(cluster, MILLRACE, GROUP))
+  let rebalances = 0
+  for (let move = 0; move < count; move++) {
+    const id = (await coordinatorOf(cluster, MILLRACE, GROUP)) === KAFKA ? MILLRACE : KAFKA
+    await makeLeader(cluster, id, OFFSETS, 0)
+    const beats = members.map(({ heartbeats }) => heartbeats)
+    await waitFor('heartbeats at the new coordinator', () =>
+      members.every(({ heartbeats, failure }, i) => failure !== null || heartbeats > beats[i]! + 1),
+    )
+    if ((await stableEpoch(id)) !== epoch) rebalances++
+    if (move % 4 < 2) join(kinds[move % 2]!)
+    epoch = await stableEpoch(id)
+  }
+  const failures = members.flatMap(({ failure }) => failure ?? [])
+  check(failures.length === 0, `${count} moves have fenced none of ${members.length} members${listed(failures)}`)
+  check(rebalances === 0, `${rebalances} moves have raised the group's epoch`)
+  await Promise.all(members.map((member) => member.end()))
+  await cluster.close()
+}
