@@ -2,7 +2,7 @@
 //
 //   npm run verify [-- --quick] [--resume] [NAME …] [other flags, which are passed on]
 //
-// `--quick` passes `--small` to every script and runs two at a time; the full sizes run one after another, and take hours. If scripts are
+// `--quick` passes `--small` to every script and runs three at a time; the full sizes run one after another, and take hours. If scripts are
 // named, only those run. `--resume` leaves out scripts that have passed with the same flags and the same sources of the product. It does
 // not notice that a script has changed.
 import { spawn, spawnSync } from 'node:child_process'
@@ -18,9 +18,18 @@ const FOLDER = join(ROOT, 'scripts/verify')
 const PASSED_FILE = join(ROOT, 'build/verified.txt')
 /** These scripts have tight bounds on times, so no other runs beside them. */
 const TIMED = [
-  ...['console', 'failover', 'hostile', 'install', 'many-partitions'],
-  ...['partitions', 'recovery-time', 'replication', 'sendfile', 'test-runners'],
+  'console',
+  'failover',
+  'hostile',
+  'install',
+  'partitions',
+  'recovery-time',
+  'replication',
+  'sendfile',
+  'test-runners',
 ]
+/** The other scripts wait for timeouts and disks about a third of their time, so this many fill two cores. */
+const LANES = 3
 
 const words = process.argv.slice(2).map((word) => (word === '--quick' ? '--small' : word))
 const scripts = readdirSync(FOLDER)
@@ -38,7 +47,7 @@ const chosen = (named.length > 0 ? named : scripts).map(({ name }) => name)
 const paired = flags.includes('--small') ? chosen.filter((name) => !TIMED.includes(name)) : []
 const alone = chosen.filter((name) => !paired.includes(name))
 const lines = new Map<string, string>()
-await Promise.all([runQueue(paired, true), runQueue(paired, true)])
+await Promise.all(Array.from({ length: LANES }, () => runQueue(paired, true)))
 await runQueue(alone, false)
 console.log(`\n${chosen.map((name) => lines.get(name)).join('\n')}`)
 console.log(summary(process.exitCode !== 1, allStartedMs, 'in all'))

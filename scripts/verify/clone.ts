@@ -2,7 +2,7 @@
 //
 //   npm run verify -- clone [--small] [--keep]     needs the npm registry, a compiler, and what scripts/prebuild.mjs needs
 //
-// `--small` installs once and without the add-on, and leaves out `npm test` and the prebuilt add-ons.
+// `--small` runs only the README's commands, and installs without the add-on.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { Page } from '../../test/docs/manual.ts'
@@ -30,9 +30,9 @@ await verify('clone', {}, async ({ small }, { directory, check, say }) => {
   await runToEnd(['git', 'clone', '--quiet', ROOT, join(directory, 'millrace')])
   const [clone, project] = [new Terminal(join(directory, 'millrace')), new Terminal(join(directory, 'project'))]
   project.write('package.json', '{ "name": "project", "private": true }\n')
-  const skipped = new Set(small ? ['npm test', 'npm run build:prebuilt'] : [])
 
   await play(clone, readme.lines('millrace'))
+  if (small) return
   await play(clone, install.lines('From a clone'))
   await play(clone, install.lines('As a dependency'))
   await play(project, install.lines('As a dependency', 1))
@@ -42,10 +42,6 @@ await verify('clone', {}, async ({ small }, { directory, check, say }) => {
     // With this setting npx fails rather than download a package named millrace.
     Object.assign(terminal.environment, { npm_config_yes: 'false' }, small && { MILLRACE_NATIVE: 'off' })
     for (const command of lines.flatMap((line) => line.replace(/ +#.*/, '').split(' && '))) {
-      if (skipped.has(command)) {
-        say(`left out: ${command}`)
-        continue
-      }
       // Only the broker and its client get the address, because `npm test` must not see these variables.
       if (isServer(command)) {
         await terminal
@@ -56,7 +52,6 @@ await verify('clone', {}, async ({ small }, { directory, check, say }) => {
         const line = command.startsWith('npx ') ? `MILLRACE_BOOTSTRAP=${address} ${command}` : command
         await terminal.shell(line, { timeoutSeconds: TIMEOUT_SECONDS })
       }
-      if (small && command === 'npm ci') skipped.add(command)
       say(command)
     }
     if (group === null) return

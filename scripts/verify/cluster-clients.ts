@@ -9,7 +9,7 @@
 //   replicas  the tools for replicas print the same as on Apache Kafka; `--maker kafka` records what they print there
 //   failover  leaders and coordinators are killed under every client; with `--maker kafka` in a cluster of Apache Kafka
 //
-// It needs what `npm run clients` needs.
+// `--small` runs trips, groups and failover with two clients. The script needs what `npm run clients` needs.
 import { CLIENT_KEYS, installClient } from '../clients/lib/client.ts'
 import { failover } from './cluster-clients/failover.ts'
 import { groups } from './cluster-clients/groups.ts'
@@ -23,6 +23,7 @@ import { type Report, verify } from './lib/verify.ts'
 
 /** One client of each implementation. */
 const MAIN_CLIENTS = ['kcat', 'apache-kafka', 'kafkajs', 'franz-go']
+const SMALL_CLIENTS = ['kcat', 'kafkajs']
 
 const options = {
   only: { type: 'string' },
@@ -32,7 +33,7 @@ const options = {
 
 await verify('cluster-clients', options, ({ only, clients: chosen, maker, small }, report) => {
   const part =
-    (play: (scenario: Scenario) => Promise<void>, keys = MAIN_CLIENTS) =>
+    (play: (scenario: Scenario) => Promise<void>, keys = small ? SMALL_CLIENTS : MAIN_CLIENTS) =>
     async (report: Report) => {
       const clients = await Promise.all((chosen?.split(',') ?? keys).map(installClient))
       await play({ ...report, clients, isKafka: maker === 'kafka', isSmall: small })
@@ -43,7 +44,7 @@ await verify('cluster-clients', options, ({ only, clients: chosen, maker, small 
     groups: part(groups),
     tools: part(tools, []),
     replicas: part(replicas, []),
-    failover: part(failover, small ? MAIN_CLIENTS : CLIENT_KEYS),
+    failover: part(failover, small ? SMALL_CLIENTS : CLIENT_KEYS),
   }
-  return runParts(parts, only, report)
+  return runParts(parts, only ?? (small ? 'trips,groups,failover' : undefined), report)
 })

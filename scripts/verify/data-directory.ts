@@ -26,7 +26,7 @@ await verify('data-directory', { from: { type: 'string' } }, async ({ from, smal
     const second = first === 'kafka' ? 'millrace' : 'kafka'
     const data = join(directory, first)
     let before: string[] | null = null
-    for (const [index, name] of [first, second, first, second].slice(0, small ? 3 : 4).entries()) {
+    for (const [index, name] of [first, second, first, second].slice(0, small ? 2 : 4).entries()) {
       const isKafka = name === 'kafka'
       const broker = await (isKafka
         ? startKafka({ directory: data, settings: KAFKA })

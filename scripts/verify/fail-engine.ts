@@ -23,7 +23,7 @@ await verify('fail-engine', { error: { type: 'string' } }, async (flags, { direc
   const faults = new DiskFaults(directory, data)
   for (const error of flags.error === undefined ? ['EIO', 'ENOSPC'] : [flags.error]) {
     for (const shards of ['0', '1']) {
-      const step = flags.small ? '29' : '1'
+      const step = flags.small ? '53' : '1'
       const command = typescriptCommand(PROGRAM, join(data, `${error}-${shards}`), error, shards, step)
       const { code, stdout, stderr } = await run(command, { env: faults.environment, timeoutSeconds: 600 })
       const outcomes = stdout.split('\n').flatMap((line): Outcome[] => (line === '' ? [] : [JSON.parse(line)]))

@@ -13,6 +13,8 @@
 //   power    all nodes have a power cut within 10 ms, on separate file systems (needs root)
 //   busy     six busy processes compete for the cores: no fencing, no election and no ISR change
 //   loaded   producers send as fast as they can: no election
+//
+// `--small` runs the first two.
 import { spawn } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -51,8 +53,9 @@ await verify('failover', options, async ({ small, seed, ...flags }, report) => {
   const random = seededFractions(Number(seed))
   const size = (smallSize: number, fullSize: number | string) => (small ? smallSize : Number(fullSize))
   const steadySeconds = size(4, 60 * Number(flags.minutes))
+  const only = flags.only ?? (small ? 'kill,restart' : undefined)
   report.say(`seed ${seed}`)
-  await runParts({ kill, restart, pause, divide, slow, full, power, busy, loaded }, flags.only, report)
+  await runParts({ kill, restart, pause, divide, slow, full, power, busy, loaded }, only, report)
 
   /** Chooses the active controller, or one of the other nodes. */
   async function victim(world: World, isController: boolean) {

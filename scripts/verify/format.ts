@@ -1,10 +1,10 @@
 // Checks that each product starts on directories that the other has formatted. Nodes are formatted with voters, features and a SCRAM user,
 // and Kafka's tools must find all of these.
 //
-//   npm run verify -- format [--only one,three]     needs a JDK, and Maven once
+//   npm run verify -- format [--only one,three] [--small]     needs a JDK, and Maven once
 //
 //   one      a single node; afterwards the product that has formatted it starts too
-//   three    a cluster, with each way to name the initial voters
+//   three    a cluster, with each way to name the initial voters; `--small` leaves it out
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -44,9 +44,7 @@ await verify('format', { only: { type: 'string', default: 'one,three' } }, async
     ['millrace', 'kafka'],
   ] as const) {
     if (only.includes('one')) await oneNode(tool, other)
-    // The small size uses each way with one of the tools.
-    const ways = WAYS.filter((way) => !small || (way === '--initial-controllers') === (tool === 'millrace'))
-    if (only.includes('three')) for (const way of ways) await threeNodes(tool, other, way)
+    if (only.includes('three') && !small) for (const way of WAYS) await threeNodes(tool, other, way)
   }
 
   async function oneNode(tool: Product, other: Product) {

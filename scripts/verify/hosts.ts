@@ -13,6 +13,7 @@ import { currentNetwork, inNetwork } from './lib/test-network.ts'
 import { requirePrograms, requireRoot, verify } from './lib/verify.ts'
 
 const PARTS = { tryOut, ranApart, growth, backup, migration, docker, nat, failures }
+const SMALL_PARTS = ['tryOut', 'backup', 'nat']
 const HOST_COUNT = 5
 const NAME_SERVER = 254
 
@@ -29,8 +30,8 @@ if (network === null) {
 await verify('hosts', { part: { type: 'string' } }, async ({ small, part }, report) => {
   if (part !== undefined && !(part in PARTS)) throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`)
   createSocket('udp4').bind(53, network.hostOf(NAME_SERVER))
-  for (const [name, play] of Object.entries(PARTS)) {
-    if (part !== undefined && part !== name) continue
+  for (const name of part === undefined ? (small ? SMALL_PARTS : Object.keys(PARTS)) : [part]) {
+    const play = PARTS[name as keyof typeof PARTS]
     await play(new Hosts(network, { ...report, directory: `${report.directory}/${name}` }, NAME_SERVER, small))
     await killNodes()
   }

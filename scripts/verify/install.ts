@@ -2,11 +2,11 @@
 //
 //   npm run verify -- install [--only npm,pnpm,yarn,arm64,musl] [--packed millrace-0.1.0.tgz] [--small]
 //
-// Without `--packed` it packs this clone, and needs what scripts/prebuild.mjs needs. `--small` uses only the newest Node.js, and leaves out
-// arm64 and musl. arm64 is emulated and takes minutes: apt-get install qemu-user-static libstdc++6-arm64-cross. musl needs the package of
+// Without `--packed` it packs this clone, and needs what scripts/prebuild.mjs needs. `--small` uses only npm and the newest Node.js.
+// arm64 is emulated and takes minutes: apt-get install qemu-user-static libstdc++6-arm64-cross. musl needs the package of
 // that name from Debian 13 or later.
 
-import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { cached, install } from '../../test/kit/cache.ts'
 import { run, runToEnd } from '../../test/kit/run.ts'
@@ -28,7 +28,7 @@ await verify(
   { only: { type: 'string' }, packed: { type: 'string' } },
   async ({ small, ...flags }, report) => {
     const { directory, check } = report
-    const only = flags.only?.split(',') ?? ['npm', 'pnpm', 'yarn', ...(small ? [] : ['musl', 'arm64'])]
+    const only = flags.only?.split(',') ?? (small ? ['npm'] : ['npm', 'pnpm', 'yarn', 'musl', 'arm64'])
     const versions = { npm: '11.21.3', pnpm: '10.34.10', yarn: '1.22.22' }
     const modules = join(npmPackages('package-managers-1', versions), 'node_modules')
     const npm = join(modules, 'npm/bin/npm-cli.js')
@@ -70,10 +70,12 @@ await verify(
   },
 )
 
-/** Packs the current dist/, after building those prebuilt add-ons that are missing. Resolves to the tarball's path. */
+/** Packs the current dist/, after building those prebuilt add-ons that are missing or older than their sources. Resolves to the tarball's path. */
 async function pack(npm: string, directory: string, only: string[]): Promise<string> {
   const needed = ['linux-x64-glibc', ...only.flatMap((name) => PREBUILDS[name] ?? [])]
-  const missing = needed.filter((name) => !existsSync(join(ROOT, 'prebuilds', name, 'millrace.node')))
+  const changedMs = (...path: string[]) => statSync(join(ROOT, ...path), { throwIfNoEntry: false })?.mtimeMs ?? 0
+  const sourcesMs = Math.max(...readdirSync(join(ROOT, 'native')).map((file) => changedMs('native', file)))
+  const missing = needed.filter((name) => changedMs('prebuilds', name, 'millrace.node') < sourcesMs)
   if (missing.length > 0)
     await runToEnd(typescriptCommand('scripts/prebuild.mjs', ...missing), { cwd: ROOT, timeoutSeconds: 3000 })
   await runToEnd([process.execPath, npm, 'pack', '--ignore-scripts', '--pack-destination', directory], { cwd: ROOT })

@@ -31,8 +31,6 @@ const SETTINGS = {
   'log.retention.check.interval.ms': 500,
   'log.cleaner.backoff.ms': 500,
 }
-/** The small size divides the parts between the two controllers. */
-const SMALL_PARTS = { kafka: 'transactions,upkeep', millrace: 'kills' }
 
 await verify('mixed', { controllers: { type: 'string' }, only: { type: 'string' } }, (flags, report) => {
   const under = (controller: 'kafka' | 'millrace') => async (report: Report) => {
@@ -43,9 +41,11 @@ await verify('mixed', { controllers: { type: 'string' }, only: { type: 'string' 
       rolesOf: (id) => (id === CONTROLLER ? 'controller' : 'broker'),
       formatting: MIXED_CLUSTER_FEATURES,
     })
-    const names = flags.only ?? (flags.small ? SMALL_PARTS[controller] : Object.keys(PARTS).join())
+    const names = flags.only ?? (flags.small ? 'transactions' : Object.keys(PARTS).join())
     for (const name of names.split(',')) await PARTS[name as keyof typeof PARTS](cluster, report, flags.small)
     await cluster.close()
   }
-  return runParts({ kafka: under('kafka'), millrace: under('millrace') }, flags.controllers, report, flags.small)
+  // At the small size, secure-mixed.ts has millrace's controller.
+  const controllers = flags.controllers ?? (flags.small ? 'kafka' : undefined)
+  return runParts({ kafka: under('kafka'), millrace: under('millrace') }, controllers, report)
 })

@@ -4,7 +4,7 @@
 // millrace must refuse to start without the authorizer and change no file, serve with it, and preserve all three for Kafka.
 // Last, a broker tries to join a Kafka controller that has share groups enabled.
 //
-//   npm run verify -- protections     needs a JDK, and Maven once
+//   npm run verify -- protections [--small]     needs a JDK, and Maven once
 
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -30,14 +30,14 @@ const AUTHORIZER = {
 
 const tool = (name: string, words: string) => runKafka(`org.apache.kafka.tools.${name}`, ...words.split(' '))
 
-await verify('protections', {}, async (_, { directory, check }) => {
+await verify('protections', {}, async ({ small }, { directory, check }) => {
   const [port, controllerPort] = [await freePort(), await freePort()]
   const quorum = {
     'controller.listener.names': 'CONTROLLER',
     'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
   }
   await compareNames()
-  await takeOverAndReturn()
+  if (!small) await takeOverAndReturn()
   await joinController()
 
   async function compareNames() {

@@ -4,7 +4,7 @@
 //
 //   npm run verify -- releases [--small]     needs a clone with its history, a JDK, and Maven once
 //
-// With `--small` each release's broker ends in only one of the two ways, and only the last release's tests run.
+// With `--small` each release ends in only one of the two ways, and only two files of the last release's tests run.
 import { copyFileSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from '../../test/kit/broker-process.ts'
@@ -41,8 +41,8 @@ await verify('releases', {}, async ({ small }, report) => {
   for (const [i, { format, commit }] of RELEASES.entries()) {
     const release = installRelease(commit)
     say(`format ${format}: ${commit}`)
-    for (const end of ENDS) {
-      if (!small || end === ENDS[i % 2]) await checkBroker(release, join(directory, `${format}-${end}`), end, report)
+    for (const end of small ? [ENDS[i % 2]!] : ENDS) {
+      await checkBroker(release, join(directory, `${format}-${end}`), end, report)
       await checkEngine(release, join(directory, `${format}-engine-${end}`), end, report)
     }
     if (small && i < RELEASES.length - 1) continue
@@ -50,12 +50,12 @@ await verify('releases', {}, async ({ small }, report) => {
     unpackRelease(commit, folder)
     copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))
     for (const name of ['dist', 'build', 'node_modules']) symlinkSync(join(ROOT, name), join(folder, name))
-    await checkTests("tests of its users' programs", folder, PROGRAM_TESTS, {}, report)
+    await checkTests("tests of its users' programs", folder, small ? ['embedded-broker'] : PROGRAM_TESTS, {}, report)
     copyFileSync(COMMAND, join(folder, 'test/cli/millrace.ts'))
     await checkTests(
       'tests of its command lines',
       folder,
-      COMMAND_TESTS,
+      small ? ['cli/remote'] : COMMAND_TESTS,
       { MILLRACE_TESTS_FORMAT: `${format}` },
       report,
     )

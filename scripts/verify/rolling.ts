@@ -12,7 +12,7 @@ import { verify } from './lib/verify.ts'
 
 const SETTINGS = { ...STRESS_SETTINGS, 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 6 }
 
-await verify('rolling', {}, async (_, report) => {
+await verify('rolling', {}, async ({ small }, report) => {
   const release = installRelease(RELEASES.at(-1)!.commit)
   const upgraded = new Set<number>()
   const launch = (id: number) => (upgraded.has(id) ? {} : { release })
@@ -24,7 +24,7 @@ await verify('rolling', {}, async (_, report) => {
   const endWorkload = await operator.startWorkload('orders')
 
   await operator.succeeds('every partition gets three replicas', 'cluster spread --replication-factor 3')
-  for (const step of ['upgraded', 'rolled back', 'upgraded again']) {
+  for (const step of small ? ['upgraded'] : ['upgraded', 'rolled back', 'upgraded again']) {
     for (const id of cluster.ids) {
       await cluster.stop(id)
       if (!upgraded.delete(id)) upgraded.add(id)

@@ -1,7 +1,7 @@
 // Does an in-memory broker work in every common test runner? In each, a consumer group of kafkajs must get its first message promptly, and
 // a test that throws before closing its broker must not keep the runner from exiting.
 //
-//   npm run verify -- test-runners
+//   npm run verify -- test-runners [--small]
 //
 // The package is copied into node_modules, as npm installs it, because runners treat a linked package as source code.
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -39,10 +39,10 @@ const RUNNERS: (readonly [string, string, string, string[]])[] = [
   ['node-require', 'cjs', `const test = require('node:test')\n${REQUIRES}`, ['--test']],
 ]
 
-await verify('test-runners', {}, async (_, { directory, say, check }) => {
+await verify('test-runners', {}, async ({ small }, { directory, say, check }) => {
   createProject(directory)
   const before = memoryDirectories()
-  for (const [name, extension, head, parameters] of RUNNERS) {
+  for (const [name, extension, head, parameters] of small ? RUNNERS.filter((_, i) => i % 3 === 0) : RUNNERS) {
     const runTest = async (kind: string, test: string) => {
       const file = `${name}-${kind}.test.${extension}`
       writeFileSync(join(directory, file), head + test)

@@ -36,7 +36,7 @@ type Results = Map<string, string>
 
 await verify('transactions', { seed: { type: 'string', default: '1' } }, async (options, { directory, check, say }) => {
   const seed = Number(options.seed)
-  const transactions = options.small ? 500 : 2000
+  const transactions = options.small ? 200 : 2000
   const { command: goCommand } = (await installClient('franz-go')).installation
   const data = join(directory, 'data')
   const original = join(directory, 'original')

@@ -10,7 +10,7 @@ import { HISTORIES, type History, SETTINGS } from './histories.ts'
 import { Ledger } from './ledger.ts'
 
 /** With `--small` a fault hits only one call in this many. */
-const SMALL_STEP = 17
+const SMALL_STEP = 53
 
 export const FAULT_OPTIONS = {
   history: { type: 'string', default: '' },
