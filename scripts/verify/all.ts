@@ -25,6 +25,7 @@ const TIMED = [
   'partitions',
   'recovery-time',
   'replication',
+  'secure-hostile',
   'sendfile',
   'test-runners',
 ]

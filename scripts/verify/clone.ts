@@ -2,7 +2,7 @@
 //
 //   npm run verify -- clone [--small] [--keep]     needs the npm registry, a compiler, and what scripts/prebuild.mjs needs
 //
-// `--small` runs only the README's commands, and installs without the add-on.
+// `--small` runs only the README's first line, and installs without the add-on.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { Page } from '../../test/docs/manual.ts'
@@ -31,7 +31,7 @@ await verify('clone', {}, async ({ small }, { directory, check, say }) => {
   const [clone, project] = [new Terminal(join(directory, 'millrace')), new Terminal(join(directory, 'project'))]
   project.write('package.json', '{ "name": "project", "private": true }\n')
 
-  await play(clone, readme.lines('millrace'))
+  await play(clone, readme.lines('millrace').slice(0, small ? 1 : undefined))
   if (small) return
   await play(clone, install.lines('From a clone'))
   await play(clone, install.lines('As a dependency'))

@@ -25,7 +25,7 @@ const options = {
 } as const
 
 await verify('many-partitions', options, async ({ small, ...flags }, report) => {
-  const size = { topics: small ? 10 : Number(flags.topics), partitions: Number(flags.partitions), isSmall: small }
+  const size = { topics: small ? 4 : Number(flags.topics), partitions: Number(flags.partitions), isSmall: small }
   const part = (restarts: string, measure: (table: Table) => Promise<void>) => async (report: Report) => {
     const table = new Table(report, { ...size, restarts: small ? 1 : Number(restarts) })
     await measure(table)

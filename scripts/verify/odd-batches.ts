@@ -15,10 +15,11 @@ import {
   batchRecordCount,
 } from '../../src/wire/record-batch.ts'
 import { startBroker } from '../../test/kit/broker-process.ts'
-import { Client, fetch, produce } from '../../test/kit/client.ts'
+import { Client, fetch, offsetAt, produce } from '../../test/kit/client.ts'
 import { startKafka } from '../../test/kit/kafka-process.ts'
 import { seededFractions } from '../../test/kit/random.ts'
 import { run, runToEnd } from '../../test/kit/run.ts'
+import { until } from '../../test/kit/until.ts'
 import { javaCommand } from '../clients/lib/java.ts'
 import { CODECS, createTopic } from './lib/records.ts'
 import { verify } from './lib/verify.ts'
@@ -37,6 +38,8 @@ await verify('odd-batches', options, async ({ small, seed, batches }, { director
   const clients = [await Client.connect(kafka.port), await Client.connect(broker.port)] as const
   for (const client of clients) {
     for (const [name, configs] of Object.entries(TOPICS)) await createTopic(client, name, 1, configs)
+    // Apache Kafka responds before its broker leads the partition.
+    for (const name in TOPICS) await until(async () => (await offsetAt(client, name, 0, -1)).errorCode === 0)
   }
   for (const codec of [1, 2, 3, 4]) {
     const random = seededFractions(Number(seed) * 10 + codec)

@@ -113,7 +113,7 @@ async function checkTests(subject: string, cwd: string, names: string[], env: En
   rmSync(output, { force: true })
   const flags = ['--testTimeout=120000', '--hookTimeout=120000', '--reporter=json', `--outputFile=${output}`]
   const command = [process.execPath, 'node_modules/vitest/vitest.mjs', 'run', ...flags]
-  await run([...command, ...names.map((name) => `test/${name}`)], { cwd, env, timeoutSeconds: 900 })
+  await run([...command, ...names], { cwd, env, timeoutSeconds: 900 })
   const { testResults }: TestResults = JSON.parse(readFileSync(output, 'utf8'))
   const results = testResults.flatMap(({ assertionResults }) => assertionResults)
   const failed = results.filter(({ status }) => status === 'failed')

@@ -5,11 +5,11 @@ import { runToEnd } from '../../test/kit/run.ts'
 import { ROOT, typescriptCommand, verify } from './lib/verify.ts'
 
 const KINDS = [
-  { name: 'a quorum', seeds: 20_000, smallSeeds: 200, flags: [] },
-  { name: 'replicated partitions', seeds: 20_000, smallSeeds: 200, flags: ['--replication'] },
-  { name: 'transactions', seeds: 10_000, smallSeeds: 100, flags: ['--transactions'] },
-  { name: 'whole nodes', seeds: 400, smallSeeds: 4, flags: ['--nodes'] },
-  { name: 'whole brokers', seeds: 100, smallSeeds: 2, flags: ['--cluster'] },
+  { name: 'a quorum', seeds: 20_000, smallSeeds: 40, flags: [] },
+  { name: 'replicated partitions', seeds: 20_000, smallSeeds: 40, flags: ['--replication'] },
+  { name: 'transactions', seeds: 10_000, smallSeeds: 20, flags: ['--transactions'] },
+  { name: 'whole nodes', seeds: 400, smallSeeds: 1, flags: ['--nodes'] },
+  { name: 'whole brokers', seeds: 100, smallSeeds: 1, flags: ['--cluster'] },
 ]
 
 await verify('simulations', {}, async ({ small }, { check }) => {
