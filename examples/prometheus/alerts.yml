@@ -106,6 +106,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The lag of {{ $labels.group }} is unknown in {{ $value }} partitions: {{ $labels.cause }}.'
+      - alert: MillraceGroupWillLoseRecords
+        expr: min by (group, topic) (millrace_group_data_loss_seconds) < 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Retention may delete records of {{ $labels.topic }} in {{ $value | humanizeDuration }}, before {{ $labels.group }} has consumed them.'
       - alert: MillraceGroupFarBehind
         expr: millrace_held_for_groups_used_ratio_max > 0.8
         for: 5m

@@ -101,6 +101,7 @@ function readField(struct, field) {
 
 const elementsReader = {
   int8: 'readInt8s',
+  int16: 'readInt16s',
   int32: 'readInt32s',
   int64: 'readInt64s',
   uuid: 'readUuids',

@@ -99,6 +99,7 @@ function eitherNullable(field, nullable, never) {
 
 const elementsWriter = {
   int8: 'writeInt8s',
+  int16: 'writeInt16s',
   int32: 'writeInt32s',
   int64: 'writeInt64s',
   uuid: 'writeUuids',

@@ -37,7 +37,7 @@ export async function metricTables(): Promise<Record<string, string>> {
 
 function stagedFamilies(): Promise<Family[]> {
   const at = { topic: 'orders', partition: 0 }
-  const committed = { ...at, group: 'readers', committedOffset: 0 }
+  const committed = { ...at, group: 'readers', committedOffset: 0, secondsToLoss: 60 }
   const shard = shardWith({
     groupLags: async () => ({
       lags: [

@@ -1,10 +1,10 @@
-// Checks consumer groups (KIP-848) beside Apache Kafka. `npm run clients` has the real clients on one node.
+// Checks consumer groups (KIP-848) and streams groups (KIP-1071) beside Apache Kafka. `npm run clients` has the real clients on one node.
 //
-//   npm run verify -- consumer-groups [--only responses,settling,moves] [--seed N] [--small]     needs a JDK, and Maven once
+//   npm run verify -- consumer-groups [--only responses,settling,moves,streams-moves] [--seed N] [--small]     needs a JDK, and Maven once
 //
 //   responses  both brokers get the same random heartbeats, commits and describes, and respond alike but for assignments and times
 //   settling   500 members over 1,000 partitions settle at least twice as soon, when they start together and after one join
-//   moves      in a mixed cluster the coordinator moves 20 times between the makes, and no member is fenced
+//   moves      in a mixed cluster the coordinator moves 20 times between the makes, and no member is fenced; streams-moves does so too
 import { moves } from './consumer-groups/moves.ts'
 import { responses } from './consumer-groups/responses.ts'
 import { settling } from './consumer-groups/settling.ts'
@@ -17,7 +17,8 @@ await verify('consumer-groups', options, ({ only, seed, small }, report) => {
   const parts = {
     responses: (report: Report) => responses(report, Number(seed), small ? 400 : 5000),
     settling: (report: Report) => settling(report, small ? 50 : 500),
-    moves: (report: Report) => moves(report, small ? 2 : 20),
+    moves: (report: Report) => moves(report, small ? 2 : 20, false),
+    'streams-moves': (report: Report) => moves(report, small ? 2 : 20, true),
   }
   return runParts(parts, only ?? (small ? 'responses' : undefined), report)
 })

@@ -1,38 +1,69 @@
-// Checks that Kafka Streams counts each record once. Two instances of a word count with `exactly_once_v2`, a repartition topic and a state
+// Checks that Kafka Streams counts each record once. Three instances of a word count with `exactly_once_v2`, a repartition topic and a state
 // store are killed and restarted. In the end the output has each word's counts from one to its total, once and in order.
 //
-//   npm run verify -- streams [--records 1000000] [--kills 10] [--nodes 1] [--maker kafka]
+//   npm run verify -- streams [--records 1000000] [--kills 10] [--nodes 1] [--maker kafka] [--protocol classic,streams]
 //
+// With `streams` the coordinator assigns the tasks (KIP-1071), each with a standby. `--small` runs only that, with two instances.
 // Needs a JDK, kcat, and Maven once.
 
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { listGroups } from '../../src/client/apis.ts'
 import { KAFKA_VERSION, QUICK_JVM } from '../../test/kit/kafka.ts'
 import { NodeProcess } from '../../test/kit/node-process.ts'
 import { seededFractions } from '../../test/kit/random.ts'
 import { compiled, jarsOf } from '../clients/lib/java.ts'
 import { bootstrapOf, CLUSTER_OPTIONS, createFilled, startTransactionalCluster } from './exactly-once/cluster.ts'
 import { Progress } from './exactly-once/progress.ts'
-import { verify } from './lib/verify.ts'
+import { runParts } from './lib/parts.ts'
+import { type Report, verify } from './lib/verify.ts'
 import { listRecords } from './transactions/reads.ts'
 
 const APPLICATION = 'counter'
 const [INPUT, OUTPUT] = ['words', 'counts']
 const PARTITIONS = 4
-const PROCESSES = 2
 const WORDS = 1000
 /** This is longer than the session timeout of a killed instance. */
 const STALL_TIMEOUT_MS = 20_000
 
-const options = { ...CLUSTER_OPTIONS, records: { type: 'string' }, kills: { type: 'string' } } as const
+const options = {
+  ...CLUSTER_OPTIONS,
+  records: { type: 'string' },
+  kills: { type: 'string' },
+  protocol: { type: 'string' },
+} as const
+const SHORT_SESSIONS = {
+  ...{ 'group.streams.session.timeout.ms': 6000, 'group.streams.min.session.timeout.ms': 6000 },
+  ...{ 'group.streams.heartbeat.interval.ms': 500, 'group.streams.min.heartbeat.interval.ms': 500 },
+}
 
-await verify('streams', options, async (flags, { directory, check, say }) => {
+interface Flags {
+  readonly small: boolean
+  readonly nodes: string
+  readonly maker: string
+  readonly records?: string | undefined
+  readonly kills?: string | undefined
+}
+
+await verify('streams', options, (flags, report) => {
+  const part = (protocol: string) => (own: Report) => countWords(protocol, flags, own)
+  return runParts(
+    { classic: part('classic'), streams: part('streams') },
+    flags.protocol ?? (flags.small ? 'streams' : undefined),
+    report,
+  )
+})
+
+async function countWords(protocol: string, flags: Flags, { directory, check, say }: Report): Promise<void> {
   const count = Number(flags.records ?? (flags.small ? 20_000 : 1_000_000))
   const kills = Number(flags.kills ?? (flags.small ? 2 : 10))
   const jars = jarsOf([`org.apache.kafka:kafka-streams:${KAFKA_VERSION}`])
   const classes = compiled(new URL('./streams/Count.java', import.meta.url), jars)
-  const cluster = await startTransactionalCluster(directory, flags)
+  const cluster = await startTransactionalCluster(directory, flags, {
+    ...SHORT_SESSIONS,
+    'group.streams.num.standby.replicas': 1,
+  })
   const address = bootstrapOf(cluster)
   const random = seededFractions(1)
   // Some words are much more common than others.
@@ -46,15 +77,15 @@ await verify('streams', options, async (flags, { directory, check, say }) => {
   const start = (index: number) => {
     const state = join(directory, `state-${index}`)
     mkdirSync(state, { recursive: true })
-    const parameters = [address, APPLICATION, INPUT, OUTPUT, state, `${cluster.ids.length}`]
+    const parameters = [address, APPLICATION, INPUT, OUTPUT, state, `${cluster.ids.length}`, protocol]
     const command = ['java', ...QUICK_JVM, '-cp', `${jars}:${classes}`, 'Count', ...parameters]
     return new NodeProcess(command, { stderrPath: join(directory, `${index}-${starts++}.stderr`) })
   }
-  const processes = Array.from({ length: PROCESSES }, (_, index) => start(index))
+  const processes = Array.from({ length: flags.small ? 2 : 3 }, (_, index) => start(index))
   const progress = new Progress(cluster, APPLICATION, INPUT, PARTITIONS)
   for (let kill = 0; kill < kills; kill++) {
     await progress.reaches(((kill + 0.5) / kills) * count)
-    const index = kill % PROCESSES
+    const index = kill % processes.length
     // Every third instance shuts down cleanly, and reuses its state store.
     if (kill % 3 === 1) await processes[index]!.stop()
     else await processes[index]!.kill()
@@ -65,6 +96,13 @@ await verify('streams', options, async (flags, { directory, check, say }) => {
   const isRunning = processes.every((process) => process.isRunning)
   check(isRunning, `the processes have survived ${kills} kills and restarts`)
   if (!isRunning) for (const process of processes) say(process.log.slice(-3000))
+  const { groups } = await cluster.withClient(1, (client) =>
+    client.request(listGroups, { statesFilter: [], typesFilter: [] }),
+  )
+  check(
+    groups.find(({ groupId }) => groupId === APPLICATION)?.groupType === protocol,
+    `the group's type is ${protocol}`,
+  )
   await Promise.all(processes.map((process) => process.stop()))
   const isRight = [...expected].every(([word, times]) => found.last.get(word) === times)
   check(isRight, `the counts of ${expected.size} words are right, ${count} in all`)
@@ -91,4 +129,4 @@ await verify('streams', options, async (flags, { directory, check, say }) => {
     }
     return { last, total, misplaced }
   }
-})
+}

@@ -3,14 +3,15 @@
 //
 //   v1  regular expressions
 import type { ApiError } from '../controller/commands.ts'
+import { GROUP_FEATURE } from '../controller/features.ts'
 import { Operation } from '../model/acl.ts'
 import { consumerGroupHeartbeatCodec } from '../wire/generated/68-consumer-group-heartbeat.ts'
 import { defineShardApi } from './define-api.ts'
-import { validateConsumerGroups } from './group-calls.ts'
+import { validateFeature } from './group-calls.ts'
 import { groupDenied, isGroupAllowed, isTopicAllowed, topicDenied } from './permissions.ts'
 
 export const consumerGroupHeartbeat = defineShardApi(consumerGroupHeartbeatCodec, async (request, context) => {
-  const disabled = validateConsumerGroups(context)
+  const disabled = validateFeature(context, GROUP_FEATURE)
   if (disabled !== null) return errorResponse(disabled)
   if (!isGroupAllowed(context, Operation.Read, request.groupId)) return errorResponse(groupDenied)
   if (request.subscribedTopicNames?.some((name) => !isTopicAllowed(context, Operation.Describe, name)))

@@ -2,6 +2,8 @@
 // each group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
 //
 //   v1  the member's protocol
+
+import { GROUP_FEATURE } from '../controller/features.ts'
 import { undescribed } from '../coordinator/groups/consumer/descriptions.ts'
 import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -9,12 +11,13 @@ import {
   type ConsumerGroupDescribeRequest,
   consumerGroupDescribeCodec,
   type DescribedConsumerGroup,
+  type LossForecast,
 } from '../wire/generated/69-consumer-group-describe.ts'
 import { authorizedOperations } from './authorized-operations.ts'
 import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { callGroupCoordinator, validateConsumerGroups } from './group-calls.ts'
-import { isTopicAllowed } from './permissions.ts'
+import { callGroupCoordinator, HIDDEN_TOPICS, validateFeature } from './group-calls.ts'
+import { isTopicAllowed, silently } from './permissions.ts'
 
 export const consumerGroupDescribe = defineShardApi(consumerGroupDescribeCodec, async (request, context) => ({
   groups: await callForEach([...new Set(request.groupIds)], (groupId) => describe(groupId, request, context)),
@@ -25,8 +28,8 @@ async function describe(
   request: ConsumerGroupDescribeRequest,
   context: ShardContext,
 ): Promise<DescribedConsumerGroup> {
-  // Classic groups have a history too.
-  const disabled = request.onlyHistory ? null : validateConsumerGroups(context)
+  // Classic groups have a history and forecasts too.
+  const disabled = request.onlyHistory || request.onlyForecasts ? null : validateFeature(context, GROUP_FEATURE)
   if (disabled !== null) return undescribed(groupId, disabled.code, disabled.message)
   const ofOne = { ...request, groupIds: [groupId] }
   const { response, error } = await callGroupCoordinator(
@@ -37,6 +40,7 @@ async function describe(
     ofOne,
   )
   const group = response?.groups[0] ?? undescribed(groupId, error!, null)
+  if (group.forecasts !== null) return { ...group, forecasts: await forecast(groupId, group.forecasts, context) }
   const assigned = group.members.flatMap(({ assignment, targetAssignment }) => [
     ...assignment.topicPartitions,
     ...targetAssignment.topicPartitions,
@@ -46,14 +50,17 @@ async function describe(
       (name) => !isTopicAllowed(context, Operation.Describe, name),
     )
   ) {
-    return undescribed(
-      groupId,
-      ErrorCode.TopicAuthorizationFailed,
-      'The group has topics that the client may not describe.',
-    )
+    return undescribed(groupId, ErrorCode.TopicAuthorizationFailed, HIDDEN_TOPICS)
   }
   const isIncluded = request.includeAuthorizedOperations && group.errorCode === ErrorCode.None
   return isIncluded
     ? { ...group, authorizedOperations: authorizedOperations(context, ResourceType.Group, groupId) }
     : group
+}
+
+/** The coordinator knows the group's offsets and their pace. The rest comes from the leaders. */
+async function forecast(group: string, all: readonly LossForecast[], context: ShardContext): Promise<LossForecast[]> {
+  const shown = all.filter(({ topic }) => isTopicAllowed(silently(context), Operation.Describe, topic))
+  const lags = await context.lagsAt(shown.map((each) => ({ ...each, group })))
+  return shown.map((each, i) => ({ ...each, seconds: lags[i]!.secondsToLoss }))
 }

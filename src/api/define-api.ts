@@ -23,6 +23,7 @@ import type { Authorizer } from '../security/authorizer.ts'
 import type { TokenSecrets } from '../security/delegation-tokens.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
 import type { Codec, Unthrottled } from '../wire/codec.ts'
+import type { LossForecast } from '../wire/generated/69-consumer-group-describe.ts'
 import type { Api } from '../wire/generated/apis.ts'
 import type { BrokerConfig, StoreCheck } from './broker-config.ts'
 import type { CoordinatorCalls } from './coordinator-calls.ts'
@@ -73,6 +74,10 @@ export interface ShardContext extends RequestContext {
   readonly createTopics: ((names: readonly string[]) => Promise<ReadonlyMap<string, ErrorCode>>) | null
   /** Creates an internal topic, regardless of auto.create.topics.enable. Resolves like `createTopics`. */
   createInternalTopic(name: string): Promise<void>
+  /** Resolves to the forecast for each committed offset, in order. Never rejects. */
+  lagsAt(positions: readonly (LossForecast & { group: string })[]): Promise<readonly { secondsToLoss: number }[]>
+  /** Has the control thread serve a request as if the caller had sent it. Resolves to null if it cannot. */
+  sendAsCaller<Request, Response>(codec: Codec<Request, Response>, request: Request): Promise<Response | null>
   readonly groups: CoordinatorCalls
   readonly transactions: CoordinatorCalls
   /** Resolves to an unused producer id, or to -1 if none is available now. Never rejects. */

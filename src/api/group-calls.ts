@@ -1,7 +1,6 @@
 // Calls a group coordinator, if the request's caller is authorized.
 
 import type { ApiError } from '../controller/commands.ts'
-import { GROUP_FEATURE } from '../controller/features.ts'
 import type { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Codec } from '../wire/codec.ts'
@@ -21,11 +20,13 @@ export async function callGroupCoordinator<Request, Response>(
   return { response: null, error: ErrorCode.GroupAuthorizationFailed }
 }
 
-/** Returns the error while the cluster has not enabled consumer groups (KIP-848), and else null. */
-export function validateConsumerGroups({ image }: ShardContext): ApiError | null {
-  if ((image.features.get(GROUP_FEATURE) ?? 0) > 0) return null
+export const HIDDEN_TOPICS = 'The group has topics that the client may not describe.'
+
+/** Returns the error while the cluster has not enabled the feature of a kind of group, and else null. */
+export function validateFeature({ image }: ShardContext, feature: string): ApiError | null {
+  if ((image.features.get(feature) ?? 0) > 0) return null
   return {
     code: ErrorCode.UnsupportedVersion,
-    message: `The cluster has not enabled the consumer protocol: millrace feature set ${GROUP_FEATURE}=1`,
+    message: `The cluster has not enabled this kind of group: millrace feature set ${feature}=1`,
   }
 }

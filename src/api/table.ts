@@ -57,6 +57,8 @@ import { controllerRegistration } from './70-controller-registration.ts'
 import { assignReplicasToDirs } from './73-assign-replicas-to-dirs.ts'
 import { listConfigResources } from './74-list-config-resources.ts'
 import { describeTopicPartitions } from './75-describe-topic-partitions.ts'
+import { streamsGroupHeartbeat } from './88-streams-group-heartbeat.ts'
+import { streamsGroupDescribe } from './89-streams-group-describe.ts'
 import { createAcls, deleteAcls, describeAcls } from './acls.ts'
 import type { AdvertisedApi, ColdApi, QuorumApi } from './define-api.ts'
 import {
@@ -115,6 +117,8 @@ const coldOfBroker: readonly ColdApi[] = [
   deleteGroups,
   consumerGroupHeartbeat,
   consumerGroupDescribe,
+  streamsGroupHeartbeat,
+  streamsGroupDescribe,
   electLeaders,
   alterPartitionReassignments,
   listPartitionReassignments,

@@ -1,4 +1,4 @@
-// Handles a cluster that has enabled kinds of groups that millrace does not serve: share groups and streams groups. Pure.
+// Handles a cluster that has enabled kinds of groups that millrace does not serve: share groups. Pure.
 import { GROUP_FEATURES, isKafkaRegistration, namesFeature } from '../controller/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { BrokerFeature } from '../wire/generated/metadata-records.ts'

@@ -26,6 +26,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   topic: ['millrace topic create orders --partitions 3', 'millrace topic describe orders'],
   'topic list': ['millrace topic list'],
+  'topic hot': ['millrace topic hot orders', 'millrace topic hot orders --minutes 60'],
   'topic describe': ['millrace topic describe', 'millrace topic describe orders --json'],
   'topic create': [
     'millrace topic create orders --partitions 3',

@@ -4,6 +4,7 @@ import {
   GROUP_FEATURE,
   METADATA_VERSION,
   registeredFeatures,
+  STREAMS_FEATURE,
   TRANSACTION_FEATURE,
   TRANSACTION_VERSION,
 } from '../controller/features.ts'
@@ -152,7 +153,7 @@ function featureRecords(
   const first = levels.get(METADATA) ?? METADATA_VERSION
   levels.delete(METADATA)
   if (!levels.has(TRANSACTION_FEATURE)) levels.set(TRANSACTION_FEATURE, TRANSACTION_VERSION)
-  for (const name of [ELR_FEATURE, GROUP_FEATURE]) if (!levels.has(name)) levels.set(name, 1)
+  for (const name of [ELR_FEATURE, GROUP_FEATURE, STREAMS_FEATURE]) if (!levels.has(name)) levels.set(name, 1)
   const others = [...levels].filter(([, level]) => level > 0).sort(([a], [b]) => (a < b ? -1 : 1))
   return [[METADATA, first] as const, ...others].map(([name, featureLevel]) => ({
     type: 'FeatureLevelRecord',

@@ -1,5 +1,6 @@
 // Shows the progress of long work in the last line of a terminal: the amount done, the rate and the time left. The line is overwritten
 // in place, and cleared when the work ends. Short work never shows one.
+import { durationText } from '../lib/duration-text.ts'
 
 const INTERVAL_MS = 500
 /** The rate is computed over this many recent samples, so that it follows changes. */
@@ -83,11 +84,4 @@ export function progressText({ done, total, unit, detail }: Amount, perSecond: n
 /** A partition may take longer than a second, so a rate below 10 keeps one digit. */
 function rateText(perSecond: number): string {
   return perSecond.toLocaleString('en', { maximumSignificantDigits: perSecond < 10 ? 1 : 3 })
-}
-
-/** The duration is rounded up. */
-export function durationText(seconds: number): string {
-  if (seconds === Number.POSITIVE_INFINITY) return 'never'
-  if (seconds < 60) return `${Math.ceil(seconds)} s`
-  return seconds < 3600 ? `${Math.ceil(seconds / 60)} min` : `${Math.ceil(seconds / 3600)} h`
 }

@@ -126,7 +126,7 @@ export async function fetchRecords(
   return pieces.flat()
 }
 
-async function fetchOnce(client: Client, topic: string, partition: number, offset: number, bounds: FetchBounds) {
+export async function fetchOnce(client: Client, topic: string, partition: number, offset: number, bounds: FetchBounds) {
   const { bytes, response } = await client.request(fetch, fetchRequest(topic, [[partition, offset]], bounds))
   throwIfError(response.errorCode)
   const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)

@@ -256,6 +256,37 @@ const KAFKA_DEFINITIONS = {
     documentation:
       'How often a subscription by regular expression is checked against the ACLs again. New topics are found at once.',
   },
+  'group.streams.session.timeout.ms': {
+    documentation: 'A member of a streams group (KIP-1071) is removed if it sends no heartbeat for this long.',
+  },
+  'group.streams.min.session.timeout.ms': { documentation: "The minimum of a group's `streams.session.timeout.ms`." },
+  'group.streams.max.session.timeout.ms': { documentation: "The maximum of a group's `streams.session.timeout.ms`." },
+  'group.streams.heartbeat.interval.ms': {
+    documentation: 'The heartbeat interval in a streams group. During a rebalance it is shorter.',
+  },
+  'group.streams.min.heartbeat.interval.ms': {
+    documentation: "The minimum of a group's `streams.heartbeat.interval.ms`.",
+  },
+  'group.streams.max.heartbeat.interval.ms': {
+    documentation: "The maximum of a group's `streams.heartbeat.interval.ms`.",
+  },
+  'group.streams.assignment.interval.ms': {
+    documentation: 'The least time between two target assignments of a streams group.',
+  },
+  'group.streams.min.assignment.interval.ms': {
+    documentation: "The minimum of a group's `streams.assignment.interval.ms`.",
+  },
+  'group.streams.max.assignment.interval.ms': {
+    documentation: "The maximum of a group's `streams.assignment.interval.ms`.",
+  },
+  'group.streams.num.standby.replicas': {
+    documentation: 'The standby replicas of each stateful task of a streams group.',
+  },
+  'group.streams.max.standby.replicas': { documentation: "The maximum of a group's `streams.num.standby.replicas`." },
+  'group.streams.initial.rebalance.delay.ms': {
+    documentation: 'How long an empty streams group waits for more members before it assigns tasks.',
+  },
+  'group.streams.max.size': { documentation: 'The maximum number of members in a streams group.' },
   'offset.metadata.max.bytes': { documentation: 'The maximum size of the metadata of a committed offset.' },
   'offsets.retention.minutes': { documentation: 'How long the committed offsets of an empty group are retained.' },
   'offsets.retention.check.interval.ms': {

@@ -67,7 +67,7 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: 'The feature `group.version` decides whether the consumer protocol is served.',
   },
   {
-    names: ['group.share.*', 'group.streams.*', 'share.*'],
+    names: ['group.share.*', 'share.*'],
     reason: 'They apply to group types that millrace does not support. The state of such groups is kept.',
   },
   {

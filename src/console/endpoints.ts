@@ -2,17 +2,19 @@
 import type { ConsoleNode } from '../broker/http/console-node.ts'
 import { statusOf } from '../client/admin/health/health.ts'
 import { requireClusterRights } from '../client/admin/health/rights.ts'
+import { hotSpotsOf } from '../client/admin/hot-keys.ts'
 import { Operation } from '../model/acl.ts'
 import type { Link } from './broker-link.ts'
 import { groupOf, groupsOf } from './groups.ts'
 import { loadOf } from './load.ts'
 import { messageOf, messagesOf } from './messages.ts'
 import type { Query } from './query.ts'
-import type { Load, Status } from './responses.ts'
+import type { HotSpots, Load, Status } from './responses.ts'
 import { partitionsOf, topicConfigsOf } from './topics.ts'
 import type { Workspace } from './workspaces.ts'
 
 const UNHEALTHY_MAX = 100
+const HOT_MS = 5 * 60_000
 /** The overview's partitions are no older than this. */
 const STATUS_AGE_MS_MAX = 250
 
@@ -31,6 +33,7 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   topics: (link, query, { topics }) => topics.page(link, query),
   partitions: partitionsOf,
   configs: topicConfigsOf,
+  hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), Date.now() - HOT_MS),
   messages: messagesOf,
   message: messageOf,
   groups: groupsOf,

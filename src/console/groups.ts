@@ -2,6 +2,7 @@
 
 import { unknownOf } from '../client/admin/brokers.ts'
 import type { Cluster } from '../client/admin/cluster.ts'
+import { dataLossLines } from '../client/admin/data-loss.ts'
 import { describeAt, describeGroup, historyOf, listAllGroups } from '../client/admin/groups.ts'
 import { nameOf, type TopicPartition } from '../client/admin/partitions.ts'
 import { pastRebalance } from '../client/admin/rebalances.ts'
@@ -114,7 +115,7 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupRes
   const read = offsets.filter(({ currentOffset, logEndOffset }) => currentOffset !== null && logEndOffset !== null)
   return {
     ...{ group, state, protocol, atMs },
-    problems: unknownLines(unknown),
+    problems: [...unknownLines(unknown), ...dataLossLines([{ group, offsets }])],
     lag: sumOf(read.map(({ lag }) => Math.max(0, lag ?? 0))),
     committed: sumOf(read.map(({ currentOffset }) => currentOffset)),
     written: sumOf(read.map(({ logEndOffset }) => logEndOffset)),

@@ -2,16 +2,9 @@
 
 import type { Status as ClusterStatus } from '../client/admin/health/report.ts'
 import type { PastRebalance } from '../client/admin/rebalances.ts'
+import type { ShownBytes } from '../model/shown-bytes.ts'
 
-/** A key, value or header, possibly truncated. */
-export interface ShownBytes {
-  /** The full length. */
-  readonly bytes: number
-  /** The first characters, if the bytes are text. */
-  readonly text?: string
-  /** The first bytes, if they are not text. */
-  readonly hex?: string
-}
+export type { ShownBytes }
 
 export interface ErrorResponse {
   readonly error: string
@@ -110,6 +103,13 @@ export interface GroupRow {
   /** It is null if the group has no committed offset, or the lag is unknown. */
   readonly lag: number | null
   readonly isLagUnknown: boolean
+}
+
+export interface HotSpots {
+  readonly records: number
+  readonly sampled: number
+  readonly findings: readonly string[]
+  readonly problems: readonly string[]
 }
 
 export interface GroupResponse {

@@ -7,6 +7,7 @@ import { commonInSyncMin, isElrEnabled } from './eligible-replicas.ts'
 import {
   GROUP_FEATURE,
   METADATA_VERSION,
+  STREAMS_FEATURE,
   TRANSACTION_FEATURE,
   TRANSACTION_VERSION,
   VERSION_FEATURE,
@@ -60,7 +61,8 @@ function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): 
   if (isUnformatted) {
     records.push({ type: 'FeatureLevelRecord', name: VERSION_FEATURE, featureLevel: METADATA_VERSION })
     records.push({ type: 'FeatureLevelRecord', name: TRANSACTION_FEATURE, featureLevel: TRANSACTION_VERSION })
-    records.push({ type: 'FeatureLevelRecord', name: GROUP_FEATURE, featureLevel: 1 })
+    for (const name of [GROUP_FEATURE, STREAMS_FEATURE])
+      records.push({ type: 'FeatureLevelRecord', name, featureLevel: 1 })
   }
   records.push(...given)
   const isCluster = (state.settings.cluster ?? null) !== null

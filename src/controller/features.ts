@@ -20,6 +20,8 @@ export const TRANSACTION_VERSION = 2
 
 /** Level 1 enables consumer groups (KIP-848). */
 export const GROUP_FEATURE = 'group.version'
+/** Level 1 enables streams groups (KIP-1071). */
+export const STREAMS_FEATURE = 'streams.version'
 
 /** This node can finalize these features. Each protocol that has a feature adds it here once it is served. */
 export const supportedFeatures: readonly SupportedFeature[] = [
@@ -27,13 +29,14 @@ export const supportedFeatures: readonly SupportedFeature[] = [
   { name: TRANSACTION_FEATURE, minVersion: 0, maxVersion: TRANSACTION_VERSION },
   { name: ELR_FEATURE, minVersion: 0, maxVersion: 1 },
   { name: GROUP_FEATURE, minVersion: 0, maxVersion: 1 },
+  { name: STREAMS_FEATURE, minVersion: 0, maxVersion: 1 },
 ]
 
 /**
  * These features enable kinds of groups that millrace's brokers do not serve, so the brokers do not register for them.
  * A controller only stores their levels, for brokers of Apache Kafka.
  */
-export const GROUP_FEATURES: readonly string[] = ['share.version', 'streams.version']
+export const GROUP_FEATURES: readonly string[] = ['share.version']
 
 /** Clients are not told of these features. The values are their highest levels. */
 const keptFeatures: ReadonlyMap<string, number> = new Map(GROUP_FEATURES.map((name) => [name, 1]))

@@ -1,4 +1,4 @@
-// Defines the negative timestamps that have a special meaning in ListOffsets: Kafka's, and four of millrace's. millrace
+// Defines the negative timestamps that have a special meaning in ListOffsets: Kafka's, and five of millrace's. millrace
 // echoes one of its marks as the response's timestamp. A broker that does not know the mark takes it for a time, and
 // returns a record's timestamp.
 export const LATEST = -1
@@ -19,6 +19,8 @@ export const SYNCED = -1003
 export const REPLICA_SYNCED = -1004
 /** Asks for the log end offset, whether or not consumers may read up to there. */
 export const LOG_END_TIMESTAMP = -1002
+/** Asks for the size of the log in bytes, in place of an offset. */
+export const LOG_BYTES = -1005
 
 /**
  * Returns the timestamp of a response to `SYNCED`. `lossMs` is when the leader started after the last power cut that

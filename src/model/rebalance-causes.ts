@@ -12,6 +12,8 @@ export const REBALANCE_CAUSES = [
   /** A classic member has rejoined with the same topics, as in the second round of a cooperative rebalance. */
   'rejoin',
   'conversion',
+  /** A streams group's number of standby replicas has changed. */
+  'config',
   /** The coordinator could not keep the generation. */
   'coordinator',
 ] as const

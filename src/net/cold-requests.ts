@@ -13,6 +13,7 @@ import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import type { Shard } from '../shard/shard.ts'
+import { requestBody, responseOf } from '../wire/bodies.ts'
 import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
 import type { Reader } from '../wire/reader.ts'
 import type { Writer } from '../wire/writer.ts'
@@ -97,6 +98,11 @@ export class ShardRequests implements ColdRequests {
       createTopics: settings['auto.create.topics.enable'] ? (names) => this.#control.createTopics(names, caller) : null,
       createInternalTopic: async (name) => {
         await this.#control.createTopics([name], caller)
+      },
+      lagsAt: (positions) => this.#shard.reports.lagsAt(positions),
+      sendAsCaller: async (codec, request) => {
+        const { body } = await this.#control.handleRequest({ ...requestBody(codec, request), caller })
+        return body.length === 0 ? null : responseOf(codec, body)
       },
       takeProducerId: () => this.#shard.takeProducerId(),
       groups: this.#shard.coordinatorRequests.callsOf(OFFSETS_TOPIC, caller, apiVersion, call),

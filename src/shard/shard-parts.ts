@@ -301,6 +301,7 @@ export abstract class ShardParts {
       coordinators: groups,
       transactions,
       brokerRequests,
+      settingsOf: (topic) => manager.configOf(topic),
     })
 
     this.parts = [

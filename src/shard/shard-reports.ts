@@ -12,7 +12,14 @@ import type { HeldState } from '../upkeep/retention-holds.ts'
 import type { GroupCoordinators } from './coordinators/group-coordinators.ts'
 import type { BrokerRequests } from './inter-broker/broker-requests.ts'
 import type { LocalLogs } from './local-logs.ts'
-import { type GroupLags, groupLags } from './reports/group-lags.ts'
+import {
+  type GroupLag,
+  type GroupLags,
+  type GroupLagsOptions,
+  groupLags,
+  lagsAt,
+  type Position,
+} from './reports/group-lags.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
@@ -32,6 +39,7 @@ export interface ShardReportsOptions {
   coordinators: GroupCoordinators
   transactions: Transactions
   brokerRequests: BrokerRequests
+  settingsOf: GroupLagsOptions['settingsOf']
   /** The time of this tick. */
   nowMs: () => number
   /** Schedules a tick, unless one is running. */
@@ -102,9 +110,10 @@ export class ShardReports {
 
   /** Reports at most `countMax` lags of the groups that this shard coordinates. */
   groupLags(countMax: number): Promise<GroupLags> {
-    const lags = groupLags(this.#options, countMax)
-    // This runs between ticks, and its requests to other shards and brokers are sent by a tick.
-    this.#options.wake()
-    return lags
+    return groupLags(this.#options, countMax)
+  }
+
+  lagsAt(positions: readonly Position[]): Promise<GroupLag[]> {
+    return lagsAt(positions, this.#options)
   }
 }

@@ -257,6 +257,11 @@ export class Reader {
     return Array.from({ length: count }, (_, i) => this.view.getInt8(at + i))
   }
 
+  readInt16s(count: number): number[] {
+    const at = this.take(count * 2)
+    return Array.from({ length: count }, (_, i) => this.view.getInt16(at + 2 * i))
+  }
+
   readInt32s(count: number): number[] {
     let at = this.take(count * 4)
     // An array that grows by `push` takes room for 17 items at once.

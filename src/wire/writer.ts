@@ -270,6 +270,10 @@ export class Writer {
     for (let i = 0; i < values.length; i++) this.view.setInt8(at + i, values[i]!)
   }
 
+  writeInt16s(values: readonly number[]): void {
+    for (const value of values) this.writeInt16(value)
+  }
+
   writeInt32s(values: readonly number[]): void {
     let at = this.reserve(values.length * 4)
     for (let i = 0; i < values.length; i++, at += 4) this.view.setInt32(at, values[i]!)

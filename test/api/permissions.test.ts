@@ -20,6 +20,7 @@ const {
 const image = imageOf(
   brokerRecord(1),
   { type: 'FeatureLevelRecord', name: 'group.version', featureLevel: 1 },
+  { type: 'FeatureLevelRecord', name: 'streams.version', featureLevel: 1 },
   topicRecord('orders', 7),
   partitionRecord(7, 0),
   topicRecord('__consumer_offsets', 8),
@@ -230,6 +231,8 @@ const cases: Record<number, [request: object, checks: string[], response: object
     { results: [denied(CLUSTER)] },
   ],
   68: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  88: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  89: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
   69: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
   74: [{ resourceTypes: [] }, ['DescribeConfigs Cluster kafka-cluster'], { ...denied(CLUSTER), configResources: [] }],
   75: [

@@ -114,7 +114,7 @@ test('a shard that does not respond is shown as down, and the scrape goes on wit
 
 test('consumer lag is shown for a limited number of partitions, with a count of the rest', async () => {
   const lag = (group: string, partition: number, committedOffset: number, endOffset: number) => {
-    return { group, topic: 'orders', partition, committedOffset, endOffset }
+    return { group, topic: 'orders', partition, committedOffset, endOffset, secondsToLoss: Number.POSITIVE_INFINITY }
   }
   const shard = (lags: ReturnType<typeof lag>[], leftOut: number) =>
     shardWith({ groupLags: () => Promise.resolve({ lags, leftOut }) })
@@ -124,7 +124,7 @@ test('consumer lag is shown for a limited number of partitions, with a count of 
     shard([lag('b', 0, 0, 0), lag('c', 0, 1, 1)], 0),
   ]
   const text = await stage({ shards, groupLagsMax: 3 }).metrics.text()
-  expect(linesOf(text, 'millrace_group_')).toEqual([
+  expect(linesOf(text, 'millrace_group_').filter((line) => !line.includes('rebalances'))).toEqual([
     'millrace_group_lag{group="a\\"",topic="orders",partition="0"} 6',
     'millrace_group_lag{group="a\\"",topic="orders",partition="1"} 0',
     'millrace_group_lag{group="b",topic="orders",partition="0"} 0',

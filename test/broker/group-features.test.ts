@@ -27,6 +27,7 @@ test('a broker registers only for the features that it serves', () => {
     'group.version',
     'kraft.version',
     'metadata.version',
+    'streams.version',
     'transaction.version',
   ])
 })
@@ -47,7 +48,7 @@ test('an upgraded broker keeps the levels of its earlier release until they are 
   const play = new ClusterPlay()
   expect([play.register(1, earlier).error, play.register(2, millrace).error]).toEqual([null, null])
   const namesOf = (id: number) => inheritedFeatures(play.committed, id).map(({ name }) => name)
-  expect([1, 2, 3].map(namesOf)).toEqual([['share.version', 'streams.version'], [], []])
+  expect([1, 2, 3].map(namesOf)).toEqual([['share.version'], [], []])
   lowerAll(play)
   expect(namesOf(1)).toEqual([])
 })
@@ -56,7 +57,7 @@ test('a broker that replaces an Apache Kafka broker inherits nothing, and the er
   const play = new ClusterPlay().join(1)
   expect(inheritedFeatures(play.committed, 1)).toEqual([])
   expect(groupFeaturesAdvice(play.committed, millrace.features)).toMatch(
-    /has share.version=1, streams.version=1, .* downgrade --feature share/,
+    /has share.version=1, .* downgrade --feature share/,
   )
   lowerAll(play)
   expect(groupFeaturesAdvice(play.committed, millrace.features)).toBeNull()

@@ -68,6 +68,7 @@ test('features and SCRAM credentials are the bootstrap records, without the pass
     { type: 'FeatureLevelRecord', name: 'metadata.version', featureLevel: 27 },
     { type: 'FeatureLevelRecord', name: 'eligible.leader.replicas.version', featureLevel: 1 },
     { type: 'FeatureLevelRecord', name: 'group.version', featureLevel: 1 },
+    { type: 'FeatureLevelRecord', name: 'streams.version', featureLevel: 1 },
     { type: 'FeatureLevelRecord', name: 'transaction.version', featureLevel: 2 },
     { type: 'UserScramCredentialRecord', name: 'alice' },
   ])

@@ -1,7 +1,7 @@
 // How the console shows keys and values.
 import { expect, test } from 'vitest'
+import { shownBytes } from '../../src/client/shown-bytes.ts'
 import { indented, isTooDeep } from '../../src/console/page/json-text.ts'
-import { shownBytes } from '../../src/console/shown-bytes.ts'
 
 const nested = (depth: number, inner = '') => `${'['.repeat(depth)}${inner}${']'.repeat(depth)}`
 

@@ -88,6 +88,7 @@ test('a new cluster begins with its features, once', () => {
     { type: 'FeatureLevelRecord', name: 'metadata.version', featureLevel: METADATA_VERSION },
     { type: 'FeatureLevelRecord', name: 'transaction.version', featureLevel: 2 },
     { type: 'FeatureLevelRecord', name: 'group.version', featureLevel: 1 },
+    { type: 'FeatureLevelRecord', name: 'streams.version', featureLevel: 1 },
   ])
 })
 
@@ -102,14 +103,14 @@ test("a broker's epoch is its registration's offset; it is fenced until it says 
     rack: null,
     logDirs: [],
   }
-  expect(play.do('register-broker', registration).result).toEqual({ error: null, brokerEpoch: 3 })
+  expect(play.do('register-broker', registration).result).toEqual({ error: null, brokerEpoch: 4 })
   expect(play.controller.image.brokers.isAlive(1)).toBe(false)
-  expect(play.do('register-broker', registration)).toEqual({ records: [], result: { error: null, brokerEpoch: 3 } })
+  expect(play.do('register-broker', registration)).toEqual({ records: [], result: { error: null, brokerEpoch: 4 } })
   expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 0 }).result.error?.code).toBe(ErrorCode.StaleBrokerEpoch)
   expect(play.do('unfence-broker', { brokerId: 2, brokerEpoch: 0 }).result.error?.code).toBe(ErrorCode.StaleBrokerEpoch)
-  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 3 }).records).toHaveLength(1)
+  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 4 }).records).toHaveLength(1)
   expect(play.controller.image.brokers.isAlive(1)).toBe(true)
-  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 3 }).records).toEqual([])
+  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 4 }).records).toEqual([])
 })
 
 test('of several log directories a new partition has the one with the fewest', () => {

@@ -3,43 +3,31 @@ import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Bench, bytes, SETTINGS } from './harness.ts'
 
-const KEYS = { share: 11, streams: 17 }
+const SHARE_GROUP_KEY = 11
 const LONG_MS = 10 * SETTINGS.offsetsRetentionMs
 
 /** Logs the record that makes the group `g`, with epoch 1, or its tombstone. */
-function logGroup(bench: Bench, kind: keyof typeof KEYS, exists = true): void {
-  bench.log.push({ key: bytes(0, KEYS[kind], 0, 1, 0x67), value: exists ? bytes(0, 0, 0, 0, 0, 1, 0) : null })
+function logGroup(bench: Bench, exists = true): void {
+  bench.log.push({ key: bytes(0, SHARE_GROUP_KEY, 0, 1, 0x67), value: exists ? bytes(0, 0, 0, 0, 0, 1, 0) : null })
   bench.restart()
 }
 
-test.each(['share', 'streams'] as const)('a %s group is neither expired nor deleted', (kind) => {
+test('a share group is neither expired nor deleted', () => {
   const bench = new Bench()
   bench.commit({ 0: 5 })
-  logGroup(bench, kind)
+  logGroup(bench)
   const logged = bench.log.length
   bench.pass(LONG_MS)
   expect(bench.request(42, 2, { groupsNames: ['g'] }).results[0].errorCode).toBe(ErrorCode.NonEmptyGroup)
   expect([bench.committed(0), bench.log.length]).toEqual([5, logged])
 
-  logGroup(bench, kind, false)
+  logGroup(bench, false)
   bench.pass(LONG_MS)
   expect([bench.committed(0), bench.memory.heldBytes]).toEqual([-1, 0])
 })
 
-test('classic consumers resume from the offsets of a streams group, which then becomes classic', () => {
-  const bench = new Bench()
-  logGroup(bench, 'streams')
-  bench.commit({ 0: 5 })
-  const member = bench.stable()
-  expect(bench.committed(0)).toBe(5)
-  bench.leave([member])
-  bench.restart()
-  bench.pass(LONG_MS)
-  expect(bench.committed(0)).toBe(-1)
-})
-
 test('classic consumers cannot take the id of a share group', () => {
   const bench = new Bench()
-  logGroup(bench, 'share')
+  logGroup(bench)
   expect(bench.response(bench.join()).errorCode).toBe(ErrorCode.InconsistentGroupProtocol)
 })

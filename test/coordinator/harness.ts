@@ -7,7 +7,7 @@ import { CoordinatorMemory } from '../../src/coordinator/memory.ts'
 import { type GroupMetadataValue, readGroupMetadataValue } from '../../src/wire/generated/group-records.ts'
 import { callerNamed } from '../model/callers.ts'
 import { readerOf } from '../wire/support/messages.ts'
-import { CONSUMER_SETTINGS, surroundings } from './topics.ts'
+import { CONSUMER_SETTINGS, STREAMS_SETTINGS, surroundings } from './topics.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: tests inspect responses field by field
 export type Response = any
@@ -22,6 +22,7 @@ export const SETTINGS: GroupSettings = {
   offsetsRetentionMs: 100_000,
   offsetsRetentionCheckIntervalMs: 10_000,
   consumerGroup: () => CONSUMER_SETTINGS,
+  streamsGroup: () => STREAMS_SETTINGS,
 }
 
 export const ORDERS = 'ordersAAAAAAAAAAAAAAAA'
@@ -157,7 +158,7 @@ export class Bench {
   /** Returns the committed offsets as the metrics see them. */
   everyCommitted(): string[] {
     const found: string[] = []
-    this.#machine.forEachCommitted((group, topic, partition, offset) => {
+    this.#machine.forEachCommitted(0, (group, topic, partition, offset) => {
       found.push(`${group} ${topic} ${partition}: ${offset}`)
     })
     return found

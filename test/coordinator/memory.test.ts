@@ -182,7 +182,7 @@ test('a group’s memory returns to its earlier size after members and offsets h
   expect(bench.describe().groupState).toBe('Stable')
   bench.request(47, 0, { groupId: 'g', topics: [{ name: 'orders', partitions: [{ partitionIndex: 1 }] }] })
   expect(bench.committed(1)).toBe(-1)
-  const { history } = bench.request(69, 1, { groupIds: ['g'], onlyHistory: true }).groups[0]
+  const { history } = bench.request(69, 1, { groupIds: ['g'], onlyHistory: true, onlyForecasts: false }).groups[0]
   expect(bench.memory.heldBytes).toBe(heldBytes + rebalanceBytes(history[1]) + rebalanceBytes(history[2]))
 })
 

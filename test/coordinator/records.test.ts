@@ -33,7 +33,7 @@ test('a key from before Kafka 0.9 is read like a current one', () => {
 
 test('records of other kinds of groups are skipped', () => {
   const bench = new Bench()
-  bench.log.push({ key: bytes(0, 23, 0, 1, 103), value: bytes(0, 0, 0, 0, 0, 1) })
+  bench.log.push({ key: bytes(0, 15, 0, 1, 103), value: bytes(0, 0, 0, 0, 0, 1) })
   bench.restart()
   expect(bench.request(16, 5, { statesFilter: [], typesFilter: [] }).groups).toEqual([])
 })

@@ -1,7 +1,12 @@
 // What a group machine needs beside its settings, over a table of topic ids. Every topic has six partitions unless `counts` has it.
 import { createHash } from 'node:crypto'
-import { HeartbeatPace } from '../../src/coordinator/groups/consumer/pace.ts'
-import { type ConsumerGroupSettings, EMPTY_HASH, type GroupTopics } from '../../src/coordinator/groups/contract.ts'
+import {
+  type ConsumerGroupSettings,
+  EMPTY_HASH,
+  type GroupTopics,
+  type StreamsGroupSettings,
+} from '../../src/coordinator/groups/contract.ts'
+import { HeartbeatPace } from '../../src/coordinator/groups/modern/pace.ts'
 
 export const CONSUMER_SETTINGS: ConsumerGroupSettings = {
   ...{
@@ -12,6 +17,11 @@ export const CONSUMER_SETTINGS: ConsumerGroupSettings = {
     maxSize: 1000,
   },
   ...{ assignors: ['uniform', 'range'], allowsUpgrade: true, allowsDowngrade: true },
+}
+
+export const STREAMS_SETTINGS: StreamsGroupSettings = {
+  ...{ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0, maxSize: 1000 },
+  ...{ standbyReplicas: 0, initialRebalanceDelayMs: 0 },
 }
 
 export function surroundings(ids: ReadonlyMap<string, string>, counts: ReadonlyMap<string, number> = new Map()) {

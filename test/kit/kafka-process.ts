@@ -8,7 +8,7 @@ import { freePort } from './ports.ts'
 import { CLUSTER_ID, isFormatted, type NodeSettings, propertiesOf, soleController } from './settings.ts'
 
 /** These flags of `kafka-storage format` turn off the features that keep a millrace broker from joining. */
-export const MIXED_CLUSTER_FEATURES = ['share', 'streams'].flatMap((name) => ['--feature', `${name}.version=0`])
+export const MIXED_CLUSTER_FEATURES = ['--feature', 'share.version=0']
 
 /** Two nodes and a tool fit into a small machine with this. */
 const SMALL_BUFFERS = { 'log.cleaner.dedupe.buffer.size': 4 << 20 }

@@ -1,12 +1,15 @@
-// A member of a consumer group without a client library. It obeys each heartbeat interval, and applies an assignment at once.
+// A member of a consumer group or a streams group without a client library. It obeys each heartbeat interval, and applies an assignment at once.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
 import {
   type ConsumerGroupHeartbeatRequest,
+  type ConsumerGroupHeartbeatResponse,
   consumerGroupHeartbeatApi,
   type TopicPartitions,
 } from '../../src/wire/generated/68-consumer-group-heartbeat.ts'
+import { streamsGroupHeartbeatApi, type Topology } from '../../src/wire/generated/88-streams-group-heartbeat.ts'
 import { type Client, ConnectionEnded } from './client.ts'
+import { joining, STREAMS_UNCHANGED } from './streams-requests.ts'
 
 const RETRIABLE: readonly number[] = [
   ErrorCode.NotCoordinator,
@@ -20,6 +23,40 @@ export const UNCHANGED: ConsumerGroupHeartbeatRequest = {
   ...{ subscribedTopicNames: null, subscribedTopicRegex: null, serverAssignor: null, topicPartitions: null },
 }
 
+/** In a streams group `topicId` is the id of a subtopology. */
+type Heartbeat = (
+  client: Client,
+  memberEpoch: number,
+  isFull: boolean,
+  owned: TopicPartitions[] | null,
+) => Promise<Pick<ConsumerGroupHeartbeatResponse, 'errorCode' | 'memberEpoch' | 'heartbeatIntervalMs' | 'assignment'>>
+
+/** With a topology the member is a thread of Kafka Streams. */
+type Identity = Partial<ConsumerGroupHeartbeatRequest> & { readonly topology?: Topology }
+
+function heartbeatOf(identity: Identity): Heartbeat {
+  const { groupId = '', memberId = '', instanceId = null, topology } = identity
+  if (topology === undefined) {
+    return (client, memberEpoch, isFull, topicPartitions) => {
+      const own = isFull ? { ...identity, rebalanceTimeoutMs: 60_000 } : { groupId, memberId, instanceId }
+      return client.call(consumerGroupHeartbeatApi, { ...UNCHANGED, ...own, memberEpoch, topicPartitions })
+    }
+  }
+  return async (client, memberEpoch, _, owned) => {
+    const activeTasks = owned?.map(({ topicId, partitions }) => ({ subtopologyId: topicId, partitions }))
+    const response = await client.call(streamsGroupHeartbeatApi, {
+      ...{ ...STREAMS_UNCHANGED, groupId, memberId, memberEpoch },
+      ...(activeTasks && { activeTasks, standbyTasks: [], warmupTasks: [] }),
+      ...(memberEpoch === 0 && joining(topology, memberId)),
+    })
+    const topicPartitions = response.activeTasks?.map(({ subtopologyId, partitions }) => ({
+      topicId: subtopologyId,
+      partitions,
+    }))
+    return { ...response, assignment: topicPartitions ? { topicPartitions } : null }
+  }
+}
+
 export class ScriptedMember {
   epoch = 0
   /** The heartbeats that have succeeded. */
@@ -31,7 +68,7 @@ export class ScriptedMember {
   readonly #running: Promise<void>
 
   /** `connect` resolves to a connection with the group's coordinator. */
-  constructor(connect: () => Promise<Client>, identity: Partial<ConsumerGroupHeartbeatRequest>) {
+  constructor(connect: () => Promise<Client>, identity: Identity) {
     this.#running = this.#run(connect, identity)
   }
 
@@ -45,31 +82,24 @@ export class ScriptedMember {
     await this.#running
   }
 
-  async #run(connect: () => Promise<Client>, identity: Partial<ConsumerGroupHeartbeatRequest>): Promise<void> {
+  async #run(connect: () => Promise<Client>, identity: Identity): Promise<void> {
     const { signal } = this.#ending
-    const { groupId, memberId, instanceId = null } = identity
+    const heartbeat = heartbeatOf(identity)
     let client = await connect()
     for (let [isFull, hasNews] = [true, false]; !signal.aborted; ) {
-      const own = isFull
-        ? { ...identity, rebalanceTimeoutMs: 60_000 }
-        : { groupId: groupId!, memberId: memberId!, instanceId }
-      const request = {
-        ...UNCHANGED,
-        ...own,
-        memberEpoch: this.epoch,
-        topicPartitions: isFull || hasNews ? this.owned : null,
-      }
-      const response = await client.call(consumerGroupHeartbeatApi, request).catch((error) => {
-        if (error instanceof ConnectionEnded) return null
-        throw error
-      })
+      const response = await heartbeat(client, this.epoch, isFull, isFull || hasNews ? this.owned : null).catch(
+        (error) => {
+          if (error instanceof ConnectionEnded) return null
+          throw error
+        },
+      )
       isFull = response?.errorCode !== ErrorCode.None
       if (response === null || RETRIABLE.includes(response.errorCode)) {
         client.close()
         await sleep(RETRY_MS)
         client = await connect()
       } else if (isFull) {
-        this.failure = `${memberId}: ${errorName(response.errorCode)}`
+        this.failure = `${identity.memberId}: ${errorName(response.errorCode)}`
         break
       } else {
         const assigned = response.assignment?.topicPartitions ?? this.owned

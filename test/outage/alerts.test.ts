@@ -54,7 +54,10 @@ function faultyNode(): Promise<string> {
   const shard = shardWith({
     state: async () => state,
     groupLags: async () => ({
-      lags: [{ ...at, group: 'readers', committedOffset: 3, endOffset: { unknown: 'offline' } }],
+      lags: [
+        { ...at, group: 'readers', committedOffset: 3, endOffset: { unknown: 'offline' }, secondsToLoss: Number.NaN },
+        { ...at, group: 'slow', committedOffset: 3, endOffset: 9, secondsToLoss: 600 },
+      ],
       leftOut: 0,
     }),
     partitionOffsets: async () => ({ offsets: [], lags: [{ ...at, replica: 2, records: 7, ms: 11_000 }], leftOut: 0 }),

@@ -96,7 +96,12 @@ test('the epoch goes on from the snapshot, even if vote and log are lost', async
   for (const name of await disk.list(FOLDER)) if (name.endsWith('.log')) disk.drop(`${FOLDER}/${name}`)
   const plane = await start(disk, 1_000_000)
   expect(plane.epoch).toBe(4)
-  expect(Object.fromEntries(plane.image.features)).toEqual({ 'metadata.version': 25, 'transaction.version': 2 })
+  expect(Object.fromEntries(plane.image.features)).toEqual({
+    'group.version': 1,
+    'streams.version': 1,
+    'metadata.version': 25,
+    'transaction.version': 2,
+  })
 })
 
 test('a corrupt snapshot, or a log that does not reach it, is an error', async () => {

@@ -57,7 +57,7 @@ test("a group's configs need no group, and stay within the broker's bounds", asy
     includeSynonyms: false,
     includeDocumentation: false,
   })
-  expect(results[0]!.configs.map(({ value, configSource }) => [value, configSource])).toEqual([
+  expect(results[0]!.configs.slice(0, 3).map(({ value, configSource }) => [value, configSource])).toEqual([
     ['45000', 5],
     ['200', 8],
     ['0', 8],

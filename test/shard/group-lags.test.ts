@@ -1,7 +1,9 @@
 // The consumer lag of a shard's groups, with mock coordinators and partitions.
 import { expect, test } from 'vitest'
+import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import type { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { LATEST } from '../../src/model/offset-marks.ts'
 import { type GroupLag, type GroupLagsOptions, groupLags } from '../../src/shard/reports/group-lags.ts'
 import type { ListOffsetsRequest } from '../../src/wire/generated/02-list-offsets.ts'
 
@@ -12,7 +14,8 @@ const [SELF, OTHER, SILENT, FENCED] = [1, 2, 3, 4]
 /** `ends` and `leaders` describe `orders`, by partition. For an end that is null, the leader responds with an error. */
 function stage(committed: readonly Committed[], ends: readonly (number | null)[], leaders: readonly number[] = []) {
   const requested: number[] = []
-  const endOf = ({ partitionIndex }: { partitionIndex: number }) => {
+  const endOf = ({ partitionIndex, timestamp }: { partitionIndex: number; timestamp: number }) => {
+    if (timestamp !== LATEST) return { partitionIndex, errorCode: ErrorCode.None, offset: 0 }
     requested.push(partitionIndex)
     const errorCode = ends[partitionIndex] === null ? ErrorCode.NotLeaderOrFollower : ErrorCode.None
     return { partitionIndex, errorCode, offset: ends[partitionIndex] ?? -1 }
@@ -24,10 +27,13 @@ function stage(committed: readonly Committed[], ends: readonly (number | null)[]
       brokers: { isAlive: (id: number) => id > 0 && id !== FENCED },
     } as unknown as MetadataImage,
     coordinators: {
-      forEachCommitted: (visit: (...each: Committed) => void) => {
-        for (const each of committed) visit(...each)
+      forEachCommitted: (_, visit) => {
+        for (const each of committed) visit(...each, 0)
       },
     },
+    clock: { nowMs: () => 0, wallMs: () => 0 },
+    wake: () => undefined,
+    settingsOf: () => ({ cleanupPolicy: { delete: false } }) as TopicSettings,
     brokerRequests: {
       send: async <Response>(broker: number, _codec: unknown, request: unknown, waitMsMax?: number) => {
         if (broker !== SELF && broker !== OTHER) return waitMsMax === undefined ? new Promise<never>(() => {}) : null

@@ -1,4 +1,4 @@
-// Consumer groups (KIP-848) under faults, with classic members among them. In each run no partition has two owners, the group settles
+// Consumer groups (KIP-848), with classic members among them, and streams groups under faults. No partition has two owners, a group settles
 // when the faults stop, its log holds its state also after compaction, and Apache Kafka would load that log.
 //
 //   GROUP_SEEDS=20000 npx vitest run test/simulation/consumer-groups.test.ts -t faults       as many runs
@@ -6,12 +6,13 @@
 import { expect, test } from 'vitest'
 import type { CoordinatorRecord } from '../../src/coordinator/contract.ts'
 import { Edit } from '../../src/coordinator/groups/consumer/edit.ts'
-import { ConsumerGroup } from '../../src/coordinator/groups/consumer/group.ts'
 import type { Member } from '../../src/coordinator/groups/consumer/member.ts'
-import { Membership } from '../../src/coordinator/groups/consumer/membership.ts'
-import { has, NO_PARTITIONS, type Partitions } from '../../src/coordinator/groups/consumer/partitions.ts'
 import { Regexes } from '../../src/coordinator/groups/consumer/regexes.ts'
 import { GroupWrites } from '../../src/coordinator/groups/group-writes.ts'
+import { ModernGroup } from '../../src/coordinator/groups/modern/group.ts'
+import { ModernMembership } from '../../src/coordinator/groups/modern/membership.ts'
+import { has, NO_PARTITIONS, type Partitions } from '../../src/coordinator/groups/modern/partitions.ts'
+import { StreamsGroup } from '../../src/coordinator/groups/streams/group.ts'
 import { World } from './consumer-groups/world.ts'
 import { replaceMethod } from './replace-method.ts'
 
@@ -52,10 +53,10 @@ const writing = (change: (records: readonly CoordinatorRecord[]) => readonly Coo
 const CANARIES: Record<string, () => () => void> = {
   'a partition is free while its owner revokes it': () =>
     replaceMethod(
-      ConsumerGroup.prototype,
+      ModernGroup.prototype,
       'ownerOf',
       () =>
-        function (this: ConsumerGroup, topicId: string, partition: number) {
+        function (this: ModernGroup, topicId: string, partition: number) {
           return [...this.members.values()].find(({ current }) => has(current.assigned, topicId, partition))?.id
         },
     ),
@@ -84,7 +85,9 @@ const CANARIES: Record<string, () => () => void> = {
         ? records.filter(({ key, value }) => value !== null || key[1] === 2)
         : records,
     ),
-  'loaded members have no sessions': () => replaceMethod(Membership.prototype, 'start', nothing),
+  'two threads of a process hold a task': () =>
+    replaceMethod(StreamsGroup.prototype, 'isFreeFor', () => ModernGroup.prototype.isFreeFor),
+  'loaded members have no sessions': () => replaceMethod(ModernMembership.prototype, 'start', nothing),
   'a regular expression is never resolved': () => replaceMethod(Regexes.prototype, 'onHeartbeat', nothing),
   'a successor forgets its target': () =>
     replaceMethod(

@@ -75,10 +75,15 @@ test.each(named)('%s skips an unknown tagged field', (_name, codec) => {
     if (!flexible || version < flexible.from) return
     const value = codec.complete(version, {})
     const bytes = codec.encode(version, value)
-    expect(bytes.at(-1), where).toBe(0)
-    const tagged = new Uint8Array([...bytes.subarray(0, -1), 2, 98, 0, 99, 3, 1, 2, 3])
+    // A tagged struct is written even if it is null, as its tag, a size of 1 and a 0.
+    const known = codec.message.fields.flatMap(({ tag, struct, nullable, array }) =>
+      tag !== undefined && struct && nullable && !array ? [tag, 1, 0] : [],
+    )
+    const untagged = bytes.subarray(0, -1 - known.length)
+    expect([...bytes.subarray(untagged.length)], where).toEqual([known.length / 3, ...known])
+    const tagged = new Uint8Array([...untagged, known.length / 3 + 2, ...known, 98, 0, 99, 3, 1, 2, 3])
     expect(codec.decode(version, tagged), where).toEqual(value)
-    const cut = new Uint8Array([...bytes.subarray(0, -1), 1, 99, 4, 1, 2, 3])
+    const cut = new Uint8Array([...untagged, 1, 99, 4, 1, 2, 3])
     expect(
       failureOf(() => codec.decode(version, cut)),
       where,

@@ -1,9 +1,11 @@
 // The coordinator of a live group moves between a broker of Apache Kafka and one of millrace, and a member joins after every second move.
 import { consumerGroupDescribeApi } from '../../../src/wire/generated/69-consumer-group-describe.ts'
+import { streamsGroupDescribeApi } from '../../../src/wire/generated/89-streams-group-describe.ts'
 import { Client } from '../../../test/kit/client.ts'
 import { startCluster } from '../../../test/kit/cluster.ts'
 import { MIXED_CLUSTER_FEATURES } from '../../../test/kit/kafka-process.ts'
 import { isBalanced, ScriptedMember } from '../../../test/kit/scripted-member.ts'
+import { internal, subtopology } from '../../../test/kit/streams-requests.ts'
 import { SHORT_SESSIONS } from '../../clients/lib/group-check.ts'
 import { coordinatorOf, createTopic, makeLeader, untilInSync, waitFor } from '../lib/cluster-admin.ts'
 import { listed } from '../lib/parts.ts'
@@ -13,13 +15,14 @@ const [CONTROLLER, KAFKA, MILLRACE] = [1, 2, 3]
 const [GROUP, TOPIC, OFFSETS] = ['readers', 'orders', '__consumer_offsets']
 const PARTITIONS = 24
 
-export async function moves({ directory, check }: Report, count: number): Promise<void> {
+export async function moves({ directory, check }: Report, count: number, isStreams: boolean): Promise<void> {
   const cluster = await startCluster(directory, {
     isKafka: (id) => id === KAFKA,
     rolesOf: (id) => (id === CONTROLLER ? 'controller' : 'broker'),
     formatting: MIXED_CLUSTER_FEATURES,
     settings: {
       ...SHORT_SESSIONS,
+      ...{ 'group.streams.heartbeat.interval.ms': 500, 'group.streams.min.heartbeat.interval.ms': 500 },
       'broker.rack': 'zürich',
       'auto.leader.rebalance.enable': false,
       'offsets.topic.num.partitions': 1,
@@ -38,13 +41,28 @@ export async function moves({ directory, check }: Report, count: number): Promis
   const members: ScriptedMember[] = []
   const join = (identity: object) =>
     members.push(new ScriptedMember(connect, { groupId: GROUP, memberId: `member-${members.length}`, ...identity }))
-  const kinds = [{ subscribedTopicNames: [TOPIC] }, { subscribedTopicRegex: 'ord.*' }]
+  const topology = {
+    epoch: 0,
+    subtopologies: [subtopology('0', { sourceTopics: [TOPIC], stateChangelogTopics: [internal('counts')] })],
+  }
+  const kinds = isStreams
+    ? [{ topology }, { topology }]
+    : [{ subscribedTopicNames: [TOPIC] }, { subscribedTopicRegex: 'ord.*' }]
   const stableEpoch = async (id: number) => {
     let epoch = -1
     await waitFor('a stable group', async () => {
-      const request = { groupIds: [GROUP], includeAuthorizedOperations: false, onlyHistory: false }
-      const [group] = (await cluster.withClient(id, (client) => client.request(consumerGroupDescribeApi, request)))
-        .groups
+      const request = {
+        groupIds: [GROUP],
+        includeAuthorizedOperations: false,
+        onlyHistory: false,
+        onlyForecasts: false,
+      }
+      const { groups } = await cluster.withClient(id, async (client) =>
+        isStreams
+          ? client.request(streamsGroupDescribeApi, request)
+          : client.request(consumerGroupDescribeApi, request),
+      )
+      const [group] = groups
       epoch = group!.groupEpoch
       return (
         members.some(({ failure }) => failure !== null) ||

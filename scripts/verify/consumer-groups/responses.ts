@@ -1,5 +1,5 @@
-// Sends the same random requests to both brokers. All members are static and use the range assignor, so that both compute the same
-// targets, and epochs and assignments can be compared too. Two of the members compete for one instance id.
+// Sends the same random requests to both brokers, to consumer groups and streams groups in turn. All consumers are static and use the
+// range assignor, so that both compute the same targets, and epochs and assignments can be compared too. Two of the members compete for one instance id.
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../../src/model/uuid.ts'
 import { offsetCommitApi } from '../../../src/wire/generated/08-offset-commit.ts'
@@ -16,6 +16,7 @@ import { UNCHANGED } from '../../../test/kit/scripted-member.ts'
 import { until } from '../../../test/kit/until.ts'
 import { openBroker } from '../../clients/lib/brokers.ts'
 import type { Report } from '../lib/verify.ts'
+import { type KnownTasks, STREAMS_TOPICS, sendStreams } from './streams-requests.ts'
 
 const TOPICS = ['orders', 'refunds']
 const MEMBERS = ['a', 'b', 'c', 'd']
@@ -26,6 +27,8 @@ const SETTINGS = {
   'offsets.topic.num.partitions': 1,
   'group.consumer.assignment.interval.ms': 0,
   'group.consumer.assignors': 'range',
+  'group.streams.assignment.interval.ms': 0,
+  'group.streams.initial.rebalance.delay.ms': 0,
 }
 
 /** What a member has last heard from one broker. */
@@ -39,6 +42,7 @@ interface Side {
   readonly client: Client
   readonly names: ReadonlyMap<string, string>
   readonly known: Map<string, Known>
+  readonly knownTasks: Map<string, KnownTasks>
 }
 
 export async function responses({ directory, check, say }: Report, seed: number, count: number): Promise<void> {
@@ -51,7 +55,13 @@ export async function responses({ directory, check, say }: Report, seed: number,
   for (let i = 0; i < count; i++) {
     const choices = 1 + random.below(1e9)
     const [theirs, ours] = await Promise.all(
-      sides.map(async (side) => outline(await send(side, `group-${group}`, new Random(choices)), side)),
+      sides.map(async (side) => {
+        const [id, own] = [`group-${group}`, new Random(choices)]
+        return outline(
+          await (group % 2 === 0 ? send(side, id, own) : sendStreams(side.client, side.knownTasks, id, own)),
+          side,
+        )
+      }),
     )
     for (const [, code] of theirs!.matchAll(/"errorCode":(\d+)/g)) errors.add(code)
     earlier.push(theirs!)
@@ -62,7 +72,7 @@ export async function responses({ directory, check, say }: Report, seed: number,
     if (theirs === ours && ++steps % STEPS_PER_GROUP !== 0) continue
     group++
     earlier.length = 0
-    for (const { known } of sides) known.clear()
+    for (const { known, knownTasks } of sides) for (const each of [known, knownTasks]) each.clear()
   }
   say(
     `${lenient} differ: Kafka forgets the previous epoch of a member that waits for partitions, and fences it where millrace does not`,
@@ -87,9 +97,11 @@ async function open(which: string, directory: string): Promise<Side> {
   const names = new Map<string, string>()
   for (const name of TOPICS) names.set((await createTopic(client, name, 3)).topicId, name)
   for (const name of TOPICS) await until(async () => (await offsetAt(client, name, 2, -1)).errorCode === 0)
+  for (const name of STREAMS_TOPICS) await createTopic(client, name, 1)
+  for (const name of STREAMS_TOPICS) await until(async () => (await offsetAt(client, name, 0, -1)).errorCode === 0)
   await until(async () => (await findCoordinators(client, ['first'])).coordinators[0]!.errorCode === 0)
   await until(async () => (await commit(client, 'first', TOPICS[0]!, { 0: 0 }))[0] === 0)
-  return { client, names, known: new Map() }
+  return { client, names, known: new Map(), knownTasks: new Map() }
 }
 
 /** Resolves to the request's gist and the response. */
@@ -105,6 +117,7 @@ async function send(side: Side, groupId: string, random: Random): Promise<object
       groupIds: [groupId],
       includeAuthorizedOperations: true,
       onlyHistory: false,
+      onlyForecasts: false,
     })
   if (kind < 4) {
     const groups = [

@@ -161,6 +161,12 @@ const groups = [
     subscribedTopicNames: [name],
     topicPartitions: [],
   })),
+  of('StreamsGroupHeartbeat', 'Read Group, Describe Topic', ({ name }) => ({
+    ...{ groupId: name, memberId: 'm', processId: 'p', rebalanceTimeoutMs: timeoutMs },
+    ...{ activeTasks: [], standbyTasks: [], warmupTasks: [] },
+    topology: { subtopologies: [{ subtopologyId: '0', sourceTopics: [name] }] },
+  })),
+  of('StreamsGroupDescribe', 'Describe Group', ({ name }) => ({ groupIds: [name] })),
   of('ConsumerGroupDescribe', 'Describe Group', ({ name }) => ({ groupIds: [name] })),
   of('DeleteGroups', 'Delete Group', ({ name }) => ({ groupsNames: [name] })),
 ]

@@ -1,6 +1,6 @@
 // One instance of a Kafka Streams application that counts words.
 //
-//   java Count BOOTSTRAP APPLICATION INPUT OUTPUT STATE-DIRECTORY REPLICATION
+//   java Count BOOTSTRAP APPLICATION INPUT OUTPUT STATE-DIRECTORY REPLICATION PROTOCOL
 //
 // The input is not keyed by word, so the words go through a repartition topic. Every count is written to the output, not only the last.
 import java.time.Duration;
@@ -25,10 +25,12 @@ public class Count {
             "processing.guarantee", "exactly_once_v2",
             "statestore.cache.max.bytes", "0",
             "num.stream.threads", "2",
-            "consumer.session.timeout.ms", "6000",
-            "consumer.heartbeat.interval.ms", "500",
+            "group.protocol", arguments[6],
             "consumer.auto.offset.reset", "earliest"
         ));
+        if (arguments[6].equals("classic")) {
+            properties.putAll(Map.of("consumer.session.timeout.ms", "6000", "consumer.heartbeat.interval.ms", "500"));
+        }
         var builder = new StreamsBuilder();
         builder.stream(arguments[2], Consumed.with(Serdes.String(), Serdes.String()))
             .groupBy((number, word) -> word, Grouped.with(Serdes.String(), Serdes.String()))

@@ -12,20 +12,19 @@ import type { Clock } from '../../lib/env.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
+import { requestBody, responseOf } from '../../wire/bodies.ts'
 import {
   type CreateTopicsRequest,
   type CreateTopicsResponse,
   createTopicsApi,
+  createTopicsCodec,
 } from '../../wire/generated/19-create-topics.ts'
 import { allocateProducerIdsApi } from '../../wire/generated/67-allocate-producer-ids.ts'
-import { Reader } from '../../wire/reader.ts'
-import { Writer } from '../../wire/writer.ts'
+import type { Reader } from '../../wire/reader.ts'
 import { type ControllerChannel, NoControllerError } from './controller-channel.ts'
 
 const CREATION_MS_MAX = 10_000
 const PRODUCER_IDS_MS_MAX = 2000
-/** The limit on the decoded size of a CreateTopics response. */
-const RESPONSE_BYTES_MAX = 32 << 20
 
 /** The channel retries a response whose error is NOT_CONTROLLER, and CreateTopics has its errors with the topics. */
 const createTopicsAtController = {
@@ -95,13 +94,7 @@ export class Forwarding {
   }
 
   async #forwardCreation(request: CreateTopicsRequest, caller: Caller): Promise<CreateTopicsResponse> {
-    const { key: apiKey, maxVersion: apiVersion } = createTopicsApi
-    const writer = new Writer()
-    createTopicsApi.write(writer, apiVersion, request)
-    const body = await this.forward({ apiKey, apiVersion, caller, body: writer.written() })
-    const reader = new Reader()
-    reader.reset(body, new DataView(body.buffer, body.byteOffset, body.length), 0, body.length, RESPONSE_BYTES_MAX)
-    return createTopicsApi.read(reader, apiVersion)
+    return responseOf(createTopicsCodec, await this.forward({ ...requestBody(createTopicsCodec, request), caller }))
   }
 
   /** A producer can use any broker, so a broker that cannot reach the controller fails fast. */

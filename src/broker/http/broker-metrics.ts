@@ -444,6 +444,13 @@ export class BrokerMetrics {
         unknown,
       ),
       gauge(
+        'group_data_loss_seconds',
+        'Time until retention may delete a record that the group has not consumed, at its current pace. It is absent if that never happens, and NaN if it is unknown.',
+        shown.flatMap((lag) =>
+          lag.secondsToLoss === Number.POSITIVE_INFINITY ? [] : { labels: labelled(lag), value: lag.secondsToLoss },
+        ),
+      ),
+      gauge(
         'group_committed_offset',
         'Committed offset of the group for the partition.',
         shown.map((lag) => ({ labels: labelled(lag), value: lag.committedOffset })),

@@ -1,9 +1,10 @@
 // `millrace group describe`: prints the committed offsets and lag of groups, or their members.
 import type { Cluster } from '../../client/admin/cluster.ts'
+import { dataLossLines } from '../../client/admin/data-loss.ts'
 import { describeGroup, type GroupDescription } from '../../client/admin/groups.ts'
 import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
 import { forEachNamed, type Result } from '../remote.ts'
-import { table } from '../table.ts'
+import { shownText, table } from '../table.ts'
 
 const NONE = '-'
 
@@ -15,7 +16,9 @@ export async function describeGroupsOf(
   const { results, errors } = await forEachNamed(groups, (group) => describeGroup(cluster, group))
   const unknown = results.flatMap((result) => result.unknown)
   const tables = [
-    ...(offsets ? [[offsetsTable(results), ...unknownLines(unknown)].join('\n')] : []),
+    ...(offsets
+      ? [[offsetsTable(results), ...unknownLines(unknown), ...dataLossLines(results).map(shownText)].join('\n')]
+      : []),
     ...(members ? [membersTable(results)] : []),
   ]
   return {

@@ -1,11 +1,13 @@
 // `millrace group watch`: shows consumer lag. A terminal is redrawn in place, and any other output gets one table after another.
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
+import { dataLossLines } from '../../client/admin/data-loss.ts'
 import { describeGroup } from '../../client/admin/groups.ts'
 import { UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
-import { durationText } from '../progress.ts'
+import { durationText } from '../../lib/duration-text.ts'
 import { connectToFirst, forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
-import { type Cell, table } from '../table.ts'
+import { type Cell, shownText, table } from '../table.ts'
 import type { RecordStreams } from '../terminal.ts'
 import { type Lag, lagsOf, type Sample } from './lag.ts'
 
@@ -34,7 +36,11 @@ export async function watchGroups(
       )
       const now: Sample = { atMs: performance.now(), groups: results }
       const problems = [...errors, ...unknownLines(results.flatMap(({ unknown }) => unknown))]
-      const lines = [...problems, ...linesOf(lagsOf(now, before), linesMaxOf(streams), problems.length === 0)]
+      const lines = [
+        ...problems,
+        ...dataLossLines(results).map(shownText),
+        ...linesOf(lagsOf(now, before), linesMaxOf(streams), problems.length === 0),
+      ]
       streams.output.write(streams.isShown ? painted(lines) : `${lines.join('\n')}\n\n`)
       before = now
       await sleep(interval * 1000, undefined, { signal: stopping.signal }).catch(() => undefined)

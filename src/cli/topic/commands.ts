@@ -6,11 +6,12 @@ import { createTopic, deleteTopicsNamed, type NewTopic, TIMEOUT_MS, topicsOf } f
 import { createPartitions } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
 import { collectConfig, parseOffset, parseTopicChoice } from '../arguments.ts'
-import { type RemoteOptions, type Result, remote, resultOf, runInCluster, runRemote } from '../remote.ts'
+import { type RemoteOptions, type Result, remote, resultOf, runInCluster, runInView, runRemote } from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
 import { deleteRecordsOf } from './delete-records.ts'
 import { describeTopics } from './describe.ts'
+import { showHotSpots } from './hot.ts'
 
 type CreateOptions = RemoteOptions & NewTopic
 
@@ -28,6 +29,12 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
     .argument('[topics...]', 'the topics to describe (default: all)')
     .action((names: string[], options: RemoteOptions) =>
       runRemote(options, terminal, (client) => describeTopics(client, names)),
+    )
+  remote(topic.command('hot').description('Show the partitions and keys that take most of the recent records.'))
+    .argument('<topic>')
+    .option('--minutes <count>', 'how far to look back', parseCount, 5)
+    .action((name: string, options: RemoteOptions & { minutes: number }) =>
+      runInView(options, terminal, (cluster) => showHotSpots(cluster, name, options.minutes)),
     )
   remote(topic.command('create').description('Create a topic.'))
     .argument('<topic>')

@@ -10,6 +10,7 @@ import {
   type DescribedConsumerGroup,
   type Rebalance,
 } from '../../wire/generated/69-consumer-group-describe.ts'
+import { type DescribedStreamsGroup, streamsGroupDescribeApi } from '../../wire/generated/89-streams-group-describe.ts'
 import { describeGroups, listGroups, offsetFetch } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
@@ -42,6 +43,8 @@ export interface GroupOffset extends TopicPartition {
   /** The topic's retention keeps the records that the group has not consumed (millrace.retention.hold.groups). */
   readonly isWaitedFor: boolean
   readonly member: GroupMember | null
+  /** The time until retention may delete unread records, at the group's pace. It is absent for never, and null if it is unknown. */
+  readonly secondsToDataLoss?: number | null
 }
 
 export interface GroupDescription {
@@ -87,6 +90,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
   const ends = await cluster.offsets([...partitions.values()].sort(inOrder), LATEST)
   const topics = new Set(ends.map(({ topic }) => topic))
   const held = await cluster.callGroupCoordinator(groupId, (broker) => topicsWithHold(broker, groupId, topics))
+  const forecasts = await cluster.callGroupCoordinator(groupId, (broker) => forecastsAt(broker, groupId))
   return {
     group: groupId,
     state,
@@ -103,6 +107,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
       const lag = currentOffset === null || logEndOffset === null ? null : logEndOffset - currentOffset
       const isWaitedFor = held.has(topic)
       const member = owners.get(name)?.member ?? null
+      const seconds = lag !== null && lag > 0 ? (forecasts.get(name) ?? Number.NaN) : Number.POSITIVE_INFINITY
       return {
         topic,
         partition,
@@ -112,9 +117,20 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
         isWaitedFor,
         member,
         ...(problem !== null && { problem }),
+        ...(seconds !== Number.POSITIVE_INFINITY && {
+          secondsToDataLoss: Number.isNaN(seconds) ? null : Math.round(seconds),
+        }),
       }
     }),
   }
+}
+
+/** Resolves to seconds by partition. Apache Kafka has no forecasts. */
+async function forecastsAt(coordinator: Client, groupId: string): Promise<Map<string, number>> {
+  if (!coordinator.serves(consumerGroupDescribeApi)) return new Map()
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false, onlyHistory: false, onlyForecasts: true }
+  const { forecasts } = (await coordinator.request(consumerGroupDescribeApi, request)).groups[0]!
+  return new Map(forecasts?.map((each) => [nameOf(each), each.seconds]))
 }
 
 /** Resolves to those of `topics` that have a retention hold for the group. Apache Kafka has none. */
@@ -128,28 +144,38 @@ async function topicsWithHold(client: Client, groupId: string, topics: ReadonlyS
   return new Set(held.map(({ resourceName }) => resourceName))
 }
 
-/** A group of either kind. In a consumer group, `protocol` is the assignor. */
+/** A group of any kind. Where the coordinator assigns, `protocol` is the assignor. */
 export type DescribedMembers = Pick<GroupDescription, 'group' | 'state' | 'protocolType' | 'protocol' | 'members'> & {
   readonly errorCode: number
 }
 
-/** Describes groups of one coordinator. DescribeGroups calls a consumer group (KIP-848) dead, so such groups are asked for again. */
+/** Describes groups of one coordinator. DescribeGroups calls a group of another kind dead, so such groups are asked for again. */
 export async function describeAt(coordinator: Client, groupIds: string[]): Promise<DescribedMembers[]> {
   const { groups } = await coordinator.request(describeGroups, { groups: groupIds, includeAuthorizedOperations: false })
-  const others = groups.filter(({ groupState }) => groupState === DEAD).map(({ groupId }) => groupId)
-  const request = { groupIds: others, includeAuthorizedOperations: false, onlyHistory: false }
-  const mayExist = others.length > 0 && coordinator.serves(consumerGroupDescribeApi)
-  const consumerGroups = mayExist ? (await coordinator.request(consumerGroupDescribeApi, request)).groups : []
-  const isFound = ({ errorCode }: DescribedConsumerGroup) =>
-    errorCode !== ErrorCode.GroupIdNotFound && errorCode !== ErrorCode.UnsupportedVersion
-  const found = new Map(consumerGroups.filter(isFound).map((group) => [group.groupId, ofConsumerGroup(group)]))
+  const found = new Map<string, DescribedMembers>()
+  const others = () => ({
+    groupIds: groups
+      .filter(({ groupId, groupState }) => groupState === DEAD && !found.has(groupId))
+      .map(({ groupId }) => groupId),
+    ...{ includeAuthorizedOperations: false, onlyHistory: false, onlyForecasts: false },
+  })
+  const add = (described: DescribedMembers) => {
+    if (described.errorCode !== ErrorCode.GroupIdNotFound && described.errorCode !== ErrorCode.UnsupportedVersion)
+      found.set(described.group, described)
+  }
+  if (others().groupIds.length > 0 && coordinator.serves(consumerGroupDescribeApi))
+    for (const group of (await coordinator.request(consumerGroupDescribeApi, others())).groups)
+      add(ofConsumerGroup(group))
+  if (others().groupIds.length > 0 && coordinator.serves(streamsGroupDescribeApi))
+    for (const group of (await coordinator.request(streamsGroupDescribeApi, others())).groups)
+      add(ofStreamsGroup(group))
   return groups.map((group) => found.get(group.groupId) ?? ofClassicGroup(group))
 }
 
 /** Resolves to the group's last rebalances, oldest first. Throws a `RefusedError`, also if the coordinator keeps no history. */
 export function historyOf(cluster: Cluster, groupId: string): Promise<Rebalance[]> {
   return cluster.callGroupCoordinator(groupId, async (coordinator) => {
-    const request = { groupIds: [groupId], includeAuthorizedOperations: false, onlyHistory: true }
+    const request = { groupIds: [groupId], includeAuthorizedOperations: false, onlyHistory: true, onlyForecasts: false }
     const { errorCode, history } = (await coordinator.request(consumerGroupDescribeApi, request)).groups[0]!
     throwIfGroupError(errorCode)
     if (history === null)
@@ -209,6 +235,31 @@ function ofConsumerGroup({
     members: members.map(({ memberId, instanceId, clientHost, clientId, assignment }) => ({
       ...{ memberId, instanceId, host: clientHost, clientId },
       assignment: assignment.topicPartitions.map(({ topicName, partitions }) => ({ topic: topicName, partitions })),
+    })),
+  }
+}
+
+/** A member's partitions are those of the source topics of its active tasks. */
+function ofStreamsGroup({
+  errorCode,
+  groupId,
+  groupState,
+  topology,
+  members,
+}: DescribedStreamsGroup): DescribedMembers {
+  const sources = new Map(
+    topology?.subtopologies?.map((each) => [
+      each.subtopologyId,
+      each.sourceTopics.concat(each.repartitionSourceTopics.map(({ name }) => name)),
+    ]),
+  )
+  return {
+    ...{ errorCode, group: groupId, state: groupState, protocolType: 'streams', protocol: 'sticky' },
+    members: members.map(({ memberId, instanceId, clientHost, clientId, assignment }) => ({
+      ...{ memberId, instanceId, host: clientHost, clientId },
+      assignment: assignment.activeTasks.flatMap(({ subtopologyId, partitions }) =>
+        (sources.get(subtopologyId) ?? []).map((topic) => ({ topic, partitions })),
+      ),
     })),
   }
 }

@@ -1,5 +1,5 @@
-// The view of one topic: its messages, partitions and configs.
-import type { ConfigRow, Page, PartitionRow } from '../responses.ts'
+// The view of one topic: its messages, partitions, hot keys and configs.
+import type { ConfigRow, HotSpots, Page, PartitionRow } from '../responses.ts'
 import { get } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'
@@ -9,7 +9,7 @@ import { pager, table } from './table.ts'
 import type { ViewContext } from './view.ts'
 
 const ROWS = 100
-const TABS = { messages: 'Messages', partitions: 'Partitions', configs: 'Configs' } as const
+const TABS = { messages: 'Messages', partitions: 'Partitions', hot: 'Hot keys', configs: 'Configs' } as const
 
 export function showTopic(context: ViewContext): void {
   const { main, values, access } = context
@@ -28,6 +28,7 @@ export function showTopic(context: ViewContext): void {
     section,
   )
   if (chosen === 'partitions') showPartitions(context, section, name)
+  else if (chosen === 'hot') showHotSpots(context, section, name)
   else if (chosen === 'configs') showConfigs(context, section, name)
   else showMessages(context, section, name)
 }
@@ -66,6 +67,24 @@ async function showPartitions(context: ViewContext, section: HTMLElement, topic:
         page.rows,
       ),
       pager(page, offset, ROWS, (to) => showPartitions(context, section, topic, to)),
+    )
+  } catch (error) {
+    if (!context.signal.aborted) context.showError(error)
+  }
+}
+
+async function showHotSpots(context: ViewContext, section: HTMLElement, topic: string): Promise<void> {
+  try {
+    const { records, sampled, findings, problems } = await get<HotSpots>('hot', { topic }, context.signal)
+    fill(
+      section,
+      element(
+        'p',
+        { class: 'quiet' },
+        `${count(records)} records in the last 5 minutes, and the keys of ${count(sampled)} were sampled.`,
+      ),
+      problemList(problems),
+      element('ul', {}, ...findings.map((finding) => element('li', {}, finding))),
     )
   } catch (error) {
     if (!context.signal.aborted) context.showError(error)

@@ -45,7 +45,13 @@ export interface GroupTopics {
   mayDescribe(caller: Caller, name: string): boolean
 }
 
-export type VisitCommitted = (groupId: string, topic: string, partition: number, offset: number) => void
+export type VisitCommitted = (
+  groupId: string,
+  topic: string,
+  partition: number,
+  offset: number,
+  recordsPerSecond: number,
+) => void
 
 /** Each member is the Kafka setting of the same name. */
 export interface GroupSettings {
@@ -59,15 +65,25 @@ export interface GroupSettings {
   readonly offsetsRetentionMs: number
   readonly offsetsRetentionCheckIntervalMs: number
   consumerGroup(groupId: string): ConsumerGroupSettings
+  streamsGroup(groupId: string): StreamsGroupSettings
 }
 
-/** The settings `group.consumer.*`, with the group's own configs applied. */
-export interface ConsumerGroupSettings {
+export interface ModernGroupSettings {
   readonly sessionTimeoutMs: number
   readonly heartbeatIntervalMs: number
   readonly assignmentIntervalMs: number
-  readonly regexRefreshMs: number
   readonly maxSize: number
+}
+
+/** The settings `group.streams.*`, with the group's own configs applied. */
+export interface StreamsGroupSettings extends ModernGroupSettings {
+  readonly standbyReplicas: number
+  readonly initialRebalanceDelayMs: number
+}
+
+/** The settings `group.consumer.*`, with the group's own configs applied. */
+export interface ConsumerGroupSettings extends ModernGroupSettings {
+  readonly regexRefreshMs: number
   /** The first is the default. */
   readonly assignors: readonly string[]
   readonly allowsUpgrade: boolean
@@ -77,7 +93,7 @@ export interface ConsumerGroupSettings {
 export interface GroupMachineOptions {
   readonly settings: GroupSettings
   readonly topics: GroupTopics
-  /** The shard's machines share it: see consumer/pace.ts. */
+  /** The shard's machines share it: see modern/pace.ts. */
   readonly pace: { quickMs(usualMs: number, nowMs: number): number }
   readonly memory: CoordinatorMemory
   /** Returns a unique member id: the client id or instance id unless that is long, a dash, and a random suffix. */

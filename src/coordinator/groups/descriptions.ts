@@ -10,14 +10,21 @@ import type { ListGroupsRequest, ListGroupsResponse } from '../../wire/generated
 import type {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
+  LossForecast,
 } from '../../wire/generated/69-consumer-group-describe.ts'
+import type {
+  StreamsGroupDescribeRequest,
+  StreamsGroupDescribeResponse,
+} from '../../wire/generated/89-streams-group-describe.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
 import type { ClassicGroup } from './classic/group.ts'
 import { NO_ASSIGNMENT } from './classic/member.ts'
 import { describeConsumerGroup, undescribed } from './consumer/descriptions.ts'
-import type { GroupMachineOptions } from './contract.ts'
+import type { GroupMachineOptions, VisitCommitted } from './contract.ts'
 import type { Groups } from './groups.ts'
+import type { OffsetFetches } from './offset-fetches.ts'
+import { describeStreamsGroup, undescribedStreams } from './streams/descriptions.ts'
 
 const GROUP_ID_NOT_FOUND_FROM = 6
 const NO_AUTHORIZED_OPERATIONS = -2147483648
@@ -27,9 +34,11 @@ const SHOWN_ID_CHARACTERS_MAX = 256
 export class Descriptions {
   readonly #turn: Turn
   readonly #groups: Groups
+  readonly #fetches: OffsetFetches
   readonly #options: GroupMachineOptions
 
-  constructor(turn: Turn, groups: Groups, options: GroupMachineOptions) {
+  constructor(turn: Turn, groups: Groups, fetches: OffsetFetches, options: GroupMachineOptions) {
+    this.#fetches = fetches
     this.#options = options
     this.#turn = turn
     this.#groups = groups
@@ -51,11 +60,32 @@ export class Descriptions {
       const [group, consumers] = [this.#groups.find(id), this.#groups.findConsumer(id)]
       if (request.onlyHistory && group)
         return { ...undescribed(id, ErrorCode.None, null), history: group.home.history.all(this.#turn.nowMs) }
+      if (request.onlyForecasts && group) {
+        const forecasts: LossForecast[] = []
+        const visit: VisitCommitted = (_, topic, partition, committedOffset, recordsPerSecond) =>
+          forecasts.push({ topic, partition, committedOffset, recordsPerSecond, seconds: Number.NaN })
+        this.#fetches.forEachDurable(this.#turn.wallMs, visit, [group])
+        return { ...undescribed(id, ErrorCode.None, null), forecasts }
+      }
       if (consumers) return describeConsumerGroup(consumers, this.#options)
       return undescribed(
         id,
         ErrorCode.GroupIdNotFound,
         `Group ${id.slice(0, SHOWN_ID_CHARACTERS_MAX)} ${group ? 'is not a consumer group' : 'not found'}.`,
+      )
+    })
+    this.#turn.respond(token, { groups })
+  }
+
+  onDescribeStreams({ token, request }: RequestEvent<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse>): void {
+    const groups = request.groupIds.map((id) => {
+      const group = this.#groups.findStreams(id)
+      if (group) return describeStreamsGroup(group, this.#options.topics)
+      const problem = this.#groups.find(id) ? 'is not a streams group' : 'not found'
+      return undescribedStreams(
+        id,
+        ErrorCode.GroupIdNotFound,
+        `Group ${id.slice(0, SHOWN_ID_CHARACTERS_MAX)} ${problem}.`,
       )
     })
     this.#turn.respond(token, { groups })

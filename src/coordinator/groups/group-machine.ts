@@ -21,6 +21,8 @@ import { deleteGroupsCodec } from '../../wire/generated/42-delete-groups.ts'
 import { offsetDeleteCodec } from '../../wire/generated/47-offset-delete.ts'
 import { consumerGroupHeartbeatCodec } from '../../wire/generated/68-consumer-group-heartbeat.ts'
 import { consumerGroupDescribeCodec } from '../../wire/generated/69-consumer-group-describe.ts'
+import { streamsGroupHeartbeatCodec } from '../../wire/generated/88-streams-group-heartbeat.ts'
+import { streamsGroupDescribeCodec } from '../../wire/generated/89-streams-group-describe.ts'
 import type { CoordinatorMachine, MetadataEvent, RequestEvent } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
@@ -40,10 +42,13 @@ import { readGroupRecord } from './group-records.ts'
 import { GroupWrites } from './group-writes.ts'
 import { Groups } from './groups.ts'
 import { Historian } from './history.ts'
-import { Loading } from './loading.ts'
+import { Loading, type Memberships } from './loading.ts'
+import { ModernGroup } from './modern/group.ts'
 import { OffsetCommits } from './offset-commits.ts'
 import { OffsetFetches } from './offset-fetches.ts'
 import { Removals } from './removals.ts'
+import { StreamsHeartbeats } from './streams/heartbeats.ts'
+import { StreamsMembership } from './streams/membership.ts'
 import { TransactionalCommits } from './transactional-commits.ts'
 
 export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects> {
@@ -51,7 +56,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   readonly #options: GroupMachineOptions
   readonly #groups: Groups
   readonly #writes: GroupWrites
-  readonly #membership: Membership
+  readonly #memberships: Memberships
   readonly #regexes: Regexes
   readonly #loading: Loading
   readonly #removals: Removals
@@ -66,24 +71,26 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const writes = new GroupWrites(turn, memory, settings)
     const historian = new Historian(turn, options)
     const rebalances = new Rebalances(turn, groups, writes, historian, options)
-    const conversions = new Conversions(groups, rebalances, writes, options)
+    const conversions = new Conversions(groups, rebalances, options)
     const membership = new Membership(turn, writes, conversions, historian, options)
     const regexes = new Regexes(turn, groups, membership, options)
     const parts = { turn, groups, writes, membership, conversions, regexes, options }
     const consumerHeartbeats = new ConsumerHeartbeats(parts)
     const classicMembers = new ClassicMembers(parts)
+    const streams = new StreamsMembership(turn, writes, historian, options)
+    const streamsHeartbeats = new StreamsHeartbeats({ turn, groups, writes, rebalances, membership: streams, options })
     const joins = new Joins(turn, groups, rebalances, options)
     const syncs = new Syncs(turn, groups, rebalances)
     const heartbeats = new Heartbeats(turn, groups, rebalances)
     const commits = new OffsetCommits(turn, groups, rebalances, options)
     const transactionalCommits = new TransactionalCommits(turn, groups, commits, memory)
     const fetches = new OffsetFetches(turn, groups, topics)
-    const removals = new Removals(turn, groups, rebalances, commits, conversions, writes, options)
-    const descriptions = new Descriptions(turn, groups, options)
+    const removals = new Removals(turn, groups, rebalances, commits, writes, options)
+    const descriptions = new Descriptions(turn, groups, fetches, options)
     this.#options = options
     this.#groups = groups
     this.#writes = writes
-    this.#membership = membership
+    this.#memberships = { consumer: membership, streams }
     this.#regexes = regexes
     this.#loading = new Loading(groups, rebalances)
     this.#removals = removals
@@ -95,7 +102,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
       .on(txnOffsetCommitCodec, transactionalCommits.onCommit.bind(transactionalCommits))
       .on(offsetFetchCodec, fetches.onRequest.bind(fetches))
       .on(joinGroupCodec, (event) => {
-        conversions.makeClassicIfEmpty(event.request.groupId)
+        removals.makeClassicIfEmpty(event.request.groupId)
         onJoin(event)
       })
       .on(syncGroupCodec, this.#byKind(syncs.onRequest.bind(syncs), classicMembers.onSync.bind(classicMembers)))
@@ -109,6 +116,8 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
       )
       .on(consumerGroupHeartbeatCodec, consumerHeartbeats.onRequest.bind(consumerHeartbeats))
       .on(consumerGroupDescribeCodec, descriptions.onDescribeConsumer.bind(descriptions))
+      .on(streamsGroupHeartbeatCodec, streamsHeartbeats.onRequest.bind(streamsHeartbeats))
+      .on(streamsGroupDescribeCodec, descriptions.onDescribeStreams.bind(descriptions))
       .on(describeGroupsCodec, descriptions.onDescribe.bind(descriptions))
       .on(listGroupsCodec, descriptions.onList.bind(descriptions))
       .on(deleteGroupsCodec, removals.onDeleteGroup.bind(removals))
@@ -144,8 +153,8 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   }
 
   /** Visits the durable committed offsets of all existing topics. */
-  forEachCommitted(visit: VisitCommitted): void {
-    this.#fetches.forEachDurable(visit)
+  forEachCommitted(wallMs: number, visit: VisitCommitted): void {
+    this.#fetches.forEachDurable(wallMs, visit)
   }
 
   replay(key: Uint8Array, value: Uint8Array | null): void {
@@ -167,7 +176,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   loaded(nowMs: number, wallMs: number, effects: GroupEffects, areCommitted = true): void {
     this.#turn.begin(nowMs, wallMs, effects)
     if (!areCommitted) this.#writes.awaitLoaded()
-    this.#loading.finish(this.#membership, this.#writes, this.#options)
+    this.#loading.finish(this.#memberships, this.#writes, this.#options)
     this.#removals.start()
   }
 
@@ -189,9 +198,9 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
 
   /** The leader of a classic group finds new topics and partitions by itself. */
   #onMetadata(event: MetadataEvent): void {
-    const groups = [...this.#groups.all()].filter((group) => group instanceof ConsumerGroup)
+    const groups = [...this.#groups.all()].filter((group) => group instanceof ModernGroup)
     for (const group of groups) group.isHashStale = true
-    this.#regexes.onTopicsChanged(groups)
+    this.#regexes.onTopicsChanged(groups.filter((group) => group instanceof ConsumerGroup))
     this.#removals.onMetadata(event)
   }
 }

@@ -33,7 +33,7 @@ export interface Committer {
   readonly isTransactional: boolean
   readonly apiVersion: number
   /** Returns whether `test` holds for every partition of the request. */
-  every(test: (topicId: Uuid, partition: number) => boolean): boolean
+  every(test: (topicId: Uuid, partition: number, name: string) => boolean): boolean
 }
 
 export abstract class Group {
@@ -43,7 +43,7 @@ export abstract class Group {
   /** The account of the members, within that of the id. */
   readonly memory: CoordinatorMemory
   /** The group's type in ListGroups. */
-  abstract readonly kind: 'classic' | 'consumer'
+  abstract readonly kind: 'classic' | 'consumer' | 'streams'
   /** The state as ListGroups names it. Every kind has `Empty`. */
   abstract readonly state: string
   abstract readonly protocolType: string | null

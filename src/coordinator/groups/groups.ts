@@ -6,6 +6,7 @@ import { ClassicGroup } from './classic/group.ts'
 import { ConsumerGroup } from './consumer/group.ts'
 import { GROUP_BYTES, type Group, GroupHome } from './group.ts'
 import type { ForeignKind } from './group-records.ts'
+import { StreamsGroup } from './streams/group.ts'
 
 export class Groups {
   readonly #byId = new Map<string, Group>()
@@ -23,6 +24,11 @@ export class Groups {
     return this.#byId.get(id)
   }
 
+  /** Foreign groups count too. */
+  has(id: string): boolean {
+    return this.#byId.has(id) || this.#foreign.has(id)
+  }
+
   findClassic(id: string): ClassicGroup | undefined {
     const group = this.find(id)
     return group instanceof ClassicGroup ? group : undefined
@@ -31,6 +37,11 @@ export class Groups {
   findConsumer(id: string): ConsumerGroup | undefined {
     const group = this.find(id)
     return group instanceof ConsumerGroup ? group : undefined
+  }
+
+  findStreams(id: string): StreamsGroup | undefined {
+    const group = this.find(id)
+    return group instanceof StreamsGroup ? group : undefined
   }
 
   /** Finds or creates the group. Returns undefined if it does not exist and there is no memory for it. */

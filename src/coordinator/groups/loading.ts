@@ -3,18 +3,33 @@ import type { GroupMetadataValue } from '../../wire/generated/group-records.ts'
 import { Change } from './change.ts'
 import { loadGroup, startLoadedGroup, unloadGroup } from './classic/loading.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import { LoadedConsumerGroup } from './consumer/loading.ts'
+import { ConsumerGroup } from './consumer/group.ts'
 import type { Membership } from './consumer/membership.ts'
-import { type ConsumerRecord, groupTombstones, readConsumerRecord } from './consumer/records.ts'
+import { type ConsumerRecord, readConsumerRecord } from './consumer/records.ts'
 import type { GroupMachineOptions } from './contract.ts'
-import { groupTombstone, readGroupRecord } from './group-records.ts'
+import type { Group, GroupHome } from './group.ts'
+import { readGroupRecord } from './group-records.ts'
 import type { GroupWrites } from './group-writes.ts'
 import type { Groups } from './groups.ts'
+import { type LoadedGroup, LoadedGroups, restore } from './modern/loading.ts'
+import { StreamsGroup } from './streams/group.ts'
+import type { StreamsMembership } from './streams/membership.ts'
+import { readStreamsRecord, type StreamsRecord } from './streams/records.ts'
+import { tombstonesOf } from './tombstones.ts'
+
+export interface Memberships {
+  readonly consumer: Membership
+  readonly streams: StreamsMembership
+}
 
 export class Loading {
   readonly #groups: Groups
   readonly #rebalances: Rebalances
-  readonly #consumerGroups = new Map<string, LoadedConsumerGroup>()
+  readonly #consumerGroups = new LoadedGroups<ConsumerRecord>()
+  readonly #streamsGroups = new LoadedGroups<StreamsRecord>()
+  /** The positions of classic records that follow those of another kind, by group id. */
+  readonly #classicPositions = new Map<string, number>()
+  #position = 0
 
   constructor(groups: Groups, rebalances: Rebalances) {
     this.#groups = groups
@@ -23,30 +38,23 @@ export class Loading {
 
   replay(key: Uint8Array, value: Uint8Array | null): void {
     const record = readGroupRecord(key, value)
-    if (record === undefined) this.#replayConsumer(readConsumerRecord(key, value))
-    else if (record.type === 'foreign') this.#groups.loadForeign(record.group, record.kind)
+    this.#position++
+    if (record === undefined) {
+      this.#consumerGroups.add(readConsumerRecord(key, value), this.#position)
+      this.#streamsGroups.add(readStreamsRecord(key, value), this.#position)
+    } else if (record.type === 'foreign') this.#groups.loadForeign(record.group, record.kind)
     else if (record.type === 'group') this.#replayClassic(record.group, record.value)
     else (record.value ? this.#groups.ensure(record.group) : this.#groups.find(record.group))?.offsets.load(record)
   }
 
-  /** Builds the consumer groups, and starts every member's session. Of two kinds under one id the later stays, and the other is deleted. */
-  finish(membership: Membership, writes: GroupWrites, options: GroupMachineOptions): void {
-    for (const [id, loaded] of this.#consumerGroups) {
-      this.#groups.ensure(id)
-      const classic = this.#groups.findClassic(id)!
-      const group = loaded.build(classic.home)
-      const change = new Change()
-      this.#groups.replace(classic, group, change)
-      if (loaded.isSuperseded && classic.protocolType !== null) {
-        change.undo()
-        writes.write(id, groupTombstones(group))
-      } else {
-        change.accept()
-        if (classic.protocolType !== null) writes.write(id, [groupTombstone(id)])
-        membership.start(group)
-      }
+  /** Builds the consumer groups and the streams groups, and starts every member's session. */
+  finish({ consumer, streams }: Memberships, writes: GroupWrites, options: GroupMachineOptions): void {
+    for (const id of new Set([...this.#consumerGroups.keys(), ...this.#streamsGroups.keys()])) {
+      const group = this.#keepLatestKind(id, writes)
+      if (group instanceof ConsumerGroup) consumer.start(group)
+      else if (group instanceof StreamsGroup) streams.start(group)
     }
-    this.#consumerGroups.clear()
+    for (const loaded of [this.#consumerGroups, this.#streamsGroups, this.#classicPositions]) loaded.clear()
     for (const group of this.#groups.all()) {
       group.offsets.assignTopicIds(options.topics.idOf)
       const classic = this.#groups.findClassic(group.id)
@@ -55,12 +63,22 @@ export class Loading {
     }
   }
 
-  #replayConsumer(record: ConsumerRecord | undefined): void {
-    if (record === undefined) return
-    const loaded = this.#consumerGroups.get(record.groupId) ?? new LoadedConsumerGroup()
-    loaded.add(record)
-    if (loaded.isEmpty) this.#consumerGroups.delete(record.groupId)
-    else this.#consumerGroups.set(record.groupId, loaded)
+  /** The latest kind under an id stays, and the others are deleted. */
+  #keepLatestKind(id: string, writes: GroupWrites): Group {
+    const classic = this.#groups.ensure(id)
+    const [consumer, streams] = [this.#consumerGroups.get(id), this.#streamsGroups.get(id)]
+    const kinds = [
+      { group: classic, position: (classic.protocolType !== null && this.#classicPositions.get(id)) || 0 },
+      ...(consumer ? [{ group: consumerGroupOf(classic.home, consumer), position: consumer.position }] : []),
+      ...(streams ? [{ group: streamsGroupOf(classic.home, streams), position: streams.position }] : []),
+    ].sort((a, b) => a.position - b.position)
+    const latest = kinds.pop()!.group
+    if (latest !== classic) this.#groups.replace(classic, latest, new Change())
+    for (const { group } of kinds) {
+      writes.write(id, tombstonesOf(group))
+      group.memory.end()
+    }
+    return latest
   }
 
   /** After a tombstone, any offsets that remain belong to a group without members. */
@@ -74,7 +92,24 @@ export class Loading {
       return
     }
     loadGroup(group, value, this.#rebalances)
-    const other = this.#consumerGroups.get(id)
-    if (other !== undefined) other.isSuperseded = true
+    if (this.#consumerGroups.has(id) || this.#streamsGroups.has(id)) this.#classicPositions.set(id, this.#position)
   }
+}
+
+function consumerGroupOf(home: GroupHome, { records }: LoadedGroup<ConsumerRecord>): ConsumerGroup {
+  const [group, all] = [new ConsumerGroup(home), [...records.values()]]
+  for (const record of all) if (record.part === 'regex') group.setResolved(record.name, record.value!)
+  return restore(
+    group,
+    all.filter((record) => record.part !== 'regex'),
+  )
+}
+
+function streamsGroupOf(home: GroupHome, { records }: LoadedGroup<StreamsRecord>): StreamsGroup {
+  const [group, all] = [new StreamsGroup(home), [...records.values()]]
+  for (const record of all) if (record.part === 'topology') group.setTopology(record.value)
+  return restore(
+    group,
+    all.filter((record) => record.part !== 'topology'),
+  )
 }

@@ -75,7 +75,10 @@ export class OffsetCommits {
     return (test) =>
       topics.every(({ name, topicId, partitions }) => {
         const found = this.#topicOf(name, topicId, apiVersion)
-        return typeof found === 'number' || partitions.every(({ partitionIndex }) => test(found.id, partitionIndex))
+        return (
+          typeof found === 'number' ||
+          partitions.every(({ partitionIndex }) => test(found.id, partitionIndex, found.name))
+        )
       })
   }
 

@@ -47,13 +47,14 @@ export class OffsetFetches {
   }
 
   /** Visits every group's offsets in existing topics. */
-  forEachDurable(visit: VisitCommitted): void {
-    for (const group of this.#groups.all()) {
+  forEachDurable(wallMs: number, visit: VisitCommitted, groups: Iterable<Group> = this.#groups.all()): void {
+    for (const group of groups) {
       for (const topic of group.offsets.topics()) {
         const topicId = this.#topics.idOf(topic)
         if (topicId === undefined) continue
         group.offsets.forEachDurable(topic, (partition, value) => {
-          if (belongs(value, topicId)) visit(group.id, topic, partition, value.offset)
+          if (belongs(value, topicId))
+            visit(group.id, topic, partition, value.offset, group.offsets.recordsPerSecond(topic, partition, wallMs))
         })
       }
     }

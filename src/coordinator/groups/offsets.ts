@@ -5,6 +5,7 @@
 
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
 import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
+import { CommitPace, PACE_BYTES } from './commit-pace.ts'
 
 export interface CommittedOffset {
   readonly offset: number
@@ -41,6 +42,8 @@ interface Entry extends OffsetState {
   unsettled: number
   /** The number of writes in flight that belong to a transaction. */
   unsettledPending: number
+  /** It is null until the offset has changed. */
+  pace: CommitPace | null
   pending: Map<number, CommittedOffset | null> | null
 }
 
@@ -67,6 +70,12 @@ export class GroupOffsets {
 
   durable(topic: string, partition: number): CommittedOffset | null {
     return this.#topics.get(topic)?.get(partition)?.durable ?? null
+  }
+
+  /** Returns how fast the durable offset has advanced lately. */
+  recordsPerSecond(topic: string, partition: number, wallMs: number): number {
+    const entry = this.#topics.get(topic)?.get(partition)
+    return entry?.pace?.recordsPerSecond(entry.durable!, wallMs) ?? 0
   }
 
   /** Returns whether an open transaction has committed an offset for the partition. */
@@ -187,7 +196,16 @@ export class GroupOffsets {
     }
     let entry = partitions.get(partition)
     if (!entry) {
-      entry = { topic, partition, durable: null, latest: null, unsettled: 0, unsettledPending: 0, pending: null }
+      entry = {
+        topic,
+        partition,
+        durable: null,
+        latest: null,
+        unsettled: 0,
+        unsettledPending: 0,
+        pending: null,
+        pace: null,
+      }
       partitions.set(partition, entry)
       this.#memory.add(ENTRY_BYTES)
     }
@@ -196,6 +214,15 @@ export class GroupOffsets {
 
   #set(entry: Entry, durable: CommittedOffset | null, latest: CommittedOffset | null): void {
     const before = valuesBytes(entry)
+    if (durable === null) entry.pace = null
+    else if (
+      entry.durable !== null &&
+      durable !== entry.durable &&
+      (entry.pace !== null || durable.offset !== entry.durable.offset)
+    ) {
+      entry.pace ??= new CommitPace()
+      entry.pace.add(entry.durable, durable)
+    }
     entry.durable = durable
     entry.latest = latest
     this.#memory.add(valuesBytes(entry) - before)
@@ -262,6 +289,6 @@ function valueBytes(value: CommittedOffset | null): number {
   return value === null ? 0 : VALUE_BYTES + textBytes(value.metadata)
 }
 
-function valuesBytes({ durable, latest }: Entry): number {
-  return valueBytes(durable) + (latest === durable ? 0 : valueBytes(latest))
+function valuesBytes({ durable, latest, pace }: Entry): number {
+  return (pace === null ? 0 : PACE_BYTES) + valueBytes(durable) + (latest === durable ? 0 : valueBytes(latest))
 }

@@ -2,7 +2,7 @@
 // tombstone, and from memory once the tombstone is durable.
 //
 // Invariants: a group is deleted only if none of its writes is in flight, or all of them are deleted with it. Until its tombstone settles
-//             the group is Dead, and its members are told to retry. A consumer group becomes a classic one first. A group
+//             the group is Dead, and its members are told to retry. A group of another kind becomes a classic one first. A group
 //             of a foreign kind never expires and is never deleted, because its members are unknown here.
 
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -10,9 +10,9 @@ import type { DeleteGroupsRequest, DeleteGroupsResponse } from '../../wire/gener
 import { appendError } from '../append-error.ts'
 import type { MetadataEvent, RequestEvent } from '../contract.ts'
 import { Timer, type Turn } from '../turn.ts'
+import { Change } from './change.ts'
 import type { ClassicGroup } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import type { Conversions } from './consumer/conversions.ts'
 import type { GroupMachineOptions, GroupSettings } from './contract.ts'
 import type { Group } from './group.ts'
 import { groupTombstone } from './group-records.ts'
@@ -20,6 +20,7 @@ import type { GroupWrites } from './group-writes.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
+import { tombstonesOf } from './tombstones.ts'
 
 /** The size of a tombstone in a batch, without its strings. A character takes at most three bytes. */
 const TOMBSTONE_BYTES = 64
@@ -30,7 +31,6 @@ export class Removals {
   readonly #groups: Groups
   readonly #rebalances: Rebalances
   readonly #commits: OffsetCommits
-  readonly #conversions: Conversions
   readonly #writes: GroupWrites
   readonly #settings: GroupSettings
   readonly #trustedMs: () => number
@@ -41,7 +41,6 @@ export class Removals {
     groups: Groups,
     rebalances: Rebalances,
     commits: OffsetCommits,
-    conversions: Conversions,
     writes: GroupWrites,
     { settings, trustedMs }: GroupMachineOptions,
   ) {
@@ -49,7 +48,6 @@ export class Removals {
     this.#groups = groups
     this.#rebalances = rebalances
     this.#commits = commits
-    this.#conversions = conversions
     this.#writes = writes
     this.#settings = settings
     this.#trustedMs = trustedMs ?? (() => turn.wallMs)
@@ -69,6 +67,20 @@ export class Removals {
     else if (group.state === 'Dead') respond(ErrorCode.CoordinatorNotAvailable)
     else if (group.state !== 'Empty') respond(ErrorCode.NonEmptyGroup)
     else this.#delete(group, (error) => respond(appendError(error)))
+  }
+
+  /** An empty group of another kind gives way to classic members, and to its deletion. Returns the error if its tombstones must wait. */
+  makeClassicIfEmpty(groupId: string): ErrorCode {
+    const group = this.#groups.find(groupId)
+    if (group === undefined || group.kind === 'classic' || group.state !== 'Empty') return ErrorCode.None
+    const tombstones = tombstonesOf(group)
+    const error = this.#writes.validate(groupId, tombstones)
+    if (error !== ErrorCode.None) return error
+    const change = new Change()
+    this.#groups.replace(group, this.#rebalances.newGroup(group.home), change)
+    change.accept()
+    this.#writes.write(groupId, tombstones)
+    return ErrorCode.None
   }
 
   onMetadata({ deletedTopicIds }: MetadataEvent): void {
@@ -132,7 +144,7 @@ export class Removals {
   }
 
   #delete({ id }: Group, settled: (error: number) => void): void {
-    const error = this.#conversions.makeClassicIfEmpty(id)
+    const error = this.makeClassicIfEmpty(id)
     if (error !== ErrorCode.None) settled(error)
     else this.#deleteClassic(this.#groups.findClassic(id)!, settled)
   }

@@ -31,6 +31,8 @@ import { describeTransactionsCodec } from '../../wire/generated/65-describe-tran
 import { listTransactionsCodec } from '../../wire/generated/66-list-transactions.ts'
 import { consumerGroupHeartbeatCodec } from '../../wire/generated/68-consumer-group-heartbeat.ts'
 import { consumerGroupDescribeCodec } from '../../wire/generated/69-consumer-group-describe.ts'
+import { streamsGroupHeartbeatCodec } from '../../wire/generated/88-streams-group-heartbeat.ts'
+import { streamsGroupDescribeCodec } from '../../wire/generated/89-streams-group-describe.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
 import { CoordinatorCancel, CoordinatorMessage, CoordinatorResponseMessage } from '../cross-shard/messages/group.ts'
@@ -59,6 +61,8 @@ const codecs: ReadonlyMap<number, AnyCodec> = new Map(
     offsetDeleteCodec,
     consumerGroupHeartbeatCodec,
     consumerGroupDescribeCodec,
+    streamsGroupHeartbeatCodec,
+    streamsGroupDescribeCodec,
     initProducerIdCodec,
     addPartitionsToTxnCodec,
     addOffsetsToTxnCodec,

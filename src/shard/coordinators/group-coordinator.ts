@@ -85,8 +85,8 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
   }
 
   /** Visits nothing during the load. */
-  forEachCommitted(visit: VisitCommitted): void {
-    if (this.isReady) this.#machine.forEachCommitted(visit)
+  forEachCommitted(wallMs: number, visit: VisitCommitted): void {
+    if (this.isReady) this.#machine.forEachCommitted(wallMs, visit)
   }
 }
 

@@ -4,9 +4,9 @@
 
 import { shortened } from '../../api/errors.ts'
 import type { Settings } from '../../config/settings.ts'
-import { HeartbeatPace } from '../../coordinator/groups/consumer/pace.ts'
 import type { GroupMachineOptions, VisitCommitted } from '../../coordinator/groups/contract.ts'
 import { GroupMachine } from '../../coordinator/groups/group-machine.ts'
+import { HeartbeatPace } from '../../coordinator/groups/modern/pace.ts'
 import { CoordinatorMemory } from '../../coordinator/memory.ts'
 import type { Clock, Random } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -71,8 +71,8 @@ export class GroupCoordinators implements CoordinatorKind {
     return this.#memory.heldBytes
   }
 
-  forEachCommitted(visit: VisitCommitted): void {
-    for (const coordinator of this.#coordinators) coordinator.forEachCommitted(visit)
+  forEachCommitted(wallMs: number, visit: VisitCommitted): void {
+    for (const coordinator of this.#coordinators) coordinator.forEachCommitted(wallMs, visit)
   }
 
   create(route: PartitionRoute, host: CoordinatorHost): GroupCoordinator {

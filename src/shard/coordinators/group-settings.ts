@@ -22,17 +22,16 @@ export function groupSettings(settings: Settings, image: MetadataImage): GroupSe
     allowsUpgrade: policy === 'BIDIRECTIONAL' || policy === 'UPGRADE',
     allowsDowngrade: policy === 'BIDIRECTIONAL' || policy === 'DOWNGRADE',
   }
-  const withConfigs = (stored: ReadonlyMap<string, string> | undefined) => {
-    const configOf = (name: GroupConfigName) =>
-      groupConfigOf(name, stored, (setting) => settings[setting as keyof Settings] as number)
-    return {
-      ...common,
-      sessionTimeoutMs: configOf('consumer.session.timeout.ms'),
-      heartbeatIntervalMs: configOf('consumer.heartbeat.interval.ms'),
-      assignmentIntervalMs: configOf('consumer.assignment.interval.ms'),
+  /** Most groups have no configs, and share one result. */
+  const perGroup = <Result>(resultOf: (configOf: (name: GroupConfigName) => number) => Result) => {
+    const withConfigs = (stored?: ReadonlyMap<string, string>) =>
+      resultOf((name) => groupConfigOf(name, stored, (setting) => settings[setting as keyof Settings] as number))
+    const defaults = withConfigs()
+    return (groupId: string) => {
+      const stored = image.configs.of(RESOURCE_GROUP, groupId)
+      return stored === undefined ? defaults : withConfigs(stored)
     }
   }
-  const defaults = withConfigs(undefined)
   return {
     groupMinSessionTimeoutMs: settings['group.min.session.timeout.ms'],
     groupMaxSessionTimeoutMs: settings['group.max.session.timeout.ms'],
@@ -42,9 +41,19 @@ export function groupSettings(settings: Settings, image: MetadataImage): GroupSe
     offsetMetadataMaxBytes: settings['offset.metadata.max.bytes'],
     offsetsRetentionMs: settings['offsets.retention.minutes'] * 60_000,
     offsetsRetentionCheckIntervalMs: settings['offsets.retention.check.interval.ms'],
-    consumerGroup(groupId) {
-      const stored = image.configs.of(RESOURCE_GROUP, groupId)
-      return stored === undefined ? defaults : withConfigs(stored)
-    },
+    consumerGroup: perGroup((configOf) => ({
+      ...common,
+      sessionTimeoutMs: configOf('consumer.session.timeout.ms'),
+      heartbeatIntervalMs: configOf('consumer.heartbeat.interval.ms'),
+      assignmentIntervalMs: configOf('consumer.assignment.interval.ms'),
+    })),
+    streamsGroup: perGroup((configOf) => ({
+      sessionTimeoutMs: configOf('streams.session.timeout.ms'),
+      heartbeatIntervalMs: configOf('streams.heartbeat.interval.ms'),
+      assignmentIntervalMs: configOf('streams.assignment.interval.ms'),
+      standbyReplicas: configOf('streams.num.standby.replicas'),
+      initialRebalanceDelayMs: configOf('streams.initial.rebalance.delay.ms'),
+      maxSize: settings['group.streams.max.size'],
+    })),
   }
 }

@@ -22,6 +22,7 @@ import {
   EARLIEST_PENDING_UPLOAD,
   LATEST,
   LATEST_TIERED,
+  LOG_BYTES,
   LOG_END_TIMESTAMP,
   MAX_TIMESTAMP,
   REPLICA_SYNCED,
@@ -202,6 +203,8 @@ export class Queries implements PartitionQueries {
         const lossMs = Math.ceil(this.#options.clock.wallMs() - this.#lossAgeMs)
         return { offset: log.durableOffset, timestamp: timestampOfLoss(lossMs) }
       }
+      case LOG_BYTES:
+        return { offset: log.segments.reduce((sum, { appendedBytes }) => sum + appendedBytes, 0), timestamp: LOG_BYTES }
       case LOG_END_TIMESTAMP:
         return { offset: log.endOffset, timestamp: LOG_END_TIMESTAMP }
       case LATEST_TIERED:

@@ -4,6 +4,7 @@
 // v1 the member's protocol
 //
 // The tags from 10000 on are millrace's own. With `onlyHistory` it describes the rebalances of a group of any kind.
+// With `onlyForecasts` it tells the seconds until retention overtakes it: Infinity for never, and NaN for unknown.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -25,6 +26,7 @@ export interface ConsumerGroupDescribeRequest {
   groupIds: string[]
   includeAuthorizedOperations: boolean
   onlyHistory: boolean
+  onlyForecasts: boolean
 }
 
 export function readConsumerGroupDescribeRequest(reader: Reader, _version: number): ConsumerGroupDescribeRequest {
@@ -32,6 +34,7 @@ export function readConsumerGroupDescribeRequest(reader: Reader, _version: numbe
     groupIds: [],
     includeAuthorizedOperations: false,
     onlyHistory: false,
+    onlyForecasts: false,
   }
   into.groupIds = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
   into.includeAuthorizedOperations = reader.readBool()
@@ -40,6 +43,8 @@ export function readConsumerGroupDescribeRequest(reader: Reader, _version: numbe
     const tagEnd = reader.readTagEnd()
     if (tag === 10000) {
       into.onlyHistory = reader.readBool()
+    } else if (tag === 10001) {
+      into.onlyForecasts = reader.readBool()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -62,6 +67,12 @@ export function writeConsumerGroupDescribeRequest(
     writer.endTag(mark)
     tags++
   }
+  if (value.onlyForecasts) {
+    const mark = writer.beginTag(10001)
+    writer.writeBool(value.onlyForecasts)
+    writer.endTag(mark)
+    tags++
+  }
   writer.endTags(tagsMark, tags)
 }
 
@@ -76,7 +87,7 @@ export function readConsumerGroupDescribeResponse(reader: Reader, version: numbe
     groups: [],
   }
   into.throttleTimeMs = reader.readInt32()
-  into.groups = readItems(reader, version, reader.readArrayCount(true, 20, 184), readDescribedConsumerGroup)
+  into.groups = readItems(reader, version, reader.readArrayCount(true, 20, 224), readDescribedConsumerGroup)
   reader.skipTaggedFields()
   return into
 }
@@ -103,6 +114,7 @@ export interface DescribedConsumerGroup {
   members: DescribedConsumer[]
   authorizedOperations: number
   history: Rebalance[] | null
+  forecasts: LossForecast[] | null
 }
 
 function readDescribedConsumerGroup(reader: Reader, version: number): DescribedConsumerGroup {
@@ -117,6 +129,7 @@ function readDescribedConsumerGroup(reader: Reader, version: number): DescribedC
     members: [],
     authorizedOperations: -2147483648,
     history: null,
+    forecasts: null,
   }
   const { view } = reader
   into.errorCode = reader.readInt16()
@@ -135,6 +148,9 @@ function readDescribedConsumerGroup(reader: Reader, version: number): DescribedC
     if (tag === 10000) {
       const historyCount = reader.readNullableArrayCount(true, 33, 248)
       into.history = historyCount < 0 ? null : readItems(reader, version, historyCount, readRebalance)
+    } else if (tag === 10001) {
+      const forecastsCount = reader.readNullableArrayCount(true, 30, 128)
+      into.forecasts = forecastsCount < 0 ? null : readItems(reader, version, forecastsCount, readLossForecast)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -161,6 +177,15 @@ function writeDescribedConsumerGroup(writer: Writer, version: number, value: Des
     writer.writeNullableArrayCount(value.history === null ? -1 : value.history.length, true)
     if (value.history !== null) {
       for (const item of value.history) writeRebalance(writer, version, item)
+    }
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.forecasts !== null) {
+    const mark = writer.beginTag(10001)
+    writer.writeNullableArrayCount(value.forecasts === null ? -1 : value.forecasts.length, true)
+    if (value.forecasts !== null) {
+      for (const item of value.forecasts) writeLossForecast(writer, version, item)
     }
     writer.endTag(mark)
     tags++
@@ -359,5 +384,42 @@ function writeRebalanceMember(writer: Writer, _version: number, value: Rebalance
   writer.writeNullableString(value.instanceId, true)
   writer.writeString(value.clientId, true)
   writer.writeString(value.clientHost, true)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface LossForecast {
+  topic: string
+  partition: number
+  committedOffset: number
+  recordsPerSecond: number
+  seconds: number
+}
+
+function readLossForecast(reader: Reader, _version: number): LossForecast {
+  const into: LossForecast = {
+    topic: '',
+    partition: 0,
+    committedOffset: 0,
+    recordsPerSecond: 0,
+    seconds: 0,
+  }
+  const { view } = reader
+  into.topic = reader.readString(true)
+  const at = reader.take(28)
+  into.partition = view.getInt32(at)
+  into.committedOffset = getInt64(view, at + 4)
+  into.recordsPerSecond = view.getFloat64(at + 12)
+  into.seconds = view.getFloat64(at + 20)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeLossForecast(writer: Writer, _version: number, value: LossForecast): void {
+  writer.writeString(value.topic, true)
+  const at = writer.reserve(28)
+  writer.view.setInt32(at, value.partition)
+  setInt64(writer.view, at + 4, value.committedOffset)
+  writer.view.setFloat64(at + 12, value.recordsPerSecond)
+  writer.view.setFloat64(at + 20, value.seconds)
   writer.writeUnsignedVarint(0)
 }

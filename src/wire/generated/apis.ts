@@ -89,11 +89,13 @@ export const apis: readonly Api[] = [
   { key: 80, name: 'AddRaftVoter', minVersion: 0, maxVersion: 1, flexibleFrom: 0 },
   { key: 81, name: 'RemoveRaftVoter', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
   { key: 82, name: 'UpdateRaftVoter', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 88, name: 'StreamsGroupHeartbeat', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
+  { key: 89, name: 'StreamsGroupDescribe', minVersion: 0, maxVersion: 0, flexibleFrom: 0 },
 ]
 
 /** By key: the first version with flexible fields and headers; undefined for a key we don't know. */
 const flexibleFrom: readonly (number | undefined)[] = (() => {
-  const table: (number | undefined)[] = new Array(83).fill(undefined)
+  const table: (number | undefined)[] = new Array(90).fill(undefined)
   for (const api of apis) table[api.key] = api.flexibleFrom
   return table
 })()

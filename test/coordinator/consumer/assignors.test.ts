@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ASSIGNORS, type Candidate } from '../../../src/coordinator/groups/consumer/assignors.ts'
-import { count, each, filter, has, NO_PARTITIONS, toList } from '../../../src/coordinator/groups/consumer/partitions.ts'
+import { count, each, filter, has, NO_PARTITIONS, toList } from '../../../src/coordinator/groups/modern/partitions.ts'
 import { Random } from '../../kit/random.ts'
 
 const [uniform, range] = [ASSIGNORS.get('uniform')!, ASSIGNORS.get('range')!]

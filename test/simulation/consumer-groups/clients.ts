@@ -5,7 +5,7 @@ import { classicSubscription } from '../../coordinator/consumer/members.ts'
 import type { Response } from '../../coordinator/harness.ts'
 import type { Random } from '../../kit/random.ts'
 
-const RETRY_MS = 300
+export const RETRY_MS = 300
 export const REBALANCE_TIMEOUT_MS = 60_000
 export const SESSION_MS = 45_000
 

@@ -1,10 +1,12 @@
 // The rules by which Apache Kafka refuses to load a partition of __consumer_offsets, for one group.
 import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
 import type { Member } from '../../../src/coordinator/groups/consumer/member.ts'
-import { each } from '../../../src/coordinator/groups/consumer/partitions.ts'
 import { readConsumerRecord } from '../../../src/coordinator/groups/consumer/records.ts'
+import { each } from '../../../src/coordinator/groups/modern/partitions.ts'
+import { readStreamsRecord } from '../../../src/coordinator/groups/streams/records.ts'
 
 const CLASSIC_GROUP = 2
+const CONSUMER_ASSIGNMENT = 8
 
 /** Returns the first rule that the records break, or null. */
 export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
@@ -15,6 +17,7 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
     target: new Set(),
     current: new Set(),
     regex: new Set(),
+    topology: new Set(),
   }
   const held = new Map<string, { epoch: number; partitions: string[] }>()
   let isClassic = false
@@ -24,7 +27,7 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
       if (isClassic && Object.values(parts).some(({ size }) => size > 0))
         return 'a classic group replaces a consumer group that is not deleted'
     }
-    const record = readConsumerRecord(key, bytes)
+    const record = readConsumerRecord(key, bytes) ?? readStreamsRecord(key, bytes)
     if (record === undefined) continue
     const { part, name, value } = record
     if (part === 'current') held.delete(name)
@@ -39,7 +42,8 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
     }
     if (isClassic) return 'a consumer group replaces a classic group that is not deleted'
     parts[part].add(name)
-    if (part !== 'current') continue
+    // Kafka does not check the tasks of a streams group.
+    if (part !== 'current' || key[1] !== CONSUMER_ASSIGNMENT) continue
     const { epoch, assigned, revoking } = (value as Member).current
     const partitions = [...each(assigned), ...each(revoking)].map(([topicId, partition]) => `${topicId} ${partition}`)
     if ([...held.values()].some((other) => other.partitions.some((one) => partitions.includes(one))))

@@ -1,10 +1,12 @@
-// One run: clients of both protocols use one group while messages get lost, appends fail and the coordinator restarts.
+// One run: consumers of both protocols, or threads of Kafka Streams, use one group while messages get lost, appends fail and the coordinator restarts.
 import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { benchWith, describeGroup } from '../../coordinator/consumer/members.ts'
-import { type Bench, ORDERS } from '../../coordinator/harness.ts'
+import { describeGroup } from '../../coordinator/consumer/members.ts'
+import { Bench, ORDERS } from '../../coordinator/harness.ts'
+import { CONSUMER_SETTINGS, STREAMS_SETTINGS } from '../../coordinator/topics.ts'
 import { Random } from '../../kit/random.ts'
 import { ClassicClient, type Client, NewClient, SESSION_MS } from './clients.ts'
 import { refusalOf } from './kafka-replay.ts'
+import { StreamsClient } from './streams-client.ts'
 
 const STEP_MS = 100
 const FAULTS_MS = 60_000
@@ -28,6 +30,8 @@ export class World {
   readonly #clients = new Map<Client, Call | null>()
   readonly #owners = new Map<string, Client>()
   readonly #classicOneIn: number
+  /** Every fourth run has a streams group. */
+  readonly #isStreams: boolean
   readonly #uncompacted: Bench['log'] = []
   #compactedCount = 0
   #names = 0
@@ -36,10 +40,20 @@ export class World {
   constructor(seed: number) {
     this.random = new Random(seed)
     this.#classicOneIn = this.random.oneOf([2, 4, 1e9])
-    this.#bench = benchWith({
-      assignmentIntervalMs: this.random.oneOf([0, 1000]),
+    this.#isStreams = seed % 4 === 0
+    const assignmentIntervalMs = this.random.oneOf([0, 1000])
+    const consumer = {
+      ...CONSUMER_SETTINGS,
+      assignmentIntervalMs,
       assignors: [this.random.oneOf(['uniform', 'range'])],
-    })
+    }
+    const streams = {
+      ...STREAMS_SETTINGS,
+      assignmentIntervalMs,
+      standbyReplicas: this.random.below(3),
+      initialRebalanceDelayMs: 3000,
+    }
+    this.#bench = new Bench({ batchBytesMax: 1_000_000, consumerGroup: () => consumer, streamsGroup: () => streams })
     this.#bench.holds = true
     this.#bench.topicIds.set('orders', ORDERS).set('refunds', 'refundsAAAAAAAAAAAAAAA')
     for (const topic of TOPICS) this.#bench.partitionCounts.set(topic, 1 + this.random.below(5))
@@ -60,24 +74,38 @@ export class World {
       this.#step()
     }
     this.#hasFaults = false
-    for (
-      let settledMs = 0;
-      settledMs < 12_000 && this.violations.length === 0;
-      settledMs = this.#isSettled() ? settledMs + STEP_MS : 0
-    ) {
-      if (bench.nowMs > FAULTS_MS + SETTLING_MS) this.violations.push('the group does not settle')
-      this.#step()
+    this.#settle()
+    // A static member's successor causes no epoch, so no later assignment could mend what it fails to inherit.
+    const old = [...this.#clients.keys()].find((client) => client instanceof NewClient && client.instanceId !== null)
+    if (old !== undefined && this.violations.length === 0) {
+      old.isLeaving = true
+      while (this.#clients.has(old)) this.#step()
+      const successor = new NewClient(this, 'successor', old.instanceId, old.topics)
+      this.#clients.set(Object.assign(successor, { usesRegex: (old as NewClient).usesRegex }), null)
+      this.#settle()
     }
     while (bench.heldCount > 0) bench.settle()
     this.#checkLog()
     return this
   }
 
+  #settle(): void {
+    const endMs = this.#bench.nowMs + SETTLING_MS
+    for (
+      let settledMs = 0;
+      settledMs < 12_000 && this.violations.length === 0;
+      settledMs = this.#isSettled() ? settledMs + STEP_MS : 0
+    ) {
+      if (this.#bench.nowMs > endMs) this.violations.push('the group does not settle')
+      this.#step()
+    }
+  }
+
   #disturb(): void {
     const { random } = this
     const bench = this.#bench
     const client: Client | undefined = random.oneOf([...this.#clients.keys(), undefined as never])
-    const topics = random.oneOf([TOPICS, TOPICS, ['orders'], ['refunds']])
+    const topics = this.#isStreams ? TOPICS : random.oneOf([TOPICS, TOPICS, ['orders'], ['refunds']])
     const choice = random.below(12)
     if (client === undefined || (choice < 3 && this.#clients.size < CLIENTS_MAX)) this.#start(topics)
     else if (choice < 5) client.isLeaving = true
@@ -101,7 +129,7 @@ export class World {
   #start(topics: string[]): void {
     const instanceId = this.random.oneOf([null, null, 'one', 'two'])
     if (instanceId !== null && [...this.#clients.keys()].some((each) => each.instanceId === instanceId)) return
-    const Kind = this.random.chance(this.#classicOneIn) ? ClassicClient : NewClient
+    const Kind = this.#isStreams ? StreamsClient : this.random.chance(this.#classicOneIn) ? ClassicClient : NewClient
     this.#clients.set(new Kind(this, `consumer-${++this.#names}`, instanceId, topics), null)
   }
 
@@ -109,7 +137,7 @@ export class World {
     const bench = this.#bench
     const fails = (oneIn: number) => this.#hasFaults && this.random.chance(oneIn)
     for (const [client, call] of this.#clients) {
-      if (bench.nowMs - client.confirmedMs > SESSION_MS - 1000 && client.owned.size > 0) client.abandon()
+      if (bench.nowMs - client.confirmedMs > SESSION_MS - 1000 && heldBy(client).length > 0) client.abandon()
       if (call === null && client.dueMs <= bench.nowMs) {
         const { apiKey, version, body } = client.request()
         const token = fails(30) ? -1 : bench.send(apiKey, version, body)
@@ -130,6 +158,7 @@ export class World {
       }
     }
     this.#checkOwners()
+    if (this.#isStreams && this.random.chance(20)) this.#fitChangelogs()
     while (bench.heldCount > 0 && !fails(2)) {
       if (!fails(12)) bench.settle()
       else if (this.random.chance(2)) bench.settle(ErrorCode.NotEnoughReplicas)
@@ -138,8 +167,23 @@ export class World {
     bench.pass(STEP_MS)
   }
 
+  /** The broker creates a changelog, and an operator enlarges it after its source has grown. */
+  #fitChangelogs(): void {
+    const { topicIds, partitionCounts } = this
+    for (const topic of TOPICS.filter((name) => partitionCounts.get(name) !== partitionCounts.get(`${name}-log`))) {
+      topicIds.set(`${topic}-log`, `${topic}-log`.padEnd(22, 'A'))
+      partitionCounts.set(`${topic}-log`, partitionCounts.get(topic)!)
+      this.#bench.topicsDeleted()
+    }
+  }
+
   #checkOwners(): void {
     const owners = new Set<string>()
+    const ofProcesses = [...this.#clients.keys()].flatMap((client) =>
+      client instanceof StreamsClient ? heldBy(client).map((task) => `${client.processId} ${task}`) : [],
+    )
+    if (new Set(ofProcesses).size < ofProcesses.length)
+      this.violations.push(`a process holds a task twice at ${this.#bench.nowMs} ms`)
     for (const client of this.#clients.keys()) {
       for (const partition of client.owned) {
         if (owners.has(partition)) this.violations.push(`${partition} has two owners at ${this.#bench.nowMs} ms`)
@@ -165,7 +209,9 @@ export class World {
   #checkLog(): void {
     const bench = this.#bench
     const state = () => {
-      const { members, ...group } = describeGroup(bench)
+      const { members, ...group } = this.#isStreams
+        ? bench.request(89, 0, { groupIds: ['g'], includeAuthorizedOperations: false }).groups[0]
+        : describeGroup(bench)
       const order = (a: { memberId: string }, b: { memberId: string }) => (a.memberId < b.memberId ? -1 : 1)
       return JSON.stringify(group.errorCode === 0 ? [group, members.sort(order)] : null, (key, value) =>
         key === 'topicPartitions' ? value.map(JSON.stringify).sort() : value,
@@ -188,4 +234,8 @@ export class World {
     log.splice(0, log.length, ...log.filter((record) => last.get(`${record.key}`) === record))
     this.#compactedCount = log.length
   }
+}
+
+function heldBy(client: Client): string[] {
+  return client instanceof StreamsClient ? [...client.owned, ...client.standby] : [...client.owned]
 }

@@ -66,6 +66,7 @@ export class Joins {
     if (invalid !== ErrorCode.None) return invalid
     // A share group's progress is not in committed offsets. A classic group under its id would take its place in Kafka.
     if (this.#groups.foreignKindOf(groupId) === 'share') return ErrorCode.InconsistentGroupProtocol
+    if ((this.#groups.findStreams(groupId)?.members.size ?? 0) > 0) return ErrorCode.InconsistentGroupProtocol
     if (memberId === '') this.#groups.admit(groupId)
     return (
       this.#groups.findClassic(groupId) ??

@@ -2,7 +2,7 @@
 import { Deadlines, type Timed } from '../../../lib/deadlines.ts'
 import type { Uuid } from '../../../model/uuid.ts'
 import type { TopicShape } from '../contract.ts'
-import { each, type Partition, type Partitions, partitionsOf } from './partitions.ts'
+import { each, type Partition, type Partitions, partitionsOf } from '../modern/partitions.ts'
 
 export interface Candidate {
   readonly id: string

@@ -2,6 +2,7 @@
 //
 // JoinGroup is a member's heartbeat, and its response has no leader. The generation is the member epoch, and SyncGroup returns the
 // member's assignment. Heartbeat tells a member to rejoin whenever the coordinator has news for it.
+
 import { ErrorCode } from '../../../model/error-codes.ts'
 import { assignmentBytes, readSubscription } from '../../../wire/consumer-protocol.ts'
 import type { JoinGroupRequest, JoinGroupResponse } from '../../../wire/generated/11-join-group.ts'
@@ -14,11 +15,12 @@ import { causeOfLeaving, leaveResponse, leavingOf } from '../classic/heartbeats.
 import { MEMBER_ID_REQUIRED_FROM, validateJoin, withoutDuplicates } from '../classic/joins.ts'
 import { NO_ASSIGNMENT } from '../classic/member.ts'
 import { type JoinFields, joinResponse } from '../classic/rebalance.ts'
+import { MemberState } from '../modern/member.ts'
+import { some } from '../modern/partitions.ts'
 import { byId, byName } from './conversions.ts'
 import type { ConsumerGroup } from './group.ts'
 import { findMember, type HeartbeatParts } from './heartbeats.ts'
-import { isClassic, type Member, MemberState, newMember } from './member.ts'
-import { some } from './partitions.ts'
+import { isClassic, type Member, newMember } from './member.ts'
 import { distinct } from './records.ts'
 
 type JoinEvent = RequestEvent<JoinGroupRequest, JoinGroupResponse>

@@ -1,31 +1,28 @@
 // Turns a classic group into a consumer group while its members run, and back (KIP-848). The committed offsets stay with the id.
-import { ErrorCode } from '../../../model/error-codes.ts'
 import { assignmentBytes, readAssignment, readSubscription } from '../../../wire/consumer-protocol.ts'
 import type { NamedPartitions } from '../../../wire/generated/consumer-protocol.ts'
-import { Change } from '../change.ts'
+import type { Change } from '../change.ts'
 import type { ClassicGroup } from '../classic/group.ts'
 import type { GroupMember } from '../classic/member.ts'
 import type { Rebalances } from '../classic/rebalance.ts'
 import type { GroupMachineOptions, GroupTopics } from '../contract.ts'
 import { groupRecord, groupTombstone } from '../group-records.ts'
-import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
 import type { Cause } from '../history.ts'
+import { isReconciled, MemberState } from '../modern/member.ts'
+import { filter, NO_PARTITIONS, type Partitions, partitionsOf, since, toList, union } from '../modern/partitions.ts'
 import { ConsumerGroup } from './group.ts'
-import { isReconciled, type Member, MemberState, newMember } from './member.ts'
-import { filter, NO_PARTITIONS, type Partitions, partitionsOf, since, toList, union } from './partitions.ts'
+import { type Member, newMember } from './member.ts'
 import { distinct, groupRecords, groupTombstones } from './records.ts'
 
 export class Conversions {
   readonly #groups: Groups
   readonly #rebalances: Rebalances
-  readonly #writes: GroupWrites
   readonly #options: GroupMachineOptions
 
-  constructor(groups: Groups, rebalances: Rebalances, writes: GroupWrites, options: GroupMachineOptions) {
+  constructor(groups: Groups, rebalances: Rebalances, options: GroupMachineOptions) {
     this.#groups = groups
     this.#rebalances = rebalances
-    this.#writes = writes
     this.#options = options
   }
 
@@ -88,21 +85,6 @@ export class Conversions {
     return group
   }
 
-  /** An empty consumer group gives way to classic members, and to its deletion. Returns the error if its tombstones must wait. */
-  makeClassicIfEmpty(groupId: string): ErrorCode {
-    const group = this.#groups.findConsumer(groupId)
-    if (group === undefined || group.members.size > 0) return ErrorCode.None
-    const change = new Change()
-    this.downgrade(group, change, null)
-    const error = this.#writes.validate(groupId, change.records)
-    if (error !== ErrorCode.None) change.undo()
-    else {
-      change.accept()
-      this.#writes.write(groupId, change.records)
-    }
-    return error
-  }
-
   mayDowngrade(group: ConsumerGroup): boolean {
     const { settings } = this.#options
     return (
@@ -112,12 +94,11 @@ export class Conversions {
     )
   }
 
-  /** The group has only classic members, or none. They rebalance unless all have their targets. */
+  /** The group has only classic members. They rebalance unless all have their targets. */
   downgrade(group: ConsumerGroup, change: Change, cause: Cause | null): ClassicGroup {
     const classic = this.#rebalances.newGroup(group.home)
     this.#groups.replace(group, classic, change)
     for (const record of groupTombstones(group)) change.write(record)
-    if (group.members.size === 0) return classic
     for (const { id, subscription } of group.members.values()) {
       const { sessionTimeoutMs, supportedProtocols: protocols } = subscription.classicMemberMetadata!
       classic.add(this.#rebalances.newMember(classic, { ...subscription, id, sessionTimeoutMs, protocols }))

@@ -2,9 +2,9 @@
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { DescribedAssignment, DescribedConsumerGroup } from '../../../wire/generated/69-consumer-group-describe.ts'
 import type { GroupMachineOptions } from '../contract.ts'
+import { type Partitions, toList, union } from '../modern/partitions.ts'
 import type { ConsumerGroup } from './group.ts'
 import { isClassic } from './member.ts'
-import { type Partitions, toList, union } from './partitions.ts'
 
 const NO_AUTHORIZED_OPERATIONS = -2147483648
 const [CLASSIC_MEMBER, CONSUMER_MEMBER] = [0, 1]
@@ -59,6 +59,6 @@ export function undescribed(groupId: string, errorCode: number, errorMessage: st
       assignorName: '',
       members: [],
     },
-    ...{ authorizedOperations: NO_AUTHORIZED_OPERATIONS, history: null },
+    ...{ authorizedOperations: NO_AUTHORIZED_OPERATIONS, history: null, forecasts: null },
   }
 }

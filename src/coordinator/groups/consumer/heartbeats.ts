@@ -6,19 +6,20 @@ import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from '../../../wire/generated/68-consumer-group-heartbeat.ts'
-import { appendError } from '../../append-error.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import { Change } from '../change.ts'
 import type { GroupMachineOptions } from '../contract.ts'
 import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
+import { fencedMessage, isEpochValid, LEAVE_EPOCH, STATIC_LEAVE_EPOCH } from '../modern/member.ts'
+import { areSame, fromList, NO_PARTITIONS, type Partitions, since, toList } from '../modern/partitions.ts'
+import { NO_MEMORY, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
 import type { Conversions } from './conversions.ts'
 import type { Edit } from './edit.ts'
 import type { ConsumerGroup } from './group.ts'
-import { isClassic, LEAVE_EPOCH, type Member, newMember, STATIC_LEAVE_EPOCH, type Subscription } from './member.ts'
+import { isClassic, type Member, newMember, type Subscription } from './member.ts'
 import type { Membership } from './membership.ts'
-import { areSame, fromList, has, NO_PARTITIONS, type Partitions, since, some, toList } from './partitions.ts'
 import { distinct } from './records.ts'
 import { isValidRegex, type Regexes } from './regexes.ts'
 import { validateHeartbeat } from './validation.ts'
@@ -48,13 +49,13 @@ export class ConsumerHeartbeats {
     const { request, apiVersion, token } = event
     const invalid = validateHeartbeat(request, apiVersion, options.settings.consumerGroup(request.groupId))
     if (invalid !== null) {
-      turn.respond(token, failure(invalid.code, invalid.message))
+      turn.respond(token, rejection(invalid))
       return
     }
     const response = request.memberEpoch < 0 ? this.#leave(request) : this.#heartbeat(event)
     // An error too may rest on a change that is not durable yet.
     writes.whenCommitted(request.groupId, (error) =>
-      turn.respond(token, error === ErrorCode.None ? response : appendFailure(error)),
+      turn.respond(token, error === ErrorCode.None ? response : rejection(writeRejection(error))),
     )
   }
 
@@ -63,8 +64,7 @@ export class ConsumerHeartbeats {
     const { request, caller } = event
     const { groupId, memberEpoch } = request
     const known = memberEpoch === 0 ? groups.admit(groupId) : groups.find(groupId)
-    if (known === undefined && memberEpoch === 0)
-      return failure(ErrorCode.CoordinatorNotAvailable, 'The coordinator has no memory for another group.')
+    if (known === undefined && memberEpoch === 0) return rejection(NO_MEMORY)
     const heldBytes = known?.home.memory.heldBytes ?? 0
     const change = new Change()
     const fail = (response: Response) => {
@@ -99,7 +99,7 @@ export class ConsumerHeartbeats {
     if (member !== undefined && groups.find(groupId) === group) membership.renewSession(group, member)
     if (error !== ErrorCode.None) {
       groups.forgetIfBlank(group)
-      return appendFailure(error)
+      return rejection(writeRejection(error))
     }
     const { epoch, assigned } = member!.current
     // A client sends every field after it has missed a response.
@@ -120,7 +120,7 @@ export class ConsumerHeartbeats {
     const { groups, conversions, membership } = this.#parts
     const classic = groups.findClassic(groupId)
     if (memberEpoch !== 0 || classic === undefined || groups.foreignKindOf(groupId) !== undefined)
-      return groups.findConsumer(groupId) ?? notFound(groups, groupId)
+      return groups.findConsumer(groupId) ?? rejection(notFound(groups, groupId, 'consumer'))
     if (classic.state === 'Dead') return failure(ErrorCode.CoordinatorNotAvailable, 'The group is being deleted.')
     const group = conversions.upgrade(classic, change)
     if (typeof group === 'string')
@@ -139,7 +139,10 @@ export class ConsumerHeartbeats {
     const { group } = edit
     if (memberEpoch !== 0) {
       const member = findMember(group, id, instanceId)
-      return 'errorCode' in member ? member : validateEpoch(member, memberEpoch, owned)
+      if ('errorCode' in member) return member
+      return isEpochValid(member, memberEpoch, owned)
+        ? null
+        : failure(ErrorCode.FencedMemberEpoch, fencedMessage(member, memberEpoch))
     }
     const predecessor = instanceId === null ? undefined : group.staticMember(instanceId)
     if (predecessor === undefined) {
@@ -164,7 +167,7 @@ export class ConsumerHeartbeats {
   #leave({ groupId, memberId, memberEpoch, instanceId }: ConsumerGroupHeartbeatRequest): Response {
     const { groups, membership } = this.#parts
     const group = groups.findConsumer(groupId)
-    if (group === undefined) return notFound(groups, groupId)
+    if (group === undefined) return rejection(notFound(groups, groupId, 'consumer'))
     const member = findMember(group, memberId, instanceId)
     if ('errorCode' in member) return member
     let error: ErrorCode
@@ -180,7 +183,9 @@ export class ConsumerHeartbeats {
       })
       error = membership.commit(edit, heldBytes)
     }
-    return error === ErrorCode.None ? { ...failure(error, null), memberId, memberEpoch } : appendFailure(error)
+    return error === ErrorCode.None
+      ? { ...failure(error, null), memberId, memberEpoch }
+      : rejection(writeRejection(error))
   }
 }
 
@@ -194,18 +199,6 @@ export function findMember(group: ConsumerGroup, id: string, instanceId: string 
   return member.id === id
     ? member
     : failure(ErrorCode.FencedInstanceId, 'Another member has taken over this instance id.')
-}
-
-/** The previous epoch passes after a lost response, if the member owns nothing that it should have given up. */
-function validateEpoch({ current }: Member, epoch: number, owned: Partitions | null): Response | null {
-  if (epoch === current.epoch) return null
-  const ownsOnlyAssigned =
-    owned !== null && !some(owned, (topicId, partition) => !has(current.assigned, topicId, partition))
-  if (epoch < current.epoch && epoch === current.previousEpoch && ownsOnlyAssigned) return null
-  return failure(
-    ErrorCode.FencedMemberEpoch,
-    `The member has epoch ${epoch}, and the coordinator knows ${current.epoch}. It must abandon all its partitions and rejoin.`,
-  )
 }
 
 function subscriptionOf({ request, caller }: HeartbeatEvent, old: Subscription): Subscription {
@@ -223,17 +216,8 @@ function subscriptionOf({ request, caller }: HeartbeatEvent, old: Subscription):
   }
 }
 
-function notFound(groups: Groups, groupId: string): Response {
-  const exists = groups.find(groupId) !== undefined || groups.foreignKindOf(groupId) !== undefined
-  return failure(ErrorCode.GroupIdNotFound, exists ? 'The group is not a consumer group.' : 'The group does not exist.')
-}
-
-function appendFailure(error: number): Response {
-  const isTooLarge = error === ErrorCode.MessageTooLarge
-  return failure(
-    appendError(error),
-    isTooLarge ? "The group's records do not fit into one batch: raise message.max.bytes." : null,
-  )
+function rejection({ code, message }: Rejection): Response {
+  return failure(code, message)
 }
 
 function failure(errorCode: number, errorMessage: string | null): Response {

@@ -3,12 +3,13 @@
 // Kafka refuses to load a partition whose tombstones come in another order than `memberTombstones` and `groupTombstones` give them.
 import * as values from '../../../wire/generated/consumer-group-records.ts'
 import { Reader } from '../../../wire/reader.ts'
-import { Writer } from '../../../wire/writer.ts'
 import type { CoordinatorRecord } from '../../contract.ts'
 import { openBytes } from '../../record-bytes.ts'
-import type { ConsumerGroup, Epochs, ResolvedRegex } from './group.ts'
-import type { Assignment, Member } from './member.ts'
-import { fromList, type Partitions, partitionsOf, toList } from './partitions.ts'
+import type { Assignment } from '../modern/member.ts'
+import { fromList, type Partitions, partitionsOf, toList } from '../modern/partitions.ts'
+import { keyOf, type ModernRecord, openValue, type ReadRecord, recordOf, VERSION } from '../modern/records.ts'
+import type { ConsumerGroup, ResolvedRegex } from './group.ts'
+import type { Member } from './member.ts'
 
 const EPOCH = 3
 /** Kafka 4.0 stored the subscribed topics under this key. It is only ever deleted. */
@@ -18,17 +19,10 @@ const TARGET_EPOCH = 6
 const TARGET = 7
 const CURRENT = 8
 const REGEX = 16
-const VERSION = 0
 
-/** A null value is a tombstone. `name` is a member id or a regular expression. */
-export type ConsumerRecord = { readonly groupId: string; readonly name: string } & (
-  | { readonly part: 'epoch' | 'targetEpoch'; readonly value: Partial<Epochs> | null }
-  | { readonly part: 'subscription' | 'target' | 'current'; readonly value: Partial<Member> | null }
-  | { readonly part: 'regex'; readonly value: ResolvedRegex | null }
-)
+export type ConsumerRecord = ModernRecord<ConsumerGroup> | ReadRecord<'regex', ResolvedRegex>
 
 const reader = new Reader()
-const writer = new Writer()
 
 /** Returns undefined for a record of another kind. Throws a DecodeError for a corrupt one. */
 export function readConsumerRecord(key: Uint8Array, bytes: Uint8Array | null): ConsumerRecord | undefined {
@@ -37,10 +31,7 @@ export function readConsumerRecord(key: Uint8Array, bytes: Uint8Array | null): C
   if (type !== REGEX && (type < EPOCH || type > CURRENT || type === OLD_METADATA)) return undefined
   const groupId = reader.readString(false)
   const named = { groupId, name: type === EPOCH || type === TARGET_EPOCH ? '' : reader.readString(false) }
-  if (bytes !== null) {
-    openBytes(reader, bytes)
-    if (reader.readInt16() !== VERSION) reader.fail('unknown record')
-  }
+  if (bytes !== null) openValue(reader, bytes)
   switch (type) {
     case EPOCH:
       return { ...named, part: 'epoch', value: bytes && values.readConsumerGroupMetadataValue(reader, VERSION) }
@@ -165,22 +156,4 @@ export function groupTombstones({ id, members, resolved }: ConsumerGroup): Coord
       keyOf(EPOCH, id),
     ],
   ].map((key) => ({ key, value: null }))
-}
-
-function keyOf(type: number, ...names: readonly string[]): Uint8Array {
-  writer.rewind()
-  writer.writeInt16(type)
-  for (const name of names) writer.writeString(name, false)
-  return writer.written().slice()
-}
-
-function recordOf<Value>(
-  key: Uint8Array,
-  write: (writer: Writer, version: number, value: Value) => void,
-  value: Value,
-): CoordinatorRecord {
-  writer.rewind()
-  writer.writeInt16(VERSION)
-  write(writer, VERSION, value)
-  return { key, value: writer.written().slice() }
 }

@@ -3,6 +3,7 @@
 // An expression matches only the topics that its last subscriber to send a heartbeat may describe. It is resolved again when a topic is
 // created or deleted, and after `group.consumer.regex.refresh.interval.ms`, which is when changed ACLs take effect.
 import { type LinearPattern, linearPattern } from '../../../lib/linear-pattern.ts'
+import { isSameValue } from '../../../lib/same-value.ts'
 import type { Caller } from '../../../model/caller.ts'
 import { ErrorCode } from '../../../model/error-codes.ts'
 import { Timer, type Turn } from '../../turn.ts'
@@ -11,7 +12,7 @@ import type { Groups } from '../groups.ts'
 import { type Cause, rebalanceMember } from '../history.ts'
 import type { ConsumerGroup } from './group.ts'
 import type { Member } from './member.ts'
-import { isSameValue, type Membership } from './membership.ts'
+import type { Membership } from './membership.ts'
 
 /** Clients join all their patterns into one. */
 const REGEX_CHARACTERS_MAX = 4000

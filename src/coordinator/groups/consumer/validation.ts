@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { ConsumerGroupHeartbeatRequest } from '../../../wire/generated/68-consumer-group-heartbeat.ts'
 import type { ConsumerGroupSettings } from '../contract.ts'
-import { STATIC_LEAVE_EPOCH } from './member.ts'
+import { STATIC_LEAVE_EPOCH } from '../modern/member.ts'
 
 /** From this version on, the client makes its member id (KIP-1082). */
 const OWN_MEMBER_ID_FROM = 1

@@ -1,8 +1,9 @@
-// Follows the partitions of a consumer group through a rebalance, for the group's history.
+// Follows the partitions of a group through a rebalance, for the group's history.
 import { rebalanceMember } from '../history.ts'
-import type { Edit } from './edit.ts'
-import type { Member } from './member.ts'
-import { each, has, NO_PARTITIONS, type Partitions, union } from './partitions.ts'
+import type { ModernEdit } from './edit.ts'
+import type { ModernGroup } from './group.ts'
+import type { ModernMember } from './member.ts'
+import { each, filter, has, NO_PARTITIONS, type Partitions, union } from './partitions.ts'
 
 export class Progress {
   /** When each partition without an owner was given up, and by whom. */
@@ -10,12 +11,12 @@ export class Progress {
   #hasRevocation = false
 
   /** The slowest member is the last to give up a partition, or without any such member the last to take one. */
-  onEdit({ group, before, successors }: Edit, nowMs: number): void {
+  onEdit({ group, before, successors }: ModernEdit, nowMs: number): void {
     const open = group.home.history.open
     if (open === null) return
     const changes = Array.from(before, ([id, old]) => ({ id, old, member: group.members.get(id) }))
     for (const { id, old, member } of changes) {
-      for (const [topicId, partition] of each(heldBy(old))) {
+      for (const [topicId, partition] of each(heldBy(group, old))) {
         const owner = group.ownerOf(topicId, partition)
         if (owner !== undefined && (owner === id || successors.has(owner))) continue
         this.#released.set(`${topicId} ${partition}`, { byId: id, atMs: nowMs })
@@ -25,8 +26,8 @@ export class Progress {
       }
     }
     for (const { id, old, member } of changes.filter(({ id }) => !successors.has(id))) {
-      const held = heldBy(old)
-      for (const [topicId, partition] of each(member?.current.assigned ?? NO_PARTITIONS)) {
+      const held = heldBy(group, old)
+      for (const [topicId, partition] of each(heldBy(group, member))) {
         if (has(held, topicId, partition)) continue
         const released = this.#released.get(`${topicId} ${partition}`)
         this.#released.delete(`${topicId} ${partition}`)
@@ -38,6 +39,8 @@ export class Progress {
   }
 }
 
-function heldBy(member: Member | undefined): Partitions {
-  return member === undefined ? NO_PARTITIONS : union(member.current.assigned, member.current.revoking)
+/** Standby tasks are left out, since nothing waits for them. */
+function heldBy(group: ModernGroup, member: ModernMember | undefined): Partitions {
+  if (member === undefined) return NO_PARTITIONS
+  return filter(union(member.current.assigned, member.current.revoking), (key) => group.claimOf(member, key) === key)
 }

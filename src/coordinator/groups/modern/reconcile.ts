@@ -3,14 +3,14 @@
 // A member first gives up what is no longer its own, and keeps its epoch meanwhile. Then it gets the target's epoch, with every partition
 // of its target that nobody else holds.
 import type { Uuid } from '../../../model/uuid.ts'
-import type { ConsumerGroup } from './group.ts'
-import { type Assignment, type Member, MemberState } from './member.ts'
+import type { ModernGroup } from './group.ts'
+import { type Assignment, MemberState, type ModernMember } from './member.ts'
 import { areSame, filter, has, NO_PARTITIONS, type Partitions, since, some, union } from './partitions.ts'
 
 /** `owned` is what the member says it has. Null confirms no revocation. Returns the member's own assignment if nothing changes. */
 export function reconcile(
-  group: ConsumerGroup,
-  member: Member,
+  group: ModernGroup,
+  member: ModernMember,
   isSubscribed: (topicId: Uuid) => boolean,
   owned: Partitions | null,
 ): Assignment {
@@ -25,11 +25,12 @@ export function reconcile(
 }
 
 function nextOf(
-  group: ConsumerGroup,
-  { id, target, current }: Member,
+  group: ModernGroup,
+  member: ModernMember,
   isSubscribed: (topicId: Uuid) => boolean,
   owned: Partitions | null,
 ): Assignment {
+  const { target, current } = member
   const stillOwns = (partitions: Partitions) =>
     some(partitions, (topicId, partition) => owned === null || has(owned, topicId, partition))
   if (stillOwns(current.revoking)) {
@@ -46,7 +47,7 @@ function nextOf(
   const revoking = filter(current.assigned, (topicId, partition) => !has(wanted, topicId, partition))
   if (stillOwns(revoking)) return { ...current, state: MemberState.Unrevoked, assigned, revoking }
   const missing = filter(wanted, (topicId, partition) => !has(assigned, topicId, partition))
-  const free = filter(missing, (topicId, partition) => (group.ownerOf(topicId, partition) ?? id) === id)
+  const free = filter(missing, (topicId, partition) => group.isFreeFor(member, topicId, partition))
   const { targetEpoch } = group.epochs
   const state = areSame(free, missing) ? MemberState.Stable : MemberState.Unreleased
   return {

@@ -1,7 +1,7 @@
 // Sets of partitions, which never change once they are made.
 import type { Uuid } from '../../../model/uuid.ts'
 
-/** Partitions by topic id. For a member's own partitions the value is the epoch since which it has held each (KIP-1251), and else 0. */
+/** Partitions by topic id, or the tasks of a streams group by role and subtopology. For a member's own partitions the value is the epoch since which it has held each (KIP-1251), and else 0. */
 export type Partitions = ReadonlyMap<Uuid, ReadonlyMap<number, number>>
 export type Partition = readonly [topicId: Uuid, partition: number, sinceEpoch: number]
 

@@ -1,0 +1,43 @@
+// StreamsGroupDescribe (key 89), version 0: streams groups, their topologies and their members (KIP-1071). Runs on the connection's
+// shard, which calls each group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
+import { STREAMS_FEATURE } from '../controller/features.ts'
+import { undescribedStreams } from '../coordinator/groups/streams/descriptions.ts'
+import { topicsOf } from '../coordinator/groups/streams/topology.ts'
+import { Operation, ResourceType } from '../model/acl.ts'
+import { ErrorCode } from '../model/error-codes.ts'
+import {
+  type DescribedStreamsGroup,
+  type StreamsGroupDescribeRequest,
+  streamsGroupDescribeCodec,
+} from '../wire/generated/89-streams-group-describe.ts'
+import { authorizedOperations } from './authorized-operations.ts'
+import { callForEach } from './coordinator-calls.ts'
+import { defineShardApi, type ShardContext } from './define-api.ts'
+import { callGroupCoordinator, HIDDEN_TOPICS, validateFeature } from './group-calls.ts'
+import { isTopicAllowed } from './permissions.ts'
+
+export const streamsGroupDescribe = defineShardApi(streamsGroupDescribeCodec, async (request, context) => ({
+  groups: await callForEach([...new Set(request.groupIds)], (groupId) => describe(groupId, request, context)),
+}))
+
+async function describe(
+  groupId: string,
+  request: StreamsGroupDescribeRequest,
+  context: ShardContext,
+): Promise<DescribedStreamsGroup> {
+  const disabled = validateFeature(context, STREAMS_FEATURE)
+  if (disabled !== null) return undescribedStreams(groupId, disabled.code, disabled.message)
+  const ofOne = { ...request, groupIds: [groupId] }
+  const { response, error } = await callGroupCoordinator(
+    context,
+    Operation.Describe,
+    streamsGroupDescribeCodec,
+    groupId,
+    ofOne,
+  )
+  const group = response?.groups[0] ?? undescribedStreams(groupId, error!, null)
+  if (topicsOf(group.topology?.subtopologies ?? []).some((name) => !isTopicAllowed(context, Operation.Describe, name)))
+    return undescribedStreams(groupId, ErrorCode.TopicAuthorizationFailed, HIDDEN_TOPICS)
+  if (!request.includeAuthorizedOperations || group.errorCode !== ErrorCode.None) return group
+  return { ...group, authorizedOperations: authorizedOperations(context, ResourceType.Group, groupId) }
+}

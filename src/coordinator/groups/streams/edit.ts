@@ -1,0 +1,60 @@
+// The steps by which a streams group changes, beyond those in modern/edit.ts.
+import type { Topology } from '../../../wire/generated/88-streams-group-heartbeat.ts'
+import type { Change } from '../change.ts'
+import type { GroupMachineOptions } from '../contract.ts'
+import { ModernEdit } from '../modern/edit.ts'
+import { isReconciled } from '../modern/member.ts'
+import type { Partitions } from '../modern/partitions.ts'
+import { reconcile } from '../modern/reconcile.ts'
+import { assignTasks } from './assignor.ts'
+import type { Member, StreamsGroup } from './group.ts'
+import * as records from './records.ts'
+
+export class StreamsEdit extends ModernEdit<StreamsGroup> {
+  readonly #standbyReplicas: number
+
+  constructor(group: StreamsGroup, { topics, settings }: GroupMachineOptions, change: Change) {
+    super(group, records, topics, change)
+    this.#standbyReplicas = settings.streamsGroup(group.id).standbyReplicas
+  }
+
+  /** The first member brings the topology. */
+  initialize(topology: Topology): void {
+    const { group, change } = this
+    group.setTopology(topology)
+    change.onUndo(() => group.setTopology(null))
+    change.write(records.topologyRecord(group.id, topology))
+  }
+
+  /** Takes a member towards its target. `owned` is what it says it has, or null. */
+  reconcile(id: string, owned: Partitions | null): void {
+    const member = this.member(id)
+    if (!isReconciled(member, this.group.epochs.targetEpoch))
+      this.assign(
+        id,
+        reconcile(this.group, member, () => true, owned),
+      )
+  }
+
+  protected override basisOf(metadataHash: string): Partial<StreamsGroup['epochs']> {
+    const { group } = this
+    const isReady = group.topology !== null && group.sized(this.topics, metadataHash).problem === null
+    return {
+      metadataHash,
+      validatedTopologyEpoch: isReady ? group.topology.epoch : -1,
+      lastAssignmentConfigs: [{ key: 'num.standby.replicas', value: `${this.#standbyReplicas}` }],
+    }
+  }
+
+  protected targetsOf(members: readonly Member[]): readonly Partitions[] {
+    const { group } = this
+    const { taskCounts } = group.sized(this.topics, group.epochs.metadataHash)
+    const subtopologies = group.topology!.subtopologies.map(({ subtopologyId: id, stateChangelogTopics }) => ({
+      id,
+      taskCount: taskCounts.get(id) ?? 0,
+      isStateful: stateChangelogTopics.length > 0,
+    }))
+    const assigned = members.map(({ subscription, target }) => ({ processId: subscription.processId, target }))
+    return assignTasks(assigned, subtopologies, this.#standbyReplicas)
+  }
+}

@@ -1,0 +1,31 @@
+// The membership of streams groups: what causes a new epoch.
+import { isSameValue } from '../../../lib/same-value.ts'
+import { Change } from '../change.ts'
+import type { StreamsGroupSettings } from '../contract.ts'
+import { rebalanceMember } from '../history.ts'
+import { ModernMembership } from '../modern/membership.ts'
+import { StreamsEdit } from './edit.ts'
+import type { StreamsGroup, Subscription } from './group.ts'
+
+export class StreamsMembership extends ModernMembership<StreamsGroup, StreamsEdit> {
+  edit(group: StreamsGroup, change = new Change()): StreamsEdit {
+    return new StreamsEdit(group, this.options, change)
+  }
+
+  /** Adds the member if it is new. Whatever a member changes about itself causes an epoch. */
+  subscribe(edit: StreamsEdit, id: string, subscription: Subscription): void {
+    const old = edit.group.members.get(id)?.subscription
+    if (old !== undefined && isSameValue(old, subscription)) return
+    edit.subscribe(id, subscription)
+    const member = rebalanceMember(id, subscription)
+    edit.causes.push(
+      old === undefined
+        ? { kind: 'join', member, reason: 'it has joined' }
+        : { kind: 'subscription', member, reason: 'its process, endpoint, tags or timeout have changed' },
+    )
+  }
+
+  protected settingsOf({ id }: StreamsGroup): StreamsGroupSettings {
+    return this.options.settings.streamsGroup(id)
+  }
+}

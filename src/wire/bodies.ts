@@ -1,0 +1,26 @@
+// Encodes a request and decodes its response where no connection is involved.
+import type { Codec } from './codec.ts'
+import { Reader } from './reader.ts'
+import { Writer } from './writer.ts'
+
+/** The limit on the decoded size of a response. */
+const RESPONSE_BYTES_MAX = 32 << 20
+
+/** Both use the API's latest version. */
+export function requestBody<Request>(
+  codec: Pick<Codec<Request, unknown>, 'key' | 'maxVersion' | 'writeRequest'>,
+  request: Request,
+) {
+  const writer = new Writer()
+  codec.writeRequest(writer, codec.maxVersion, request)
+  return { apiKey: codec.key, apiVersion: codec.maxVersion, body: writer.written().slice() }
+}
+
+export function responseOf<Response>(
+  codec: Pick<Codec<never, Response>, 'readResponse' | 'maxVersion'>,
+  body: Uint8Array,
+): Response {
+  const reader = new Reader()
+  reader.reset(body, new DataView(body.buffer, body.byteOffset, body.length), 0, body.length, RESPONSE_BYTES_MAX)
+  return codec.readResponse(reader, codec.maxVersion)
+}
