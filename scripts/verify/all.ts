@@ -23,6 +23,7 @@ const TIMED = [
   'hostile',
   'install',
   'partitions',
+  'quotas',
   'recovery-time',
   'replication',
   'secure-hostile',
