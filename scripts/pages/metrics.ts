@@ -13,6 +13,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Requests and traffic', /^millrace_(request|connections|received|sent|sendfile|appended|fetched|cold)/],
   ['Partitions and replication', /^millrace_(topics|partition|moving|under|offline|replica|throttled)/],
   ['Consumer groups and transactions', /^millrace_(group|open_transaction|transaction)/],
+  ['From clients', /^millrace_client_metric/],
   [
     'Journal and disks',
     /^millrace_(journal|drained|direct|uncached|stream|carried|checkpoint|disk|log_dir|scrub|damaged|repaired)/,
@@ -45,6 +46,17 @@ function stagedFamilies(): Promise<Family[]> {
         { ...committed, endOffset: { unknown: 'offline' } },
       ],
       leftOut: 0,
+    }),
+    clientMetrics: async () => ({
+      series: [false, true].map((isDelta) => ({
+        name: 'a',
+        attributes: '',
+        clientId: '',
+        instanceId: '',
+        value: 1,
+        isDelta,
+      })),
+      dropped: 0,
     }),
     partitionOffsets: async () => ({
       offsets: [{ ...at, durableOffset: 1, highWatermark: 1, logEndOffset: 1 }],

@@ -12,6 +12,8 @@ import { DIFFERENCES } from './permissions/differences.ts'
 import { keyOf, Side } from './permissions/side.ts'
 
 const SMALL = /^(Produce|Fetch|Metadata|CreateTopics|OffsetCommit|Vote)$/
+/** These need no right, and Kafka serves them only with a plugin. */
+const WITHOUT_CASE = /Telemetry/
 const ERROR_NAMES = new Map(Object.entries(ErrorCode).map(([name, code]) => [code as number, name]))
 
 const options = { api: { type: 'string' }, show: { type: 'boolean' } } as const
@@ -19,7 +21,10 @@ const options = { api: { type: 'string' }, show: { type: 'boolean' } } as const
 await verify('permissions', options, async (flags, { directory, check, say }) => {
   const every = trialsOf(CASES)
   const untried = TABLES.flatMap(({ kind, all }) =>
-    [...all.values()].filter(({ key }) => !every.some((trial) => trial.listener === kind && keyOf(trial) === key)),
+    [...all.values()].filter(
+      ({ key, name }) =>
+        !WITHOUT_CASE.test(name) && !every.some((trial) => trial.listener === kind && keyOf(trial) === key),
+    ),
   )
   check(untried.length === 0, `every API has a case ${untried.map(({ name }) => `; not ${name}`).join('')}`.trim())
 

@@ -1,12 +1,11 @@
-// DescribeConfigs (key 32), versions 1-4: the configs of topics, of groups and of this broker, with the source of each value. Runs
-// on the control thread.
-//
-// Client metrics subscriptions may be requested, but have no configs.
+// DescribeConfigs (key 32), versions 1-4: the configs of topics, groups, client metrics subscriptions and this broker, with the source of
+// each value. Runs on the control thread.
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
 import { withoutListener } from '../config/given.ts'
 import { GROUP_CONFIGS, groupConfigOf } from '../config/group-configs.ts'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
+import { SUBSCRIPTION_CONFIGS } from '../config/metric-subscriptions.ts'
 import { replicationRates } from '../config/replication-rates.ts'
 import { canonicalText, type KeyFacts, type ValueType } from '../config/values.ts'
 import type { ApiError } from '../controller/commands.ts'
@@ -78,11 +77,9 @@ function describe(
     case RESOURCE_BROKER:
       return describeBroker(resourceName, context, brokerConfigs)
     case RESOURCE_CLIENT_METRICS:
-      return noConfigs('Client metrics subscription', resourceName)
+      return resourceName === '' ? unnamed('Client metrics subscription') : describeSubscription(resourceName, context)
     case RESOURCE_GROUP:
-      return resourceName === ''
-        ? noConfigs('Group', resourceName)
-        : describeGroup(resourceName, context, brokerConfigs)
+      return resourceName === '' ? unnamed('Group') : describeGroup(resourceName, context, brokerConfigs)
     default:
       return { code: ErrorCode.InvalidRequest, message: `Unsupported resource type: ${resourceType}` }
   }
@@ -112,6 +109,25 @@ function describeTopic(
   }))
 }
 
+function describeSubscription(subscription: string, { image }: ControlContext): DescribeConfigsResourceResult[] {
+  const stored = image.configs.of(RESOURCE_CLIENT_METRICS, subscription)
+  return Object.entries(SUBSCRIPTION_CONFIGS).map(([name, { type, default: fallback, documentation }]) => {
+    const value = stored?.get(name) ?? fallback
+    const source = stored?.has(name) ? ConfigSource.subscription : ConfigSource.default
+    return {
+      ...{
+        name,
+        value,
+        readOnly: false,
+        configSource: source,
+        isSensitive: false,
+        synonyms: [{ name, value, source }],
+      },
+      ...{ configType: typeNumbers[type], documentation },
+    }
+  })
+}
+
 function describeGroup(
   groupId: string,
   context: ControlContext,
@@ -132,8 +148,8 @@ function describeGroup(
   })
 }
 
-function noConfigs(kind: string, name: string): DescribeConfigsResourceResult[] | ApiError {
-  return name === '' ? { code: ErrorCode.InvalidRequest, message: `${kind} name must not be empty` } : []
+function unnamed(kind: string): ApiError {
+  return { code: ErrorCode.InvalidRequest, message: `${kind} name must not be empty` }
 }
 
 /**

@@ -1,7 +1,7 @@
 // ListConfigResources (key 74), versions 0-1: the resources that have configs. Runs on the connection's shard, from its
 // image.
 //
-// A group is listed if it has configs of its own. Broker loggers and client metrics subscriptions may be requested, but have none.
+// A group or a subscription is listed if it has configs of its own. Broker loggers may be requested, but have none.
 //
 //   v0  client metrics subscriptions only       v1  any resource type; none means all
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
@@ -32,15 +32,15 @@ export const listConfigResources = defineShardApi(
     const isRequested = (type: number) => requested.length === 0 || requested.includes(type)
     const brokers = isRequested(RESOURCE_BROKER) ? [...image.brokers.all()].filter(({ fenced }) => !fenced) : []
     const topics = isRequested(RESOURCE_TOPIC) ? [...image.topics.all()] : []
-    const groups = isRequested(RESOURCE_GROUP)
-      ? [...image.configs.all()].filter(({ type }) => type === RESOURCE_GROUP)
-      : []
+    const named = [...image.configs.all()].filter(
+      ({ type }) => (type === RESOURCE_GROUP || type === RESOURCE_CLIENT_METRICS) && isRequested(type),
+    )
     return {
       errorCode: ErrorCode.None,
       configResources: [
         ...brokers.map(({ id }) => ({ resourceName: `${id}`, resourceType: RESOURCE_BROKER })),
         ...topics.map(({ name }) => ({ resourceName: name, resourceType: RESOURCE_TOPIC })),
-        ...groups.map(({ name }) => ({ resourceName: name, resourceType: RESOURCE_GROUP })),
+        ...named.map(({ name, type }) => ({ resourceName: name, resourceType: type })),
       ],
     }
   },

@@ -1,8 +1,8 @@
 // The common part of AlterConfigs and IncrementalAlterConfigs. It validates the resources and their changes, and
-// submits one controller command for all topics, one for all brokers and one for all groups.
+// submits one controller command for each type of resource.
 //
 // The only dynamic broker configs are the defaults of topic configs (controller/configs/alter-broker-configs.ts), and the stores of
-// one broker's listeners. A broker reads all others at startup. Client metrics subscriptions have no configs.
+// one broker's listeners. A broker reads all others at startup.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
 import { FIXED_SECURITY, isFixedSecuritySetting, listenerOfStoreSetting } from '../config/security/stored-stores.ts'
@@ -76,6 +76,9 @@ export async function alterConfigs(
   await submit(RESOURCE_BROKER, (brokers) => context.submit('alter-broker-configs', { brokers, ...how }))
   await submit(RESOURCE_GROUP, (groups) =>
     context.submit('alter-group-configs', { groups, settings: groupSettingsOf(context), ...how }),
+  )
+  await submit(RESOURCE_CLIENT_METRICS, (subscriptions) =>
+    context.submit('alter-subscriptions', { subscriptions, ...how }),
   )
   return Array.from(byKey, ([key, { resourceType, resourceName }]) => {
     return { ...errorFields(errors.get(key)!), resourceType, resourceName }
@@ -188,8 +191,7 @@ function validateResource(
     case RESOURCE_BROKER:
       return validateBrokerId(resourceName, context) ?? validateDynamic(given)
     case RESOURCE_CLIENT_METRICS:
-      if (resourceName === '') return invalid("Subscription name can't be empty")
-      return given.length === 0 ? null : invalid(`Unknown client metrics configuration: ${namesOf(given)}`)
+      return resourceName === '' ? invalid("Subscription name can't be empty") : null
     case RESOURCE_GROUP:
       return resourceName === '' ? invalid('Default group resources are not allowed.') : null
     default:

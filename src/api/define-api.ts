@@ -22,6 +22,7 @@ import type { Login } from '../sasl/server/login.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { TokenSecrets } from '../security/delegation-tokens.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
+import type { ClientTelemetry, Peer } from '../telemetry/client-telemetry.ts'
 import type { Codec, Unthrottled } from '../wire/codec.ts'
 import type { LossForecast } from '../wire/generated/69-consumer-group-describe.ts'
 import type { Api } from '../wire/generated/apis.ts'
@@ -76,6 +77,9 @@ export interface ShardContext extends RequestContext {
   createInternalTopic(name: string): Promise<void>
   /** Resolves to the forecast for each committed offset, in order. Never rejects. */
   lagsAt(positions: readonly (LossForecast & { group: string })[]): Promise<readonly { secondsToLoss: number }[]>
+  readonly telemetry: Pick<ClientTelemetry, 'subscription' | 'push'>
+  /** Returns what a telemetry subscription can select the connection by. */
+  peer(): Peer
   /** Has the control thread serve a request as if the caller had sent it. Resolves to null if it cannot. */
   sendAsCaller<Request, Response>(codec: Codec<Request, Response>, request: Request): Promise<Response | null>
   readonly groups: CoordinatorCalls

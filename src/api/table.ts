@@ -54,6 +54,8 @@ import { allocateProducerIds } from './67-allocate-producer-ids.ts'
 import { consumerGroupHeartbeat } from './68-consumer-group-heartbeat.ts'
 import { consumerGroupDescribe } from './69-consumer-group-describe.ts'
 import { controllerRegistration } from './70-controller-registration.ts'
+import { getTelemetrySubscriptions } from './71-get-telemetry-subscriptions.ts'
+import { pushTelemetry } from './72-push-telemetry.ts'
 import { assignReplicasToDirs } from './73-assign-replicas-to-dirs.ts'
 import { listConfigResources } from './74-list-config-resources.ts'
 import { describeTopicPartitions } from './75-describe-topic-partitions.ts'
@@ -119,6 +121,8 @@ const coldOfBroker: readonly ColdApi[] = [
   consumerGroupDescribe,
   streamsGroupHeartbeat,
   streamsGroupDescribe,
+  getTelemetrySubscriptions,
+  pushTelemetry,
   electLeaders,
   alterPartitionReassignments,
   listPartitionReassignments,

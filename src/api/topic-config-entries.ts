@@ -5,7 +5,15 @@ import type { ResourceConfigs } from '../metadata/configs.ts'
 import type { BrokerConfig } from './broker-config.ts'
 
 /** Kafka's numbers for config sources. */
-export const ConfigSource = { topic: 1, broker: 2, brokersDefault: 3, server: 4, default: 5, group: 8 } as const
+export const ConfigSource = {
+  topic: 1,
+  broker: 2,
+  brokersDefault: 3,
+  server: 4,
+  default: 5,
+  subscription: 7,
+  group: 8,
+} as const
 
 export interface TopicConfigEntry {
   readonly definition: TopicConfig

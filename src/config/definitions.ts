@@ -220,6 +220,9 @@ const KAFKA_DEFINITIONS = {
   'group.initial.rebalance.delay.ms': {
     documentation: 'How long the first rebalance of an empty group waits for more members.',
   },
+  'telemetry.max.bytes': {
+    documentation: 'The maximum size of the metrics that a client pushes at once, also after decompression.',
+  },
   'group.max.size': { documentation: 'The maximum number of members in a classic group.' },
   'group.consumer.session.timeout.ms': {
     documentation: 'A member of a consumer group (KIP-848) is removed if it sends no heartbeat for this long.',

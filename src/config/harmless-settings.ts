@@ -150,7 +150,7 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: 'They allow unreleased versions. A feature level that millrace does not know prevents startup.',
   },
   {
-    names: ['kafka.metrics.*', 'metric.reporters', 'metrics.*', 'controller.performance.*', 'telemetry.max.bytes'],
+    names: ['kafka.metrics.*', 'metric.reporters', 'metrics.*', 'controller.performance.*'],
     reason: "They configure Kafka's metrics. millrace serves its own at `/metrics`.",
   },
 ]

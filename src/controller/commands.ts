@@ -164,6 +164,14 @@ export interface Commands {
     }
     result: readonly { readonly name: string; readonly error: ApiError | null }[]
   }
+  'alter-subscriptions': {
+    command: {
+      readonly subscriptions: readonly ConfigChanges[]
+      readonly isWhole: boolean
+      readonly validateOnly: boolean
+    }
+    result: readonly { readonly name: string; readonly error: ApiError | null }[]
+  }
   'alter-group-configs': {
     command: {
       readonly groups: readonly ConfigChanges[]

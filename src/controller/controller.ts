@@ -17,7 +17,7 @@ import { bootstrap } from './bootstrap.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import type { CommandOf, CommandType, ResultOf } from './commands.ts'
 import { alterBrokerConfigs } from './configs/alter-broker-configs.ts'
-import { alterGroupConfigs } from './configs/alter-group-configs.ts'
+import { alterGroupConfigs, alterSubscriptions } from './configs/alter-named-configs.ts'
 import { alterTopicConfigs } from './configs/alter-topic-configs.ts'
 import { createPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
@@ -69,6 +69,7 @@ const handlers: {
   'alter-topic-configs': alterTopicConfigs,
   'alter-broker-configs': alterBrokerConfigs,
   'alter-group-configs': alterGroupConfigs,
+  'alter-subscriptions': alterSubscriptions,
   'allocate-producer-ids': allocateProducerIds,
   'update-features': updateFeatures,
   'elect-leaders': electLeaders,

@@ -13,6 +13,7 @@ import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import type { Shard } from '../shard/shard.ts'
+import type { Peer } from '../telemetry/client-telemetry.ts'
 import { requestBody, responseOf } from '../wire/bodies.ts'
 import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
 import type { Reader } from '../wire/reader.ts'
@@ -100,6 +101,8 @@ export class ShardRequests implements ColdRequests {
         await this.#control.createTopics([name], caller)
       },
       lagsAt: (positions) => this.#shard.reports.lagsAt(positions),
+      telemetry: this.#shard.telemetry,
+      peer: () => peerOf(connection, caller),
       sendAsCaller: async (codec, request) => {
         const { body } = await this.#control.handleRequest({ ...requestBody(codec, request), caller })
         return body.length === 0 ? null : responseOf(codec, body)
@@ -108,5 +111,13 @@ export class ShardRequests implements ColdRequests {
       groups: this.#shard.coordinatorRequests.callsOf(OFFSETS_TOPIC, caller, apiVersion, call),
       transactions: this.#shard.coordinatorRequests.callsOf(TRANSACTIONS_TOPIC, caller, apiVersion, call),
     }
+  }
+}
+
+function peerOf({ clientSoftware, peer }: ColdRequest['connection'], { clientId, clientHost }: Caller): Peer {
+  const [name = '', version = ''] = clientSoftware.split(' ')
+  return {
+    ...{ client_id: clientId, client_software_name: name, client_software_version: version },
+    ...{ client_source_address: clientHost.slice(1), client_source_port: peer.slice(peer.lastIndexOf(':') + 1) },
   }
 }

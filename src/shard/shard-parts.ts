@@ -15,12 +15,14 @@ import { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { Pieces } from '../memory/pieces.ts'
 import { SliceTables } from '../memory/slices.ts'
 import { MetadataImage } from '../metadata/image.ts'
+import { randomUuid } from '../model/uuid.ts'
 import { Counters, TotalCounters } from '../observe/counters.ts'
 import { Histograms, TickClock } from '../observe/histograms.ts'
 import { SleepFlags } from '../ring/sleep.ts'
 import { BatchScan } from '../storage/batch-scan.ts'
 import type { Truncations } from '../storage/removal/truncations.ts'
 import { type PartitionRoute, Routes } from '../storage/routes.ts'
+import { ClientTelemetry } from '../telemetry/client-telemetry.ts'
 import { BY_NAME_VERSION } from '../upkeep/retention-holds.ts'
 import { nameTable, uuidTable } from '../wire/intern.ts'
 import { RecordBatchBuilder } from '../wire/record-batch-builder.ts'
@@ -92,6 +94,7 @@ export abstract class ShardParts {
   readonly metadataWaits: MetadataWaits
   readonly shownBrokers: ShownBrokers
   readonly reports: ShardReports
+  readonly telemetry: ClientTelemetry
 
   // The next three talk to other shards.
   readonly sleep: SleepFlags
@@ -294,6 +297,12 @@ export abstract class ShardParts {
       awaitMetadata: (isKnown) => this.metadataWaits.until(isKnown),
       coordinators: (topic, apiVersion) => this.coordinatorRequests.internalCalls(topic, apiVersion),
       writeMarkers: (request) => this.markers.writeAll(request),
+    })
+    this.telemetry = new ClientTelemetry({
+      image: this.image,
+      nowMs: () => clock.nowMs(),
+      newId: () => randomUuid((count) => options.env.random.bytes(count)),
+      bytesMax: settings['telemetry.max.bytes'],
     })
     this.reports = new ShardReports({
       ...common,

@@ -35,7 +35,7 @@ test('exactly the advertised versions are served', () => {
   const ofData = [0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26]
   const ofTools = [
     27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 55, 57, 60, 61, 64,
-    65, 66, 68, 69, 74, 75, 80, 81, 88, 89,
+    65, 66, 68, 69, 71, 72, 74, 75, 80, 81, 88, 89,
   ]
   expect(brokerApis.advertised.map(({ key }) => key)).toEqual([...ofData, ...ofTools])
 })

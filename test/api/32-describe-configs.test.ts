@@ -121,7 +121,7 @@ test('a topic config that is stored as typed is returned in canonical form', asy
   expect(config('cleanup.policy').value).toBe('compact,delete')
 })
 
-test('client metrics subscriptions have no configs, but need a name, as groups do', async () => {
+test('client metrics subscriptions have defaults, and need a name, as groups do', async () => {
   const context = await controlContext({ image, brokerConfigs })
   const resources = [
     { resourceType: 16, resourceName: 'some' },
@@ -129,8 +129,8 @@ test('client metrics subscriptions have no configs, but need a name, as groups d
     { resourceType: 32, resourceName: '' },
   ]
   const { results } = await call(4, send(resources), context)
-  expect(results.map(({ errorCode, configs }) => [errorCode, configs])).toEqual([
-    [0, []],
+  expect(results.map(({ errorCode, configs }) => [errorCode, configs.map(({ value }) => value)])).toEqual([
+    [0, ['', '300000', '']],
     [ErrorCode.InvalidRequest, []],
     [ErrorCode.InvalidRequest, []],
   ])

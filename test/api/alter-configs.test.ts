@@ -82,7 +82,7 @@ test.each([
   ['another broker', BROKER, '2', [], rejected, 'Unexpected broker id, expected 1, but received 2'],
   ['no broker', BROKER, 'one', [], rejected, 'Node id must be an integer, but it is: one'],
   ['a logger', BROKER_LOGGER, '1', [change('root', 'DEBUG')], rejected, 'Unknown resource type 8'],
-  ['client metrics', CLIENT_METRICS, 'm', [change('metrics', '*')], rejected, /^Unknown client metrics configuration/],
+  ['client metrics', CLIENT_METRICS, 'm', [change('metric', '*')], rejected, /^Unknown client metrics configuration/],
   ['nameless client metrics', CLIENT_METRICS, '', [], rejected, "Subscription name can't be empty"],
   ['a group', GROUP, 'g', [change('a', '1')], ErrorCode.InvalidConfig, 'Unknown group config name: a'],
   ['a nameless group', GROUP, '', [], rejected, 'Default group resources are not allowed.'],

@@ -257,8 +257,15 @@ describe('an authorizer that denies everything', () => {
   test('is consulted by every API except those that are open to all or that filter a list or go by ownership', () => {
     const others = [...brokerApis.cold.values()].filter(({ key }) => cases[key] === undefined)
     expect(others.map(({ name }) => name).sort()).toEqual([
-      ...['ApiVersions', 'DescribeDelegationToken', 'ExpireDelegationToken', 'ListGroups', 'ListTransactions'],
-      ...['RenewDelegationToken', 'SaslAuthenticate', 'SaslHandshake'],
+      ...['ApiVersions', 'DescribeDelegationToken', 'ExpireDelegationToken', 'GetTelemetrySubscriptions'],
+      ...[
+        'ListGroups',
+        'ListTransactions',
+        'PushTelemetry',
+        'RenewDelegationToken',
+        'SaslAuthenticate',
+        'SaslHandshake',
+      ],
     ])
   })
 

@@ -37,11 +37,17 @@ export function shardWith(reports: Partial<Shard>): Shard {
     state: () => Promise.resolve(STATE),
     groupLags: () => Promise.resolve(NO_LAGS),
     partitionOffsets: () => Promise.resolve(NO_OFFSETS),
+    clientMetrics: () => Promise.resolve({ series: [], dropped: 0 }),
     ...reports,
   }
 }
 
-export const late: Shard = { state: () => never, groupLags: () => never, partitionOffsets: () => never }
+export const late: Shard = {
+  state: () => never,
+  groupLags: () => never,
+  partitionOffsets: () => never,
+  clientMetrics: () => never,
+}
 
 export function stage(options: Partial<BrokerMetricsOptions> = {}) {
   const counters = new Counters(createCountersMemory(1), 0)

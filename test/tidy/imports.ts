@@ -8,7 +8,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['native', 'ring', 'wire', 'compression', 'memory', 'observe'],
   ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
-  ['metadata', 'raft', 'controller', 'coordinator', 'security', 'quota'],
+  ['metadata', 'raft', 'controller', 'coordinator', 'security', 'quota', 'telemetry'],
   ['storage'],
   ['api'],
   ['upkeep'],

@@ -19,12 +19,13 @@ import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../sh
 import type { ShardState } from '../../shard/reports/shard-state.ts'
 import { apis } from '../../wire/generated/apis.ts'
 import type { ShardApi } from '../threads/thread-apis.ts'
+import { clientMetrics } from './client-metrics.ts'
 import { partitionMetrics } from './partition-metrics.ts'
 import type { QuorumMetrics } from './quorum-metrics.ts'
 
 /** `failure` is null while the directory is online. */
 type LogDirectory = { readonly path: string; readonly failure: Error | null }
-type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'partitionOffsets'>
+type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'clientMetrics' | 'partitionOffsets'>
 
 export interface BrokerMetricsOptions {
   readonly image: MetadataImage
@@ -143,11 +144,12 @@ export class BrokerMetrics {
 
   /** Returns every family, including those that have no samples now. */
   async families(): Promise<Family[]> {
-    const [standardProcessMetrics, states, lags, offsets] = await Promise.all([
+    const [standardProcessMetrics, states, lags, offsets, ofClients] = await Promise.all([
       processMetrics(),
       this.#collect((shard) => shard.state()),
       this.#collect((shard) => shard.groupLags()),
       this.#collect((shard) => shard.partitionOffsets()),
+      this.#collect((shard) => shard.clientMetrics()),
     ])
     const { image, minIsrOf } = this.#options
     const quorum = this.#options.quorum?.()
@@ -162,6 +164,7 @@ export class BrokerMetrics {
       ...(this.#options.security?.() ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...this.#groups(lags.filter((each) => each !== null)),
+      ...clientMetrics(ofClients.filter((each) => each !== null)),
       buildInfo(),
       ...standardProcessMetrics,
       ...legacyProcessMetrics(),

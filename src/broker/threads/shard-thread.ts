@@ -203,6 +203,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
 
       state: () => loop.state(),
       groupLags: () => shard.reports.groupLags(LIMITS.groupLagsMax),
+      clientMetrics: () => shard.telemetry.report(),
       partitionOffsets: () => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax),
       logSizes: () => shard.reports.logSizes(),
       activeProducers: (partitions) => activeProducers(shard.routes, partitions),

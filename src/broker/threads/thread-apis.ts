@@ -26,6 +26,7 @@ import type { ShardDirectories } from '../../storage/disk/shard-directory.ts'
 import type { MovedLog } from '../../storage/log-moves.ts'
 import type { RecoveryReport } from '../../storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../../storage/unknown-partition.ts'
+import type { ClientMetrics } from '../../telemetry/client-telemetry.ts'
 import type { NodeTls } from '../security/certificates.ts'
 
 /** The first message to a shard's thread. `ShardOptions` explains the members that both have. */
@@ -76,6 +77,7 @@ export interface ShardApi {
   /** A result also proves that the thread is not stuck. */
   state(): ShardState
   groupLags(): Promise<GroupLags>
+  clientMetrics(): ClientMetrics
   partitionOffsets(): AllPartitionOffsets
   /** For DescribeLogDirs. */
   logSizes(): readonly LogSize[]

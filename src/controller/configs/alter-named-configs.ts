@@ -1,33 +1,63 @@
-// Decides AlterConfigs and IncrementalAlterConfigs for groups. Pure.
+// Decides AlterConfigs and IncrementalAlterConfigs for resources that exist only by their configs: groups, and subscriptions to the
+// metrics of clients. Pure.
 import { validateGroupConfig, validateGroupConfigs } from '../../config/group-configs.ts'
-import { RESOURCE_GROUP } from '../../metadata/configs.ts'
+import { SUBSCRIPTION_CONFIGS, subscriptionOf } from '../../config/metric-subscriptions.ts'
+import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { MetadataRecord } from '../../wire/generated/metadata-records.ts'
+import type { ConfigRecord } from '../../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 
-export function alterGroupConfigs(
-  { image }: ControllerState,
-  { groups, settings, isWhole, validateOnly }: CommandOf<'alter-group-configs'>,
-): Outcome<ResultOf<'alter-group-configs'>> {
-  const records: MetadataRecord[] = []
-  const settingOf = (name: string) => settings[name]!
-  const alter = ({ name: groupId, changes }: ConfigChanges): ApiError | null => {
-    const before = image.configs.of(RESOURCE_GROUP, groupId) ?? new Map<string, string>()
-    const after = new Map(isWhole ? [] : before)
-    const error = changes.map((change) => applyChange(change, after, undefined)).find((each) => each !== null)
-    if (error !== undefined) return error
-    const changed = [...configRecords(RESOURCE_GROUP, groupId, before, after)]
-    if (changed.length === 0) return null
+type Result = Outcome<ResultOf<'alter-group-configs'>>
+
+interface Kind {
+  readonly type: number
+  readonly definitions: ReadonlyMap<string, { readonly type: string; readonly default: string }>
+  validate(after: ResourceConfigs, changed: readonly ConfigRecord[]): ApiError | null
+}
+
+export function alterGroupConfigs(state: ControllerState, command: CommandOf<'alter-group-configs'>): Result {
+  const settingOf = (name: string) => command.settings[name]!
+  const validate: Kind['validate'] = (after, changed) => {
     const problems = changed.map(({ name, value }) =>
       value === null ? null : validateGroupConfig(name, value, settingOf),
     )
     const message = problems.find((each) => each !== null) ?? validateGroupConfigs(after, settingOf)
-    if (message !== null) return { code: ErrorCode.InvalidConfig, message }
-    records.push(...changed)
-    return null
+    return message === null ? null : { code: ErrorCode.InvalidConfig, message }
   }
-  const result = groups.map((group) => ({ name: group.name, error: alter(group) }))
+  return alterAll(state, command.groups, command, { type: RESOURCE_GROUP, definitions: new Map(), validate })
+}
+
+export function alterSubscriptions(state: ControllerState, command: CommandOf<'alter-subscriptions'>): Result {
+  const validate: Kind['validate'] = (after) => {
+    const message = subscriptionOf(after)
+    if (typeof message !== 'string') return null
+    return { code: message.startsWith('Illegal') ? ErrorCode.InvalidConfig : ErrorCode.InvalidRequest, message }
+  }
+  const definitions = new Map(Object.entries(SUBSCRIPTION_CONFIGS))
+  return alterAll(state, command.subscriptions, command, { type: RESOURCE_CLIENT_METRICS, definitions, validate })
+}
+
+function alterAll(
+  { image }: ControllerState,
+  resources: readonly ConfigChanges[],
+  { isWhole, validateOnly }: { readonly isWhole: boolean; readonly validateOnly: boolean },
+  { type, definitions, validate }: Kind,
+): Result {
+  const records: ConfigRecord[] = []
+  const alter = ({ name, changes }: ConfigChanges): ApiError | null => {
+    const before = image.configs.of(type, name) ?? new Map<string, string>()
+    const after = new Map(isWhole ? [] : before)
+    const unapplied = changes
+      .map((change) => applyChange(change, after, definitions.get(change.name)))
+      .find((each) => each !== null)
+    if (unapplied !== undefined) return unapplied
+    const changed = [...configRecords(type, name, before, after)]
+    const error = changed.length === 0 ? null : validate(after, changed)
+    if (error === null) records.push(...changed)
+    return error
+  }
+  const result = resources.map((resource) => ({ name: resource.name, error: alter(resource) }))
   return { records: validateOnly ? [] : records, result }
 }
