@@ -81,7 +81,8 @@ test('millrace stays in the ISR of a Kafka leader, so every record is acknowledg
   const client = await clientOf(kafka)
   const { topics } = await client.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
   expect(topics[0]).toMatchObject({ errorCode: 0 })
-  await until(async () => (await stateOf(client))[0] === KAFKA)
+  // Kafka names itself as the leader a moment before it serves the partition.
+  await until(() => valuesIn(client, TOPIC, 0).then(Boolean, () => false))
   await write(client, 0)
   expect(await stateOf(client)).toEqual([KAFKA, [KAFKA, MILLRACE]])
   expect(await valuesIn(client, TOPIC, 0)).toEqual(valuesFrom(0))
@@ -93,7 +94,6 @@ test('a partition is reassigned from Kafka to millrace, and back', options, asyn
   const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA] }]
   const [there, here] = [await clientOf(kafka), await clientOf(millrace)]
   await there.request(createTopics, { topics: [{ ...wanted, assignments }], timeoutMs: 20_000, validateOnly: false })
-  // Kafka names itself as the leader a moment before it serves the partition.
   await until(() => valuesIn(there, topic, 0).then(Boolean, () => false))
   for (const value of ['a', 'b', 'c']) await produceRecords(there, topic, 0, [{ value }])
   expect(await reassign(there, topic, [MILLRACE])).toBe(0)
