@@ -190,10 +190,11 @@ test('a member gets the endpoints whenever its epoch of them is behind', () => {
   )
 })
 
-test('a shutdown reaches every member, and lasts until the group is empty', () => {
+test('a shutdown reaches every member even from a former one, and lasts until the group is empty', () => {
   const bench = benchWith()
   const [a, b] = [new Thread(bench, 'a'), new Thread(bench, 'b')]
-  a.beat({ memberEpoch: -1, shutdownApplication: true })
+  a.beat({ memberEpoch: -1 })
+  expect(a.beat({ memberEpoch: -1, shutdownApplication: true }).errorCode).toBe(ErrorCode.UnknownMemberId)
   b.beat()
   expect(b.statuses).toEqual([4])
   b.beat({ memberEpoch: -1 })

@@ -32,6 +32,7 @@ type Request = StreamsGroupHeartbeatRequest
 type Response = Unthrottled<StreamsGroupHeartbeatResponse>
 type HeartbeatEvent = RequestEvent<Request, StreamsGroupHeartbeatResponse>
 
+const SHOWN_CHARACTERS_MAX = 255
 const UNKNOWN_MEMBER: Rejection = { code: ErrorCode.UnknownMemberId, message: 'The group has no member with this id.' }
 
 export interface StreamsParts {
@@ -126,7 +127,7 @@ export class StreamsHeartbeats {
     if (problem === null && owned !== null && some(owned, isUnknown))
       return { code: ErrorCode.InvalidRequest, message: 'The member reports a task that the topology does not have.' }
     edit.reconcile(old.id, owned)
-    if (request.shutdownApplication) change.onAccept(() => (group.shutdownBy ??= old.id))
+    if (request.shutdownApplication) change.onAccept(() => (group.shutdownBy ??= old.id.slice(0, SHOWN_CHARACTERS_MAX)))
     return null
   }
 
@@ -179,9 +180,10 @@ export class StreamsHeartbeats {
     const { groups, membership } = this.#parts
     const group = groups.findStreams(groupId)
     if (group === undefined) return streamsFailure(notFound(groups, groupId, 'streams'))
+    // A thread that has failed may have lost its session too.
+    if (shutdownApplication) group.shutdownBy ??= memberId.slice(0, SHOWN_CHARACTERS_MAX)
     const member = group.members.get(memberId)
     if (member === undefined) return streamsFailure(UNKNOWN_MEMBER)
-    if (shutdownApplication) group.shutdownBy ??= memberId
     const code = membership.remove(
       group,
       [member],
@@ -248,7 +250,7 @@ function statusOf(
     ...status(
       shutdownBy !== null,
       StatusCode.ShutdownApplication,
-      `Member ${shutdownBy?.slice(0, 255)} has asked the application to shut down.`,
+      `Member ${shutdownBy} has asked the application to shut down.`,
     ),
   ]
 }
