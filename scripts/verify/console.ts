@@ -65,7 +65,7 @@ await verify('console', { images: { type: 'boolean' } }, async ({ images }, repo
       await page.getByText(text, { exact: true }).first().waitFor()
     }
     const tab = { ...report, page, root, show }
-    for (const checkView of [checkOverview, checkTopics, checkMessages, checkGroups, checkHiddenTab])
+    for (const checkView of [checkOverview, checkTopics, checkMessages, checkHotKeys, checkGroups, checkHiddenTab])
       await checkView(tab)
     report.check(errors.length === 0, `the browser reports no error ${errors.join('; ')}`.trim())
     await checkChanges(tab)
@@ -153,6 +153,13 @@ async function checkMessages({ page, show, check }: Tab) {
     keys.length > 0 && keys.every((key) => key.includes('customer-142')),
     `messages: by key: ${await state.textContent()}`,
   )
+}
+
+async function checkHotKeys({ page, show, check }: Tab) {
+  await show(`topic?name=${BUSY_TOPIC}&tab=hot`, 'Hot keys')
+  await page.getByText(/records in the last 5 minutes/).waitFor()
+  const findings = await page.locator('main li').allTextContents()
+  check(findings.length >= 2, `hot keys: ${findings.join('; ')}`)
 }
 
 async function checkGroups({ page, show, check }: Tab) {

@@ -115,7 +115,8 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupRes
   const read = offsets.filter(({ currentOffset, logEndOffset }) => currentOffset !== null && logEndOffset !== null)
   return {
     ...{ group, state, protocol, atMs },
-    problems: [...unknownLines(unknown), ...dataLossLines([{ group, offsets }])],
+    problems: unknownLines(unknown),
+    dataLoss: dataLossLines([{ group, offsets }]),
     lag: sumOf(read.map(({ lag }) => Math.max(0, lag ?? 0))),
     committed: sumOf(read.map(({ currentOffset }) => currentOffset)),
     written: sumOf(read.map(({ logEndOffset }) => logEndOffset)),

@@ -123,6 +123,8 @@ export interface GroupResponse {
   readonly committed: number | null
   readonly written: number | null
   readonly problems: readonly string[]
+  /** These sentences say when retention will overtake the group. */
+  readonly dataLoss: readonly string[]
   readonly members: readonly {
     readonly memberId: string
     readonly instanceId: string | null

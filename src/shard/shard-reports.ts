@@ -20,6 +20,7 @@ import {
   lagsAt,
   type Position,
 } from './reports/group-lags.ts'
+import { KeptForecasts } from './reports/kept-forecasts.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
@@ -48,6 +49,7 @@ export interface ShardReportsOptions {
 
 export class ShardReports {
   readonly #options: ShardReportsOptions
+  readonly #forecasts = new KeptForecasts()
 
   constructor(options: ShardReportsOptions) {
     this.#options = options
@@ -110,7 +112,7 @@ export class ShardReports {
 
   /** Reports at most `countMax` lags of the groups that this shard coordinates. */
   groupLags(countMax: number): Promise<GroupLags> {
-    return groupLags(this.#options, countMax)
+    return groupLags(this.#options, countMax, this.#forecasts)
   }
 
   lagsAt(positions: readonly Position[]): Promise<GroupLag[]> {

@@ -209,10 +209,14 @@ const OUTAGES: readonly Outage[] = [
       })
       expect(await consoleOf('topics')).toMatchObject({ rows: [{ topic: 'logs', bytes: null, lacking: 1 }] })
       expect(await consoleOf('groups')).toMatchObject({ problems, rows: [{ lag: null, isLagUnknown: true }] })
-      expect(await consoleOf('group?group=shipper')).toMatchObject({ problems, lag: null })
+      const loss = 'shipper: unread records of logs-1 will be past their retention in 168 h at this pace'
+      expect(await consoleOf('group?group=shipper')).toMatchObject({ problems, lag: null, dataLoss: [loss] })
       expect(await command('status')).toMatch(/^logs +0 +offline .* waiting for 4$/m)
-      for (const line of ['topic describe logs', 'group describe shipper']) {
-        expect(await command(line)).toMatch(new RegExp(`^exit 0\n.*\n.*logs +0 .* unknown +unknown.*\n.*\n${problem}$`))
+      for (const [line, last] of [
+        ['topic describe logs', problem],
+        ['group describe shipper', `${problem}\n${loss}`],
+      ] as const) {
+        expect(await command(line)).toMatch(new RegExp(`^exit 0\n.*\n.*logs +0 .* unknown +unknown.*\n.*\n${last}$`))
       }
       const bootstrap = `127.0.0.1:${ports.get(1)!.client}`
       const watched = await millrace('group watch shipper', bootstrap, afterFirstOutput())

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { CommitPace } from '../../src/coordinator/groups/commit-pace.ts'
 import { EARLIEST, LATEST, LOG_BYTES } from '../../src/model/offset-marks.ts'
+import { KeptForecasts } from '../../src/shard/reports/kept-forecasts.ts'
 import { secondsToLoss } from '../../src/shard/reports/loss-forecast.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
@@ -75,4 +76,15 @@ test('the pace follows the last minute of commits, a reset and a stop', () => {
     100, 100, 10, 0, 20,
   ])
   expect(pace.recordsPerSecond(last, last.commitTimestampMs + 40_000)).toBe(0)
+})
+
+test('a scrape counts down a kept forecast, until it is old or the topic has other settings', async () => {
+  const [kept, settings] = [new KeptForecasts(), {}]
+  const scrape = (nowMs: number, own = settings) => {
+    kept.beginScrape()
+    return kept.secondsOf('orders 0 5 g', own, nowMs, async () => 1000)
+  }
+  expect([await scrape(0), await scrape(15_000), await scrape(100_000), await scrape(110_000, {})]).toEqual([
+    1000, 985, 1000, 1000,
+  ])
 })

@@ -46,7 +46,11 @@ export function showGroup(context: ViewContext): void {
     samples.add(group)
     const behind = group.lag === null ? `lag ${UNKNOWN}` : `${plural(group.lag, 'record')} behind`
     const parts = [group.state, plural(group.memberCount, 'member'), behind]
-    fill(state, element('p', { class: 'quiet' }, parts.join(' · ')), problemList(group.problems))
+    fill(
+      state,
+      element('p', { class: 'quiet' }, parts.join(' · ')),
+      problemList([...group.problems, ...group.dataLoss]),
+    )
     const { timesMs } = samples
     lag.draw({
       ...{ title: 'Consumer lag', timesMs, format: rounded },

@@ -1,11 +1,12 @@
 // Reports the consumer lag of the groups that a shard coordinates, and the time until retention overtakes them.
 //
-// Owner: the shard. Nothing is cached: committed offsets are read from the coordinators, and all else is requested from the leader of
+// Owner: the shard. Committed offsets are read from the coordinators, and all else is requested from the leader of
 // each partition, on another shard or another broker.
 
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import { LATEST } from '../../model/offset-marks.ts'
 import type { GroupCoordinators } from '../coordinators/group-coordinators.ts'
+import type { KeptForecasts } from './kept-forecasts.ts'
 import { LeaderOffsets, type LeaderOffsetsOptions } from './leader-offsets.ts'
 import { type Reader, secondsToLoss } from './loss-forecast.ts'
 
@@ -37,7 +38,7 @@ export interface GroupLagsOptions extends LeaderOffsetsOptions {
 }
 
 /** Reports at most `countMax` lags. A deleted partition has none. */
-export async function groupLags(options: GroupLagsOptions, countMax: number): Promise<GroupLags> {
+export async function groupLags(options: GroupLagsOptions, countMax: number, kept?: KeptForecasts): Promise<GroupLags> {
   const { image, coordinators, clock } = options
   const positions: Position[] = []
   let leftOut = 0
@@ -46,11 +47,16 @@ export async function groupLags(options: GroupLagsOptions, countMax: number): Pr
     if (positions.length === countMax || group.length > GROUP_ID_LENGTH_MAX) leftOut++
     else positions.push({ group, topic, partition, committedOffset, recordsPerSecond })
   })
-  return { lags: await lagsAt(positions, options), leftOut }
+  kept?.beginScrape()
+  return { lags: await lagsAt(positions, options, kept), leftOut }
 }
 
 /** The end offsets are requested first, so a report that runs out of time lacks only forecasts. */
-export function lagsAt(positions: readonly Position[], options: GroupLagsOptions): Promise<GroupLag[]> {
+export function lagsAt(
+  positions: readonly Position[],
+  options: GroupLagsOptions,
+  kept?: KeptForecasts,
+): Promise<GroupLag[]> {
   const leaders = new LeaderOffsets(options)
   const wallMs = options.clock.wallMs()
   const lagAt = async (position: Position): Promise<GroupLag> => {
@@ -60,7 +66,11 @@ export function lagsAt(positions: readonly Position[], options: GroupLagsOptions
       const found = await leaders.lookUp(topic, partition, timestamp)
       return 'unknown' in found ? Promise.reject(found) : found
     }
-    const seconds = await secondsToLoss(position, options.settingsOf(topic), wallMs, lookUp).catch(() => Number.NaN)
+    const settings = options.settingsOf(topic)
+    const forecast = () => secondsToLoss(position, settings, wallMs, lookUp).catch(() => Number.NaN)
+    const mayKeep = kept !== undefined && position.recordsPerSecond === 0 && !('unknown' in end)
+    const key = `${topic} ${partition} ${committedOffset} ${group}`
+    const seconds = await (mayKeep ? kept.secondsOf(key, settings, options.clock.nowMs(), forecast) : forecast())
     return {
       group,
       topic,
