@@ -21,10 +21,10 @@ const TRAITS = [
   ...['client_source_address', 'client_source_port'],
 ] as const
 
-/** What a subscription can select clients by. */
+/** A subscription selects clients by these traits. */
 export type ClientTraits = Readonly<Record<(typeof TRAITS)[number], string>>
 
-/** What a client is asked for. */
+/** A client is asked for these metrics, at this interval. */
 export interface Requested {
   readonly metrics: readonly string[]
   readonly intervalMs: number

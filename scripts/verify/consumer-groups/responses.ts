@@ -31,7 +31,7 @@ const SETTINGS = {
   'group.streams.initial.rebalance.delay.ms': 0,
 }
 
-/** What a member has last heard from one broker. */
+/** A member has last heard this from one broker. */
 interface Known {
   epoch: number
   assigned: TopicPartitions[]

@@ -46,7 +46,7 @@ export interface HotSpots {
   readonly keys: readonly HotKey[] | null
   /** The findings as sentences. */
   readonly findings: readonly string[]
-  /** What could not be counted. */
+  /** Each line names something that could not be counted. */
   readonly problems: readonly string[]
 }
 

@@ -1,4 +1,4 @@
-// What every kind of group has. Committed offsets and the history belong to the group's id, and outlive a conversion to another kind.
+// Every kind of group has this base. Committed offsets and the history belong to the group's id, and outlive a conversion to another kind.
 import type { ErrorCode } from '../../model/error-codes.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import { type CoordinatorMemory, textBytes } from '../memory.ts'
@@ -24,7 +24,7 @@ export class GroupHome {
   }
 }
 
-/** Who sends an OffsetCommit or a TxnOffsetCommit. */
+/** This is the sender of an OffsetCommit or a TxnOffsetCommit. */
 export interface Committer {
   readonly memberId: string
   readonly instanceId: string | null

@@ -1,4 +1,4 @@
-// What a coordinator reads from the bytes of classic consumers: the topics of a subscription, and who owns a partition.
+// Reads from the bytes of classic consumers: the topics of a subscription, and who owns a partition.
 import { readAssignment, readVersioned } from '../../../wire/consumer-protocol.ts'
 
 export const CONSUMER_PROTOCOL_TYPE = 'consumer'

@@ -92,7 +92,7 @@ interface Ranked extends Timed {
   readonly member: number
 }
 
-/** Who has which partitions of one pool. `loads` counts each member's partitions in all pools. */
+/** This says who has which partitions of one pool. `loads` counts each member's partitions in all pools. */
 class Shares {
   readonly held: ReadonlyMap<number, Partition[]>
   readonly #pool: Pool

@@ -13,7 +13,7 @@ export abstract class ModernEdit<Of extends ModernGroup = ModernGroup> {
   readonly change: Change
   /** The causes of a new epoch. */
   readonly causes: Cause[] = []
-  /** What each changed member was before, by id. It is undefined for a new one. */
+  /** The map has each changed member as it was before, by id. A new one is undefined. */
   readonly before = new Map<string, MemberOf<Of> | undefined>()
   /** The members that have taken the place of a static one. Their partitions have not moved. */
   readonly successors = new Set<string>()

@@ -20,7 +20,7 @@ const TOPIC_BYTES = 320
 /** An assigned partition is also in the group's table of owners. */
 export const PARTITION_BYTES = 96
 
-/** What the members of every kind say about themselves. */
+/** The members of every kind say this about themselves. */
 export interface BaseSubscription {
   readonly instanceId: string | null
   readonly rackId: string | null

@@ -13,7 +13,7 @@ import { Progress } from './progress.ts'
 
 const REMOVAL_RETRY_MS = 1000
 
-/** What the log does not hold of a member. */
+/** The log does not hold this part of a member. */
 interface Presence {
   readonly session: Timer
   /** Runs while the member must revoke partitions, or a classic member must send JoinGroup or SyncGroup. */

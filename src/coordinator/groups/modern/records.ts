@@ -1,4 +1,4 @@
-// What the records of consumer groups and of streams groups share.
+// The records of consumer groups and of streams groups share these keys, framing and types.
 import type { Reader } from '../../../wire/reader.ts'
 import { Writer } from '../../../wire/writer.ts'
 import type { CoordinatorRecord } from '../../contract.ts'
