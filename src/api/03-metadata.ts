@@ -8,7 +8,7 @@
 
 import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
-import { Operation, ResourceType } from '../model/acl.ts'
+import { OPERATIONS_OMITTED, Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import {
@@ -17,7 +17,7 @@ import {
   type MetadataResponseTopic,
   metadataCodec,
 } from '../wire/generated/03-metadata.ts'
-import { authorizedOperations, clusterOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
+import { authorizedOperations, clusterOperations } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'

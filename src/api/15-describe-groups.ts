@@ -3,10 +3,10 @@
 //
 //   v3  authorized operations   v4  instance ids   v6  GROUP_ID_NOT_FOUND and a message
 
-import { Operation, ResourceType } from '../model/acl.ts'
+import { OPERATIONS_OMITTED, Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { type DescribedGroup, describeGroupsCodec } from '../wire/generated/15-describe-groups.ts'
-import { authorizedOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
+import { authorizedOperations } from './authorized-operations.ts'
 import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'

@@ -5,11 +5,11 @@
 //   v1  endpoint type       v2  fenced brokers may be included
 
 import type { ApiError } from '../controller/commands.ts'
-import { Operation } from '../model/acl.ts'
+import { OPERATIONS_OMITTED, Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { describeClusterCodec } from '../wire/generated/60-describe-cluster.ts'
-import { clusterOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
+import { clusterOperations } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineControlApi, defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'

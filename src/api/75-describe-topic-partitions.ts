@@ -1,8 +1,9 @@
 // DescribeTopicPartitions (key 75), version 0: topic metadata with ELR, in pages of a limited number of partitions
 // (KIP-966). Runs on the connection's shard, from its image. It never creates a topic.
+
 import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
-import { Operation, ResourceType } from '../model/acl.ts'
+import { OPERATIONS_OMITTED, Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import {
@@ -11,7 +12,7 @@ import {
   type DescribeTopicPartitionsRequest,
   describeTopicPartitionsCodec,
 } from '../wire/generated/75-describe-topic-partitions.ts'
-import { authorizedOperations, OPERATIONS_OMITTED } from './authorized-operations.ts'
+import { authorizedOperations } from './authorized-operations.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { partitionStates } from './partition-states.ts'
 import { isTopicAllowed, silently } from './permissions.ts'

@@ -1,9 +1,6 @@
 // The operations that a client may perform on a resource, as a bit field of Kafka's operation numbers (KIP-430). Pure.
-import { CLUSTER_NAME, Operation, ResourceType } from '../model/acl.ts'
+import { CLUSTER_NAME, OPERATIONS_OMITTED, Operation, ResourceType } from '../model/acl.ts'
 import { type AuthorizationContext, isClusterAllowed, silently } from './permissions.ts'
-
-/** The value in a response whose request did not include the operations. */
-export const OPERATIONS_OMITTED = -2147483648
 
 /** The operations that apply to each resource type. */
 const operations: ReadonlyMap<ResourceType, readonly Operation[]> = new Map([

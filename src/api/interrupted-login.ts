@@ -2,6 +2,7 @@
 //
 // kafkajs and others take the challenge that rejects an OAUTHBEARER token for a success, and go on with Metadata or ApiVersions. They
 // report ILLEGAL_SASL_STATE, whereas they would retry a closed connection in silence.
+import { OPERATIONS_OMITTED } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { metadataCodec } from '../wire/generated/03-metadata.ts'
 import { apiVersionsCodec } from '../wire/generated/18-api-versions.ts'
@@ -9,7 +10,6 @@ import type { Reader } from '../wire/reader.ts'
 import type { Writer } from '../wire/writer.ts'
 import { withoutPartitions } from './03-metadata.ts'
 import { emptyResponse } from './18-api-versions.ts'
-import { OPERATIONS_OMITTED } from './authorized-operations.ts'
 
 const errorCode = ErrorCode.IllegalSaslState
 

@@ -104,3 +104,6 @@ export function formatAcl(acl: Acl): string {
   const resource = `${nameIn(ResourceType, acl.resourceType)} ${acl.resourceName}`
   return `${who} to ${operationName(acl.operation)} ${resource}${acl.patternType === PatternType.Prefixed ? ' (prefixed)' : ''}`
 }
+
+/** The value in a response whose request did not include the operations. */
+export const OPERATIONS_OMITTED = -2147483648

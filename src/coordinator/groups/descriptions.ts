@@ -1,5 +1,6 @@
 // DescribeGroups, ConsumerGroupDescribe and ListGroups. Each API that describes knows only its own kind of group.
 
+import { OPERATIONS_OMITTED } from '../../model/acl.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type {
   DescribedGroup,
@@ -27,7 +28,6 @@ import type { OffsetFetches } from './offset-fetches.ts'
 import { describeStreamsGroup, undescribedStreams } from './streams/descriptions.ts'
 
 const GROUP_ID_NOT_FOUND_FROM = 6
-const NO_AUTHORIZED_OPERATIONS = -2147483648
 /** An error message shortens the group id, because the id alone may already be as long as a string can be. */
 const SHOWN_ID_CHARACTERS_MAX = 256
 
@@ -133,6 +133,6 @@ function notFound(groupId: string, apiVersion: number): DescribedGroup {
     protocolType: '',
     protocolData: '',
     members: [],
-    authorizedOperations: NO_AUTHORIZED_OPERATIONS,
+    authorizedOperations: OPERATIONS_OMITTED,
   }
 }

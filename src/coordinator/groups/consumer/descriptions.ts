@@ -1,4 +1,5 @@
 // Describes a consumer group for ConsumerGroupDescribe. Pure.
+import { OPERATIONS_OMITTED } from '../../../model/acl.ts'
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { DescribedAssignment, DescribedConsumerGroup } from '../../../wire/generated/69-consumer-group-describe.ts'
 import type { GroupMachineOptions } from '../contract.ts'
@@ -6,7 +7,6 @@ import { type Partitions, toList, union } from '../modern/partitions.ts'
 import type { ConsumerGroup } from './group.ts'
 import { isClassic } from './member.ts'
 
-const NO_AUTHORIZED_OPERATIONS = -2147483648
 const [CLASSIC_MEMBER, CONSUMER_MEMBER] = [0, 1]
 
 export function describeConsumerGroup(
@@ -59,6 +59,6 @@ export function undescribed(groupId: string, errorCode: number, errorMessage: st
       assignorName: '',
       members: [],
     },
-    ...{ authorizedOperations: NO_AUTHORIZED_OPERATIONS, history: null, forecasts: null },
+    ...{ authorizedOperations: OPERATIONS_OMITTED, history: null, forecasts: null },
   }
 }

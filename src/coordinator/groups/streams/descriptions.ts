@@ -1,4 +1,5 @@
 // Describes a streams group: for StreamsGroupDescribe, and for the interactive queries of its members. Pure.
+import { OPERATIONS_OMITTED } from '../../../model/acl.ts'
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { EndpointToPartitions, TaskIds, TopicInfo } from '../../../wire/generated/88-streams-group-heartbeat.ts'
 import type { DescribedStreamsGroup } from '../../../wire/generated/89-streams-group-describe.ts'
@@ -6,8 +7,6 @@ import type { GroupTopics } from '../contract.ts'
 import type { StreamsGroup } from './group.ts'
 import { toLists } from './tasks.ts'
 import { sourcesOf } from './topology.ts'
-
-const NO_AUTHORIZED_OPERATIONS = -2147483648
 
 export function describeStreamsGroup(group: StreamsGroup, topics: GroupTopics): DescribedStreamsGroup {
   const { topology, epochs } = group
@@ -39,7 +38,7 @@ export function undescribedStreams(
 ): DescribedStreamsGroup {
   return {
     ...{ errorCode, errorMessage, groupId, groupState: '', groupEpoch: 0, assignmentEpoch: 0 },
-    ...{ topology: null, members: [], authorizedOperations: NO_AUTHORIZED_OPERATIONS },
+    ...{ topology: null, members: [], authorizedOperations: OPERATIONS_OMITTED },
   }
 }
 
