@@ -172,6 +172,11 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'The maximum memory of in-flight requests per shard. A request that exceeds it closes its connection.',
   },
+  'millrace.rebalance.history.topic': {
+    type: 'STRING',
+    default: null,
+    documentation: 'An existing topic to which the coordinator appends every completed rebalance, as JSON.',
+  },
   'millrace.shard.group.bytes.max': {
     type: 'LONG',
     default: '268435456',

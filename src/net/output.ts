@@ -161,6 +161,11 @@ export class Output extends Writer {
   }
 
   protected override appendRecords(source: RecordsSource): void {
+    // The records of the broker's own Produce requests are plain bytes.
+    if (ArrayBuffer.isView(source)) {
+      this.writeRaw(source as Uint8Array)
+      return
+    }
     const part = source as FetchPart
     if (part.rows === 0) return
     this.#endPiece()

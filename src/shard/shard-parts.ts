@@ -39,6 +39,7 @@ import { PartitionReads } from './fetch/partition-reads.ts'
 import { Queries } from './fetch/queries.ts'
 import { RecordDeletions } from './fetch/record-deletions.ts'
 import { BrokerRequests } from './inter-broker/broker-requests.ts'
+import { InternalProducer } from './inter-broker/internal-producer.ts'
 import { LocalBroker } from './inter-broker/local-broker.ts'
 import { LocalLogs } from './local-logs.ts'
 import { MetadataWaits } from './metadata-waits.ts'
@@ -248,8 +249,11 @@ export abstract class ShardParts {
     const { crc32c } = native
     const commitMs = settings['offsets.commit.timeout.ms']
     const trustedMs = () => upkeep.trustedMs()
+    const builder = new RecordBatchBuilder(crc32c)
+    const producer = new InternalProducer({ ...common, builder, produces: this.produces, brokerRequests })
     const groups = new GroupCoordinators({
       ...common,
+      producer,
       authorizer: options.authorizer,
       trustedMs,
       verifyTransaction: (route, producer) => this.produces.verifyTransaction(route, producer),
@@ -281,7 +285,7 @@ export abstract class ShardParts {
     })
     this.markers = new MarkerWrites({
       ...common,
-      builder: new RecordBatchBuilder(crc32c),
+      builder,
       pieces: new Pieces(arena),
       append: (caller, resultIndex, route, offset, length, transaction) =>
         this.produces.appendInternal(caller, resultIndex, route, offset, length, MARKER_TIMEOUT_MS, transaction),

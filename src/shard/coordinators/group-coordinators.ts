@@ -23,11 +23,12 @@ import type { CoordinatorKind } from './coordinators.ts'
 import { GroupCoordinator } from './group-coordinator.ts'
 import { groupSettings } from './group-settings.ts'
 import { ImageTopics } from './group-topics.ts'
+import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
 
 /** A longer prefix, in characters, is omitted, because the member id must still fit into a string of the protocol. */
 const MEMBER_PREFIX_MAX = 1024
 
-export interface GroupCoordinatorsOptions {
+export interface GroupCoordinatorsOptions extends HistoryTopicOptions {
   image: MetadataImage
   settings: Settings
   /** Decides which topics a regular expression may match. If omitted, all. */
@@ -49,6 +50,7 @@ export class GroupCoordinators implements CoordinatorKind {
   readonly #options: GroupCoordinatorsOptions
   /** Clients decide how much groups log, so the rate is limited. */
   readonly #log: LimitedLog
+  readonly #history: HistoryTopic | null
   readonly #memory: CoordinatorMemory
   readonly #shared: Pick<GroupMachineOptions, 'settings' | 'topics' | 'pace'>
   readonly #coordinators = new Set<GroupCoordinator>()
@@ -64,6 +66,8 @@ export class GroupCoordinators implements CoordinatorKind {
     this.loadBytesMax = settings['offsets.load.buffer.size']
     this.#memory = new CoordinatorMemory(settings['millrace.shard.group.bytes.max'])
     this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
+    const historyTopic = settings['millrace.rebalance.history.topic']
+    this.#history = historyTopic ? new HistoryTopic(historyTopic, options, this.#log) : null
   }
 
   /** The memory of members, pending members and committed offsets. */
@@ -79,7 +83,10 @@ export class GroupCoordinators implements CoordinatorKind {
     const { random, trustedMs, counters } = this.#options
     const machine = new GroupMachine({
       ...this.#shared,
-      onRebalanced: (_, { cause }) => counters.add(COUNTER[`rebalances:${cause as RebalanceCause}`], 1),
+      onRebalanced: (group, rebalance) => {
+        counters.add(COUNTER[`rebalances:${rebalance.cause as RebalanceCause}`], 1)
+        void this.#history?.append(group, rebalance)
+      },
       memory: this.#memory.part(),
       trustedMs,
       newMemberId: (prefix) => `${prefix.length <= MEMBER_PREFIX_MAX ? prefix : ''}-${randomHex(random)}`,

@@ -32,6 +32,10 @@ import { Recompressions } from './recompressions.ts'
 import { TransactionVerifications, type VerificationResult, type VerifiedProducer } from './transaction-verification.ts'
 import type { VerificationRequests } from './verification-requests.ts'
 
+/** A batch comes from a Produce request, or from the broker's own producer. */
+type Producing = AppendCaller &
+  Pick<ProduceCall, 'block' | 'acks' | 'timeoutMs' | 'apiVersion' | 'transactionalId' | 'bodyOffset'>
+
 export interface ProducesOptions {
   shardIndex: number
   nodeId: number
@@ -174,13 +178,13 @@ export class Produces implements ProduceContext {
     return !this.#appends.hasQueued && isNoneOffloaded && this.#elections.isEmpty
   }
 
-  append(call: ProduceCall, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  append(call: Producing, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
     this.arena.hold(call.block)
     if (route.moved === null) this.#send(call, resultIndex, route, offset, length)
     else this.#options.moving.keep(() => this.#send(call, resultIndex, route, offset, length))
   }
 
-  #send(call: ProduceCall, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  #send(call: Producing, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
     const { shardIndex, counters } = this.#options
     if (route.shard !== shardIndex) {
       counters.add(COUNTER.peerProduces, 1)
@@ -296,7 +300,7 @@ export class Produces implements ProduceContext {
   }
 
   /** The message carries a hold on the block. The shard that appends or rejects the batch releases it (see `Appends.reject`). */
-  #forward(call: ProduceCall, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  #forward(call: Producing, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
     const { shardIndex, channels, metadataVersion } = this.#options
     const forwarded = this.#forwarded.take()
     forwarded.call = call
@@ -334,7 +338,7 @@ class ForwardedProduce implements Requester {
   readonly #arena: Arena
   readonly #pool: Pool<ForwardedProduce>
   readonly #result: ProduceResponseMessage
-  call: ProduceCall | null = null
+  call: Producing | null = null
   route: PartitionRoute | null = null
   resultIndex = 0
 

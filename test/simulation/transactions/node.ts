@@ -226,6 +226,7 @@ export class Node {
     const isDurable = (topic: string) => !host.partitions.some((each) => each.topic === topic && each.isSyncedLate)
     const syncs = new PartitionSyncs({ ...common, isDurable })
     const groups = new GroupCoordinators({
+      producer: { produce: () => Promise.reject(new Error('the simulation has no history topic')) },
       ...common,
       random: { uint32: () => 1, bytes: (count) => new Uint8Array(count) },
       verifyTransaction: (route, producer) => this.#produces.verifyTransaction(route, producer),
