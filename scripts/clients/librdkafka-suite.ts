@@ -3,16 +3,19 @@
 //
 //   node --import ./scripts/typescript.mjs scripts/clients/librdkafka-suite.ts [--broker=millrace|kafka] [--tests=0001,0012,…]
 //     [--seconds=90] [--json=FILE] [--baseline=FILE] [--markdown=FILE] [--logs=FOLDER] [--thorough] [--nodes=3] [--patience=1]
+//     [--protocol=classic|consumer] [--parallel=1]
 //
 // Needs a C++ compiler, make, and the headers of OpenSSL, zlib, zstd and RapidJSON. `--json` saves the results. `--baseline` names the
 // results of a run against Apache Kafka, to show which tests fail there too. `--logs` keeps each test's output. `--thorough` turns off the
 // suite's quick mode. Tests with a replication factor of 3 need `--nodes=3`. `--patience=4` multiplies the suite's timeouts by four.
+// `--protocol` is the consumers' `group.protocol`. Most tests wait most of the time, so `--parallel` runs several against the one broker.
 
-import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { forEachLimited } from '../../src/lib/limited.ts'
 import { temporaryDirectory } from '../../test/kit/directories.ts'
+import { run } from '../../test/kit/run.ts'
 import type { OpenBroker } from './lib/brokers.ts'
 import { openBroker } from './lib/brokers.ts'
 import { kafkaScripts } from './lib/kafka-scripts.ts'
@@ -48,6 +51,8 @@ const { values } = parseArgs({
     thorough: { type: 'boolean', default: false },
     nodes: { type: 'string', default: '1' },
     patience: { type: 'string', default: '1' },
+    protocol: { type: 'string', default: 'classic' },
+    parallel: { type: 'string', default: '1' },
   },
 })
 
@@ -79,13 +84,13 @@ async function runTests(scenario: string, all: Test[]) {
   const folder = join(directory, scenario)
   mkdirSync(folder)
   const broker = await openBroker(values.broker, folder, settings, Number(values.nodes))
-  for (const test of all) {
-    const result = runTest(broker, test)
+  await forEachLimited(all, Number(values.parallel), async (test) => {
+    const result = await runTest(broker, test)
     results[test.title] = result
     const there = baseline[test.title] === undefined ? '' : `  (Apache Kafka: ${baseline[test.title]!.outcome})`
     console.log(`${result.outcome.padEnd(8)} ${result.seconds.padStart(6)} s  ${test.title}${there}  ${result.why}`)
     if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(results, null, 2)}\n`)
-  }
+  })
   await broker.stop()
 }
 
@@ -111,34 +116,33 @@ function subtestsOf(folder: string, name: string): string[] {
   return [...names]
 }
 
-function runTest(broker: OpenBroker, test: Test, isQuick = !values.thorough): TestResult {
+async function runTest(broker: OpenBroker, test: Test, isQuick = !values.thorough): Promise<TestResult> {
   const { name, subtest, title, scenario } = test
   const startedAt = performance.now()
   // The flags mean: one at a time, no local tests, and no known failures.
   const options = ['-p1', '-L', '-K', '-s', scenario, ...(isQuick ? ['-Q'] : [])]
-  const run = spawnSync('timeout', ['-k', '5', values.seconds, './test-runner', ...options], {
+  const { code, stdout, stderr } = await run(['./test-runner', ...options], {
     cwd: join(source, 'tests'),
-    encoding: 'latin1',
-    maxBuffer: 2 ** 30,
+    timeoutSeconds: Number(values.seconds),
     env: {
-      ...process.env,
+      TEST_CONSUMER_GROUP_PROTOCOL: values.protocol,
       TESTS: name,
       ...(subtest === undefined ? {} : { SUBTESTS: `${subtest}:` }),
       TEST_KAFKA_VERSION: KAFKA_VERSION,
-      RDKAFKA_TEST_CONF: configFor(broker),
+      RDKAFKA_TEST_CONF: configFor(broker, title),
       KAFKA_PATH: scripts,
       BROKERS: broker.address,
       LD_LIBRARY_PATH: [join(source, 'src'), join(source, 'src-cpp')].join(':'),
     },
   })
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1)
-  const text = withoutColors(`${run.stdout}${run.stderr}`)
+  const text = withoutColors(`${stdout}${stderr}`)
   writeFileSync(join(logs, `${title.replaceAll(' ', '-')}.log`), text)
   const [state, why, testSeconds] = summaryOf(text, name)
-  if (run.status === 124 || run.status === 137) return { outcome: 'timeout', seconds, why: lastLines(text) }
+  if (code === 124 || code === 137) return { outcome: 'timeout', seconds, why: lastLines(text) }
   const hasRun = subtest === undefined || text.includes(`(${subtest}:`) || text.includes(`[ ${subtest}:`)
   if (state === 'SKIPPED' || state === 'NOT STARTED' || !hasRun) return { outcome: 'skipped', seconds, why }
-  if (state === 'PASSED' && run.status === 0) {
+  if (state === 'PASSED' && code === 0) {
     // Some tests do nothing in quick mode, and pass.
     if (isQuick && testSeconds < QUICK_SECONDS_MIN) return runTest(broker, test, false)
     return { outcome: 'passed', seconds, why: '' }
@@ -146,8 +150,8 @@ function runTest(broker: OpenBroker, test: Test, isQuick = !values.thorough): Te
   return { outcome: 'failed', seconds, why: firstFailure(text) ?? (why === '' ? lastLines(text) : why) }
 }
 
-function configFor(broker: OpenBroker): string {
-  const file = join(directory, 'test.conf')
+function configFor(broker: OpenBroker, title: string): string {
+  const file = join(directory, `${title}.conf`)
   writeFileSync(file, `metadata.broker.list=${broker.address}\ntest.timeout.multiplier=${values.patience}\n`)
   return file
 }

@@ -1,11 +1,10 @@
 // A consumer group of three: the members join one by one, one leaves, and one is killed with SIGKILL. After each rebalance every partition
 // has one owner. Every record is consumed at least once and in order. In the end kafka-consumer-groups shows no lag.
 
-import { Client } from '../../../test/kit/client.ts'
+import { createTopics, withClient } from '../../../test/kit/admin.ts'
 import { kafkaCommand } from '../../../test/kit/kafka.ts'
 import { run } from '../../../test/kit/run.ts'
 import { produceParts, splitLines } from '../../verify/lib/corpus.ts'
-import { createTopic } from '../../verify/lib/records.ts'
 import type { OpenBroker } from './brokers.ts'
 import type { ClientDriver, Installation } from './client.ts'
 import { Ledger } from './ledger.ts'
@@ -31,6 +30,8 @@ interface GroupCase {
   readonly lines: readonly Buffer[]
   readonly strategy: string
   readonly commit: string
+  /** Runs beside each rebalance of a group that has members. */
+  readonly disturb?: (group: string) => Promise<void>
 }
 
 /** Resolves to the first violation, if there is one, and to the figures of the run. */
@@ -52,13 +53,17 @@ class Scenario {
   #broker
   #lines
   #parameters
+  #disturb
+  #violation: string | null = null
   #produced = 0
   #changes = new Changes()
   ledger
   /** It includes those that have exited. */
   readonly members: Member[] = []
 
-  constructor(client: ClientDriver, installation: Installation, { broker, topic, lines, strategy, commit }: GroupCase) {
+  constructor(client: ClientDriver, installation: Installation, given: GroupCase) {
+    const { broker, topic, lines, strategy, commit, disturb } = given
+    this.#disturb = disturb
     this.#client = client
     this.#installation = installation
     this.#broker = broker
@@ -70,9 +75,7 @@ class Scenario {
 
   async run() {
     const { topic } = this.#parameters
-    const connection = await Client.connect(this.#broker.port)
-    await createTopic(connection, topic, PARTITIONS)
-    connection.close()
+    await withClient(this.#broker, (admin) => createTopics(admin, [{ name: topic, partitions: PARTITIONS }]))
 
     await this.#produce()
     const first = await this.#join('first', [])
@@ -103,19 +106,30 @@ class Scenario {
 
   async #join(name: string, others: Member[]) {
     const consumer = this.#client.consume(this.#installation, this.#parameters)
-    const member = new Member(name, consumer, this.ledger, this.#changes.changed)
+    const member = new Member(name, consumer, this.ledger, this.#onChange)
     this.members.push(member)
     await this.#balanced(`after ${name} has joined`, [...others, member])
     return member
   }
 
   /** Waits until every partition has one owner among the members, and the assignment is balanced. */
-  #balanced(when: string, members: Member[]) {
-    return this.#until(`${when}: a balanced assignment`, () => {
+  async #balanced(when: string, members: Member[]) {
+    if (this.members.length > 1) await this.#disturb?.(this.#parameters.group)
+    await this.#until(`${when}: a balanced assignment`, () => {
       const owned = members.flatMap((member) => [...member.owned])
       const sizes = members.map((member) => member.owned.size)
       const isEven = Math.max(...sizes) - Math.min(...sizes) <= 1
       return isEven && owned.length === PARTITIONS && new Set(owned).size === PARTITIONS
+    })
+  }
+
+  /** Members report through separate pipes, so owners are compared once all that has arrived is read. */
+  #onChange = () => {
+    this.#changes.changed()
+    if (this.#disturb === undefined) return
+    setImmediate(() => {
+      const owned = this.members.flatMap((member) => (member.ended === null ? [...member.owned] : []))
+      if (new Set(owned).size < owned.length) this.#violation ??= this.members.map(({ details }) => details).join('\n')
     })
   }
 
@@ -130,6 +144,7 @@ class Scenario {
     const name = () => (typeof description === 'string' ? description : description())
     const holds = () => {
       if (this.ledger.damage !== null) throw new Error(this.ledger.damage)
+      if (this.#violation !== null) throw new Error(`a partition has two owners:\n${this.#violation}`)
       return condition()
     }
     const details = () => this.members.map((member) => member.details).join('\n')

@@ -1,0 +1,87 @@
+// Apache Kafka stops while a classic, a consumer and a streams group run. millrace takes over its directory and its port, and then Kafka
+// again. The members keep running, and must not notice more than a restart.
+import { join } from 'node:path'
+import { createTopics, withClient } from '../../../test/kit/admin.ts'
+import { startBroker } from '../../../test/kit/broker-process.ts'
+import { Client } from '../../../test/kit/client.ts'
+import { MIXED_CLUSTER_FEATURES, startKafka } from '../../../test/kit/kafka-process.ts'
+import { isBalanced, ScriptedMember } from '../../../test/kit/scripted-member.ts'
+import { internal, subtopology } from '../../../test/kit/streams-requests.ts'
+import { retry } from '../../../test/kit/until.ts'
+import { installClient } from '../../clients/lib/client.ts'
+import { Member } from '../../clients/lib/member.ts'
+import { waitFor } from '../lib/cluster-admin.ts'
+import { listed } from '../lib/parts.ts'
+import type { Report } from '../lib/verify.ts'
+
+const [TOPIC, PARTITIONS] = ['orders', 12]
+const OUTAGE_MS_MAX = 120_000
+const TOPOLOGY = {
+  epoch: 0,
+  subtopologies: [subtopology('0', { sourceTopics: [TOPIC], stateChangelogTopics: [internal('counts')] })],
+}
+
+export async function directoryMoves({ directory: parent, check }: Report): Promise<void> {
+  const directory = join(parent, 'data')
+  const client = await installClient('franz-go')
+  const kafka = await startKafka({ directory, formatting: MIXED_CLUSTER_FEATURES })
+  const { port } = kafka
+  await withClient({ port }, (admin) => createTopics(admin, [{ name: TOPIC, partitions: PARTITIONS }]))
+  const connect = () => retry(() => Client.connect(port), OUTAGE_MS_MAX)
+  const classic: Member[] = []
+  const consumers: ScriptedMember[] = []
+  const streams: ScriptedMember[] = []
+  const scripted = () => [...consumers, ...streams]
+  const states = () =>
+    JSON.stringify([scripted().map(({ epoch, owned }) => [epoch, owned]), classic.map(({ history }) => history)])
+
+  async function joinEach(): Promise<void> {
+    const memberId = `member-${classic.length}`
+    const parameters = {
+      bootstrap: `127.0.0.1:${port}`,
+      topic: TOPIC,
+      group: 'classic',
+      strategy: 'eager',
+      commit: 'auto',
+      sessionMs: 60_000,
+    }
+    classic.push(
+      new Member(memberId, client.consume(client.installation, parameters), { add: () => undefined }, () => undefined),
+    )
+    const { length } = classic
+    await waitFor('a balanced classic group', () => classic.every(({ owned }) => owned.size === PARTITIONS / length))
+    consumers.push(new ScriptedMember(connect, { groupId: 'consumer', memberId, subscribedTopicNames: [TOPIC] }))
+    streams.push(new ScriptedMember(connect, { groupId: 'streams', memberId, topology: TOPOLOGY }))
+    await waitFor('balanced groups', () => isBalanced(consumers, PARTITIONS) && isBalanced(streams, PARTITIONS))
+    await untilHeard()
+  }
+
+  async function untilHeard(): Promise<void> {
+    const beats = scripted().map(({ heartbeats }) => heartbeats)
+    await waitFor('heartbeats', () =>
+      scripted().every(({ heartbeats, failure }, i) => failure !== null || heartbeats > beats[i]! + 1),
+    )
+  }
+
+  async function checkTakeover(name: string, before: string): Promise<void> {
+    await untilHeard()
+    const failures = scripted().flatMap(({ failure }) => failure ?? [])
+    check(
+      failures.length === 0 && states() === before,
+      `${name}: every member keeps its epoch and its partitions${listed(failures)}`,
+    )
+    await joinEach()
+  }
+
+  await joinEach()
+  await joinEach()
+  let before = states()
+  await kafka.stop()
+  const millrace = await startBroker({ directory, shards: 2, settings: { listeners: `PLAINTEXT://127.0.0.1:${port}` } })
+  await checkTakeover('millrace', before)
+  before = states()
+  await millrace.stop()
+  await kafka.restart()
+  await checkTakeover('Apache Kafka again', before)
+  await Promise.all(scripted().map((member) => member.end()))
+}
