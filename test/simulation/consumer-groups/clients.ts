@@ -17,6 +17,7 @@ export interface Request {
 
 export interface Surroundings {
   readonly random: Random
+  readonly regexOneIn: number
   readonly topicIds: ReadonlyMap<string, string>
   readonly partitionCounts: ReadonlyMap<string, number>
 }
@@ -49,10 +50,11 @@ export abstract class Client {
 }
 
 export class NewClient extends Client {
-  usesRegex = false
+  usesRegex = this.world.random.chance(this.world.regexOneIn)
   epoch = 0
   /** The assignment that it has been sent and has not yet applied. */
   #pending: Set<string> | null = null
+  readonly #namedBesideRegex = this.world.random.below(2)
   #isFull = true
   #sent = { subscription: '', owned: '' }
 
@@ -62,9 +64,10 @@ export class NewClient extends Client {
       this.owned = this.#pending
       this.#pending = null
     }
+    const named = this.usesRegex ? this.topics.slice(0, this.#namedBesideRegex) : this.topics
     const subscription = {
-      subscribedTopicNames: this.usesRegex ? [] : this.topics,
-      subscribedTopicRegex: this.usesRegex ? `(${this.topics.join('|')})` : '',
+      subscribedTopicNames: named,
+      subscribedTopicRegex: this.topics.slice(named.length).join('|'),
     }
     const now = { subscription: JSON.stringify(subscription), owned: [...this.owned].join() }
     const isFull = this.#isFull || this.epoch === 0

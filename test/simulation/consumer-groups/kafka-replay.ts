@@ -1,8 +1,10 @@
-// The rules by which Apache Kafka refuses to load a partition of __consumer_offsets, for one group.
+// The rules by which Apache Kafka refuses to load a partition of __consumer_offsets, for one group. One more rule is the protocol's own: a member
+// waits only for partitions that another member has.
 import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
 import type { Member } from '../../../src/coordinator/groups/consumer/member.ts'
 import { readConsumerRecord } from '../../../src/coordinator/groups/consumer/records.ts'
-import { each } from '../../../src/coordinator/groups/modern/partitions.ts'
+import { MemberState } from '../../../src/coordinator/groups/modern/member.ts'
+import { each, type Partitions } from '../../../src/coordinator/groups/modern/partitions.ts'
 import { readStreamsRecord } from '../../../src/coordinator/groups/streams/records.ts'
 
 const CLASSIC_GROUP = 2
@@ -20,6 +22,7 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
     topology: new Set(),
   }
   const held = new Map<string, { epoch: number; partitions: string[] }>()
+  const targets = new Map<string, string[]>()
   let isClassic = false
   for (const { key, value: bytes } of log) {
     if (key[1] === CLASSIC_GROUP) {
@@ -31,6 +34,7 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
     if (record === undefined) continue
     const { part, name, value } = record
     if (part === 'current') held.delete(name)
+    if (part === 'target') targets.set(name, value === null ? [] : namesOf((value as Member).target))
     if (value === null) {
       parts[part].delete(name)
       if (part === 'subscription' && (parts.current.has(name) || parts.target.has(name)))
@@ -44,11 +48,18 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
     parts[part].add(name)
     // Kafka does not check the tasks of a streams group.
     if (part !== 'current' || key[1] !== CONSUMER_ASSIGNMENT) continue
-    const { epoch, assigned, revoking } = (value as Member).current
-    const partitions = [...each(assigned), ...each(revoking)].map(([topicId, partition]) => `${topicId} ${partition}`)
-    if ([...held.values()].some((other) => other.partitions.some((one) => partitions.includes(one))))
-      return 'two members own a partition'
+    const { epoch, state, assigned, revoking } = (value as Member).current
+    const partitions = [...namesOf(assigned), ...namesOf(revoking)]
+    const isAnyHeld = (names: string[]) =>
+      [...held.values()].some((other) => other.partitions.some((one) => names.includes(one)))
+    if (isAnyHeld(partitions)) return 'two members own a partition'
+    if (state === MemberState.Unreleased && epoch > 0 && !isAnyHeld(targets.get(name) ?? []))
+      return 'a member waits for nobody'
     held.set(name, { epoch, partitions })
   }
   return null
+}
+
+function namesOf(partitions: Partitions): string[] {
+  return Array.from(each(partitions), ([topicId, partition]) => `${topicId} ${partition}`)
 }

@@ -13,11 +13,11 @@ const FAULTS_MS = 60_000
 /** The sessions of crashed members end in this time, also after a rebalance has waited for them. */
 const SETTLING_MS = 240_000
 const TOPICS = ['orders', 'refunds']
-const CLIENTS_MAX = 6
 
 interface Call {
   readonly token: number
   readonly sentMs: number
+  readonly isJoin: boolean
   /** A lost response is noticed then. */
   readonly lostAtMs: number
 }
@@ -30,6 +30,9 @@ export class World {
   readonly #clients = new Map<Client, Call | null>()
   readonly #owners = new Map<string, Client>()
   readonly #classicOneIn: number
+  /** In a large group another member often hides a bug. */
+  readonly #clientsMax: number
+  readonly regexOneIn: number
   /** Every fourth run has a streams group. */
   readonly #isStreams: boolean
   readonly #uncompacted: Bench['log'] = []
@@ -40,6 +43,8 @@ export class World {
   constructor(seed: number) {
     this.random = new Random(seed)
     this.#classicOneIn = this.random.oneOf([2, 4, 1e9])
+    this.#clientsMax = this.random.oneOf([2, 3, 6])
+    this.regexOneIn = this.random.oneOf([1, 3])
     this.#isStreams = seed % 4 === 0
     const assignmentIntervalMs = this.random.oneOf([0, 1000])
     const consumer = {
@@ -54,6 +59,7 @@ export class World {
       initialRebalanceDelayMs: 3000,
     }
     this.#bench = new Bench({ batchBytesMax: 1_000_000, consumerGroup: () => consumer, streamsGroup: () => streams })
+    this.#bench.commit({ 0: 0 })
     this.#bench.holds = true
     this.#bench.topicIds.set('orders', ORDERS).set('refunds', 'refundsAAAAAAAAAAAAAAA')
     for (const topic of TOPICS) this.#bench.partitionCounts.set(topic, 1 + this.random.below(5))
@@ -75,18 +81,43 @@ export class World {
     }
     this.#hasFaults = false
     this.#settle()
-    // A static member's successor causes no epoch, so no later assignment could mend what it fails to inherit.
-    const old = [...this.#clients.keys()].find((client) => client instanceof NewClient && client.instanceId !== null)
-    if (old !== undefined && this.violations.length === 0) {
-      old.isLeaving = true
-      while (this.#clients.has(old)) this.#step()
-      const successor = new NewClient(this, 'successor', old.instanceId, old.topics)
-      this.#clients.set(Object.assign(successor, { usesRegex: (old as NewClient).usesRegex }), null)
-      this.#settle()
-    }
+    if (this.violations.length === 0) this.#changeLast()
     while (bench.heldCount > 0) bench.settle()
     this.#checkLog()
     return this
+  }
+
+  /** Every new epoch mends what an earlier one has missed. So each of these changes is followed by nothing else. */
+  #changeLast(): void {
+    if (this.random.chance(3)) {
+      this.#grow('refunds')
+      this.#settle()
+      return
+    }
+    const modern = [...this.#clients.keys()].filter((client) => client instanceof NewClient)
+    const old = modern.find(({ instanceId }) => instanceId !== null)
+    const others = modern.filter((client) => client !== old)
+    if (others.length > 0 && this.random.chance(2)) {
+      for (const client of others) this.#letLeave(client)
+      this.#settle()
+    }
+    if (old === undefined) return
+    this.#letLeave(old)
+    const successor = this.random.chance(2)
+      ? Object.assign(new NewClient(this, 'successor', old.instanceId, old.topics), { usesRegex: old.usesRegex })
+      : new ClassicClient(this, 'successor', old.instanceId, this.#someTopics())
+    this.#clients.set(successor, null)
+    this.#settle()
+  }
+
+  #letLeave(client: Client): void {
+    client.isLeaving = true
+    while (this.#clients.has(client)) this.#step()
+  }
+
+  #grow(topic: string): void {
+    this.partitionCounts.set(topic, this.partitionCounts.get(topic)! + 1)
+    this.#bench.topicsDeleted()
   }
 
   #settle(): void {
@@ -105,17 +136,15 @@ export class World {
     const { random } = this
     const bench = this.#bench
     const client: Client | undefined = random.oneOf([...this.#clients.keys(), undefined as never])
-    const topics = this.#isStreams ? TOPICS : random.oneOf([TOPICS, TOPICS, ['orders'], ['refunds']])
+    const topics = this.#someTopics()
     const choice = random.below(12)
-    if (client === undefined || (choice < 3 && this.#clients.size < CLIENTS_MAX)) this.#start(topics)
+    if (client === undefined || choice < 3) this.#start(topics)
     else if (choice < 5) client.isLeaving = true
     else if (choice < 6) this.#clients.delete(client)
     else if (choice < 8) client.topics = topics
     else if (choice < 9 && client instanceof NewClient) client.usesRegex = !client.usesRegex
-    else if (choice < 10) {
-      bench.partitionCounts.set(topics[0]!, bench.partitionCounts.get(topics[0]!)! + 1)
-      bench.topicsDeleted()
-    } else {
+    else if (choice < 10) this.#grow(topics[0]!)
+    else {
       // An append in flight may have reached the log.
       if (bench.heldCount > 0 && random.chance(2)) bench.timeOut()
       if (random.chance(3)) this.#compact()
@@ -125,8 +154,13 @@ export class World {
     }
   }
 
+  #someTopics(): string[] {
+    return this.#isStreams ? TOPICS : this.random.oneOf([TOPICS, TOPICS, ['orders'], ['refunds']])
+  }
+
   /** An instance id is reused only after its client has ended. */
   #start(topics: string[]): void {
+    if (this.#clients.size >= this.#clientsMax) return
     const instanceId = this.random.oneOf([null, null, 'one', 'two'])
     if (instanceId !== null && [...this.#clients.keys()].some((each) => each.instanceId === instanceId)) return
     const Kind = this.#isStreams ? StreamsClient : this.random.chance(this.#classicOneIn) ? ClassicClient : NewClient
@@ -143,7 +177,13 @@ export class World {
         const token = fails(30) ? -1 : bench.send(apiKey, version, body)
         const lostAtMs = token < 0 || fails(15) ? bench.nowMs + this.random.below(2000) : Number.POSITIVE_INFINITY
         if (client.hasLeft) this.#clients.delete(client)
-        else this.#clients.set(client, { token, sentMs: bench.nowMs, lostAtMs })
+        else
+          this.#clients.set(client, {
+            token,
+            sentMs: bench.nowMs,
+            lostAtMs,
+            isJoin: 'memberEpoch' in body && body.memberEpoch === 0,
+          })
       } else if (call !== null) {
         const response =
           call.lostAtMs === Number.POSITIVE_INFINITY
@@ -153,6 +193,7 @@ export class World {
               : undefined
         if (response === undefined) continue
         if (response?.errorCode === 0) client.confirmedMs = call.sentMs
+        if (call.isJoin && response?.errorCode === ErrorCode.FencedMemberEpoch) this.violations.push('a join is fenced')
         this.#clients.set(client, null)
         client.dueMs = bench.nowMs + client.onResponse(response)
       }

@@ -1,0 +1,192 @@
+// The simulation must find each of these bugs.
+import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
+import { Change } from '../../../src/coordinator/groups/change.ts'
+import { Rebalances } from '../../../src/coordinator/groups/classic/rebalance.ts'
+import { Conversions } from '../../../src/coordinator/groups/consumer/conversions.ts'
+import { Edit } from '../../../src/coordinator/groups/consumer/edit.ts'
+import { ConsumerGroup } from '../../../src/coordinator/groups/consumer/group.ts'
+import { ConsumerHeartbeats } from '../../../src/coordinator/groups/consumer/heartbeats.ts'
+import type { Member } from '../../../src/coordinator/groups/consumer/member.ts'
+import { Membership } from '../../../src/coordinator/groups/consumer/membership.ts'
+import { Regexes } from '../../../src/coordinator/groups/consumer/regexes.ts'
+import { GroupWrites } from '../../../src/coordinator/groups/group-writes.ts'
+import { Loading } from '../../../src/coordinator/groups/loading.ts'
+import { ModernGroup } from '../../../src/coordinator/groups/modern/group.ts'
+import { LoadedGroups } from '../../../src/coordinator/groups/modern/loading.ts'
+import { ModernMembership } from '../../../src/coordinator/groups/modern/membership.ts'
+import { each, has, NO_PARTITIONS, type Partitions } from '../../../src/coordinator/groups/modern/partitions.ts'
+import { StreamsGroup } from '../../../src/coordinator/groups/streams/group.ts'
+import { readStreamsRecord } from '../../../src/coordinator/groups/streams/records.ts'
+import { replaceMethod } from '../replace-method.ts'
+
+const nothing = () => () => undefined
+const writing = (change: (records: readonly CoordinatorRecord[]) => readonly CoordinatorRecord[]) =>
+  replaceMethod(
+    GroupWrites.prototype,
+    'write',
+    (original: GroupWrites['write']) =>
+      function (this: GroupWrites, groupId: string, records: readonly CoordinatorRecord[]) {
+        original.call(this, groupId, change(records))
+      },
+  )
+
+/** Each installs a bug, and returns the function that removes it. */
+export const CANARIES: Record<string, () => () => void> = {
+  'a partition is free while its owner revokes it': () =>
+    replaceMethod(
+      ModernGroup.prototype,
+      'ownerOf',
+      () =>
+        function (this: ModernGroup, topicId: string, partition: number) {
+          return [...this.members.values()].find(({ current }) => has(current.assigned, topicId, partition))?.id
+        },
+    ),
+  'a heartbeat without owned partitions confirms a revocation': () =>
+    replaceMethod(
+      Edit.prototype,
+      'reconcile',
+      (original: Edit['reconcile']) =>
+        function (this: Edit, id: string, owned: Partitions | null) {
+          original.call(this, id, owned ?? NO_PARTITIONS)
+        },
+    ),
+  'a response does not wait for the log': () =>
+    replaceMethod(
+      GroupWrites.prototype,
+      'whenCommitted',
+      () => (_: string, settled: (error: number) => void) => settled(0),
+    ),
+  'tombstones come in another order': () =>
+    writing((records) => (records[0]?.value === null ? [...records].reverse() : records)),
+  'a conversion leaves the classic record': () =>
+    writing((records) => records.filter(({ key, value }) => key[1] !== 2 || value !== null)),
+  "a static member's predecessor stays in the log": () =>
+    writing((records) =>
+      records.some(({ key, value }) => key[1] === 5 && value !== null)
+        ? records.filter(({ key, value }) => value !== null || key[1] === 2)
+        : records,
+    ),
+  'two threads of a process hold a task': () =>
+    replaceMethod(StreamsGroup.prototype, 'isFreeFor', () => ModernGroup.prototype.isFreeFor),
+  'loaded members have no sessions': () => replaceMethod(ModernMembership.prototype, 'start', nothing),
+  'a regular expression is never resolved': () => replaceMethod(Regexes.prototype, 'onHeartbeat', nothing),
+  'a successor forgets its target': () =>
+    replaceMethod(
+      Edit.prototype,
+      'succeed',
+      (original: Edit['succeed']) =>
+        function (this: Edit, old: Member, id: string) {
+          original.call(this, { ...old, target: NO_PARTITIONS }, id)
+        },
+    ),
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: a bug reaches into whatever its method is given
+type Any = any
+
+/** Wraps a method. `bug` gets the original, bound to its object, then the object and the arguments. */
+const around = (prototype: object, name: string, bug: (original: Any, self: Any, ...given: Any[]) => unknown) =>
+  replaceMethod(
+    prototype,
+    name,
+    (original: Any) =>
+      function (this: unknown, ...given: unknown[]) {
+        return bug(original.bind(this), this, ...given)
+      },
+  )
+
+const together =
+  (...removals: (() => void)[]) =>
+  () => {
+    for (const remove of removals) remove()
+  }
+
+/** The classic group that a downgrade makes does not rebalance if `isAffected` holds for the edit before it. */
+function downgradingQuietly(isAffected: (edit: Edit) => boolean): () => void {
+  const quiet = new WeakSet<object>()
+  let edit: Edit
+  return together(
+    around(Membership.prototype, 'conversionAfter', (original, _, given) => {
+      edit = given
+      return original(given)
+    }),
+    around(Conversions.prototype, 'downgrade', (original, _, ...given) => {
+      const classic = original(...given)
+      if (isAffected(edit)) quiet.add(classic)
+      return classic
+    }),
+    around(
+      Rebalances.prototype,
+      'prepare',
+      (original, _, group, cause) => quiet.delete(group) || original(group, cause),
+    ),
+  )
+}
+
+/** Apache Kafka has had these bugs. Each is rebuilt here from its description. */
+export const KAFKA_CANARIES: Record<string, () => () => void> = {
+  'KAFKA-16147: a partition that returns to its member while it is being revoked has no owner in the books': () => {
+    const returned = new WeakMap<object, Set<string>>()
+    return together(
+      around(ModernGroup.prototype, 'setMember', (original, group, id, member) => {
+        const old = group.members.get(id)
+        original(id, member)
+        for (const [topicId, partition] of each(old?.current.revoking ?? NO_PARTITIONS)) {
+          if (member !== undefined && has(member.current.assigned, topicId, partition))
+            returned.set(group, (returned.get(group) ?? new Set<string>()).add(`${topicId} ${partition}`))
+        }
+      }),
+      around(ModernGroup.prototype, 'ownerOf', (original, group, topicId, partition) =>
+        returned.get(group)?.has(`${topicId} ${partition}`) ? undefined : original(topicId, partition),
+      ),
+    )
+  },
+  "KAFKA-17306: the load expects a group's records before those of its members": () =>
+    around(LoadedGroups.prototype, 'add', (original, groups, record, position) => {
+      if (record?.part !== 'current' || groups.get(record.groupId)?.records.has('epoch ')) original(record, position)
+    }),
+  'KAFKA-18916: a change of a topic that a regular expression matches causes no epoch': () =>
+    around(ConsumerGroup.prototype, 'topicNames', (_, group) =>
+      new Set([...group.members.values()].flatMap(({ subscription }) => subscription.subscribedTopicNames)).values(),
+    ),
+  'KAFKA-19233: a known member is fenced when it joins again': () => {
+    const joined = new WeakMap<object, Set<string>>()
+    return around(ConsumerHeartbeats.prototype, 'onRequest', (original, self, event) => {
+      const { memberId, memberEpoch } = event.request
+      const isKnown = memberEpoch === 0 && joined.get(self)?.has(memberId)
+      joined.set(self, (joined.get(self) ?? new Set<string>()).add(memberId))
+      original(isKnown ? { ...event, request: { ...event.request, memberEpoch: 1e9 } } : event)
+    })
+  },
+  'KAFKA-19449: a member waits for a partition that it has been revoking itself': () =>
+    around(ModernGroup.prototype, 'isFreeFor', (_, group, __, key, partition) => !group.ownerOf(key, partition)),
+  'KAFKA-19546: a static member with another subscription downgrades the group, and nobody rebalances': () =>
+    downgradingQuietly(({ successors }) => successors.size > 0),
+  'KAFKA-19720: a classic member keeps the regular expression of its predecessor': () =>
+    around(Membership.prototype, 'subscribe', (original, _, edit, id, subscription) => {
+      const subscribedTopicRegex = edit.group.members.get(id)?.subscription.subscribedTopicRegex ?? ''
+      original(edit, id, subscription.classicMemberMetadata ? { ...subscription, subscribedTopicRegex } : subscription)
+    }),
+  'KAFKA-19891: the removal of a regular expression causes no epoch': () =>
+    around(Membership.prototype, 'subscribe', (original, _, edit, id, subscription) => {
+      const old = edit.group.members.get(id)?.subscription
+      original(edit, id, subscription)
+      const hasSameNames = `${old?.subscribedTopicNames}` === `${subscription.subscribedTopicNames}`
+      if (old?.subscribedTopicRegex && !subscription.subscribedTopicRegex && hasSameNames) edit.causes.pop()
+    }),
+  'KAFKA-20254: committed offsets that come first in the log keep a streams group from loading': () => {
+    const withOffsets = new WeakSet<object>()
+    return around(Loading.prototype, 'replay', (original, loading, key, value) => {
+      if (key[1] <= 1) withOffsets.add(loading)
+      if (!withOffsets.has(loading) || readStreamsRecord(key, value) === undefined) original(key, value)
+    })
+  },
+  'KAFKA-20273: a downgrade copies an outdated assignment, and nobody rebalances': () =>
+    downgradingQuietly(({ group, successors }) => successors.size === 0 && group.epoch > group.epochs.targetEpoch),
+  'KAFKA-20845: a downgrade is undone in memory, while its records are written': () =>
+    around(Membership.prototype, 'conversionAfter', (original, _, edit) => {
+      const downgrade: Change | null = original(edit)
+      downgrade?.undo()
+      return downgrade && Object.assign(new Change(), { records: downgrade.records })
+    }),
+}
