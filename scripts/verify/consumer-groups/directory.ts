@@ -23,7 +23,8 @@ const TOPOLOGY = {
 
 export async function directoryMoves({ directory: parent, check }: Report): Promise<void> {
   const directory = join(parent, 'data')
-  const client = await installClient('franz-go')
+  // Java's consumer keeps its generation while its broker is down. franz-go would join again.
+  const client = await installClient('apache-kafka')
   const kafka = await startKafka({ directory, formatting: MIXED_CLUSTER_FEATURES })
   const { port } = kafka
   await withClient({ port }, (admin) => createTopics(admin, [{ name: TOPIC, partitions: PARTITIONS }]))
@@ -66,10 +67,9 @@ export async function directoryMoves({ directory: parent, check }: Report): Prom
   async function checkTakeover(name: string, before: string): Promise<void> {
     await untilHeard()
     const failures = scripted().flatMap(({ failure }) => failure ?? [])
-    check(
-      failures.length === 0 && states() === before,
-      `${name}: every member keeps its epoch and its partitions${listed(failures)}`,
-    )
+    if (states() !== before)
+      failures.push(`before: ${before}`, `after: ${states()}`, ...classic.map(({ details }) => details))
+    check(failures.length === 0, `${name}: every member keeps its epoch and its partitions${listed(failures)}`)
     await joinEach()
   }
 

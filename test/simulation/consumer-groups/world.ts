@@ -174,7 +174,10 @@ export class World {
       if (bench.nowMs - client.confirmedMs > SESSION_MS - 1000 && heldBy(client).length > 0) client.abandon()
       if (call === null && client.dueMs <= bench.nowMs) {
         const { apiKey, version, body } = client.request()
+        const { heldCount } = bench
         const token = fails(30) ? -1 : bench.send(apiKey, version, body)
+        if (apiKey >= 68 && bench.heldCount > heldCount && bench.response(token)?.errorCode === 0)
+          this.violations.push('a response overtakes its records')
         const lostAtMs = token < 0 || fails(15) ? bench.nowMs + this.random.below(2000) : Number.POSITIVE_INFINITY
         if (client.hasLeft) this.#clients.delete(client)
         else
