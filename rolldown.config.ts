@@ -19,10 +19,11 @@ const PROGRAMS = [
   'raft/snapshot-thread-driver',
   'shard/background-thread',
   'console/console-worker',
+  'testing/node-worker',
 ]
 /** What programs load when they need it, from dist/esm/ if it is no program. */
 const LOADED_APART = [
-  'cli/formatting',
+  'broker/directories/formatting',
   'cli/offline/check',
   'cli/offline/dump',
   'cli/offline/rescuing',
@@ -65,7 +66,8 @@ const programs = PROGRAMS.map((program) =>
     platform: 'node',
     // piscina finds its own worker beside itself. jose is loaded only for OAUTHBEARER.
     external: ['piscina', 'jose'],
-    plugins: [loadedApart, ascii],
+    // A test's node starts sooner with its shard in the same file.
+    plugins: program === 'testing/node-worker' ? [ascii] : [loadedApart, ascii],
     output: { file: `dist/${program}.js`, codeSplitting: false, comments: false },
   }),
 )

@@ -1,7 +1,7 @@
 // Builds the native add-on with node-gyp against the headers of the running Node, without any download.
 //
 // Package managers call it at each install. It does nothing if the package has an add-on for this machine, or one was built since
-// the sources changed, or MILLRACE_NATIVE=off wants none; --force builds all the same.
+// the sources changed, or MILLRACE_NATIVE=off wants none; --force builds all the same. Other systems than Linux have no add-on.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -15,9 +15,11 @@ const addon = join(root, 'build', 'Release', 'millrace.node')
 /** A clone builds its own: what it has for packages may be of older sources. */
 const isClone = existsSync(join(root, 'src'))
 
+/** An add-on that was packed on a newer system may need libraries that this one lacks. */
 async function isBrought() {
   const { prebuiltPath } = await import('../dist/esm/addon-path.js')
-  return existsSync(prebuiltPath())
+  const loading = ['-e', 'require(process.argv[1])', prebuiltPath()]
+  return existsSync(prebuiltPath()) && spawnSync(process.execPath, loading).status === 0
 }
 
 function isFresh() {
@@ -42,7 +44,7 @@ To do without the add-on, which is slow, set MILLRACE_NATIVE=off when you instal
   process.exit(1)
 }
 
-if (!process.argv.includes('--force') && (await isNeedless())) process.exit(0)
+if (process.platform !== 'linux' || (!process.argv.includes('--force') && (await isNeedless()))) process.exit(0)
 
 const nodeGyp = nodeGypProgram(root)
 if (nodeGyp === null) {

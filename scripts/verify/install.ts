@@ -1,12 +1,13 @@
 // Does the packed package install in seconds without a compiler, and work afterwards? Some of the package managers run no install scripts.
 //
-//   npm run verify -- install [--only npm,pnpm,yarn,arm64,musl] [--packed millrace-0.1.0.tgz] [--small]
+//   npm run verify -- install [--only plain,npm,pnpm,yarn,arm64,musl] [--packed millrace-0.1.0.tgz] [--small]
 //
-// Without `--packed` it packs this clone, and needs what scripts/prebuild.mjs needs. `--small` uses only npm and the newest Node.js.
+// `plain`, which is all that `--small` runs, packs a copy of this clone with nothing but `npm pack`. It installs that with npm, and once more
+// on a likeness of macOS. Without `--packed` the others pack this clone, and need what scripts/prebuild.mjs needs.
 // arm64 is emulated and takes minutes: apt-get install qemu-user-static libstdc++6-arm64-cross. musl needs the package of
 // that name from Debian 13 or later.
 
-import { existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { cached, install } from '../../test/kit/cache.ts'
 import { run, runToEnd } from '../../test/kit/run.ts'
@@ -28,12 +29,15 @@ await verify(
   { only: { type: 'string' }, packed: { type: 'string' } },
   async ({ small, ...flags }, report) => {
     const { directory, check } = report
-    const only = flags.only?.split(',') ?? (small ? ['npm'] : ['npm', 'pnpm', 'yarn', 'musl', 'arm64'])
+    const only = flags.only?.split(',') ?? (small ? ['plain'] : ['plain', 'npm', 'pnpm', 'yarn', 'musl', 'arm64'])
     const versions = { npm: '11.21.3', pnpm: '10.34.10', yarn: '1.22.22' }
     const modules = join(npmPackages('package-managers-1', versions), 'node_modules')
     const npm = join(modules, 'npm/bin/npm-cli.js')
-    const packed = resolve(flags.packed ?? (await pack(npm, directory, only)))
+    const isPlain = only.join() === 'plain'
+    const plain = only.includes('plain') ? await packPlainly(npm, join(directory, 'clone')) : ''
+    const packed = isPlain ? plain : resolve(flags.packed ?? (await pack(npm, directory, only)))
     const commands = {
+      plain: [npm, 'install', '--no-audit', '--no-fund', plain],
       npm: [npm, 'install', '--no-audit', '--no-fund', packed],
       pnpm: [join(modules, 'pnpm/bin/pnpm.cjs'), 'add', packed],
       yarn: [join(modules, 'yarn/bin/yarn.js'), 'add', `file:${packed}`, '--non-interactive'],
@@ -45,7 +49,7 @@ await verify(
     }
 
     for (const [manager, command] of Object.entries(commands).filter(([name]) => only.includes(name))) {
-      for (const version of small ? [NEWEST_NODE] : NODES) {
+      for (const version of manager === 'plain' ? [NEWEST_NODE] : NODES) {
         const node = nodeProgram(version)
         const cwd = createProject(`${manager}-${version}`)
         const PATH = `${cwd}-bin`
@@ -65,10 +69,29 @@ await verify(
       await runToEnd([process.execPath, ...commands.npm, '--ignore-scripts', '--os=linux', flag], { cwd })
       await tryOut(name, node, cwd, report)
     }
+    if (only.includes('plain')) {
+      const cwd = createProject('darwin')
+      await runToEnd([process.execPath, ...commands.plain, '--os=darwin', '--cpu=arm64', '--ignore-scripts'], { cwd })
+      const node = [process.execPath, '--import', join(ROOT, 'test/kit/other-system.mjs')]
+      await runToEnd([...node, 'node_modules/millrace/scripts/build-native.mjs'], { cwd })
+      const program =
+        "require('millrace').Broker.start({ memory: true, topics: ['orders'] }).then((broker) => broker.close())"
+      const { code, stderr } = await run([...node, '-e', program], { cwd })
+      check(code === 0 && /^millrace: on darwin [^\n]*\n$/.test(stderr), `a likeness of macOS: ${stderr.trim()}`)
+    }
     if (only.includes('arm64')) await tryPlatform('arm64', '--cpu=arm64', arm64Node())
     if (only.includes('musl')) await tryPlatform('musl', '--libc=musl', await muslNode())
   },
 )
+
+/** The copy has this clone's files that git does not ignore. Resolves to the tarball's path. */
+async function packPlainly(npm: string, clone: string): Promise<string> {
+  const files = await runToEnd(['git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: ROOT })
+  for (const file of files.split('\0'))
+    if (file !== '' && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(clone, file))
+  await runToEnd([process.execPath, npm, 'pack'], { cwd: clone, timeoutSeconds: 1200 })
+  return join(clone, readdirSync(clone).find((name) => name.endsWith('.tgz'))!)
+}
 
 /** Packs the current dist/, after building those prebuilt add-ons that are missing or older than their sources. Resolves to the tarball's path. */
 async function pack(npm: string, directory: string, only: string[]): Promise<string> {

@@ -14,8 +14,11 @@ import { isWithoutRoom, PatientDisk } from '../lib/patient-disk.ts'
 import { ProcessHold } from '../lib/process-hold.ts'
 import { realClock, realEnvInTurns } from '../lib/real-env.ts'
 import type { ImageCopy, MetadataBatch, MetadataImage } from '../metadata/image.ts'
+import { ErrorCode } from '../model/error-codes.ts'
+import { randomUuid } from '../model/uuid.ts'
 import type { Native } from '../native/contract.ts'
 import { loadNative } from '../native/load.ts'
+import type { RequestFaults } from '../net/requests.ts'
 import { type CounterSnapshot, Counters } from '../observe/counters.ts'
 import { ErrorCounts } from '../observe/error-counts.ts'
 import type { HttpPort } from '../observe/http.ts'
@@ -34,6 +37,7 @@ import { startController } from './controller-node.ts'
 import { BrokerRun } from './directories/broker-run.ts'
 import { DataDirectories, type DataDirectory } from './directories/data-directories.ts'
 import { Strays } from './directories/strays.ts'
+import type { newTopics } from './given-topics.ts'
 import { openMetricsPort } from './http/metrics-port.ts'
 import { ClusterMembership } from './lifecycle/cluster-membership.ts'
 import { LoneMembership } from './lifecycle/lone-membership.ts'
@@ -48,6 +52,8 @@ import { NodeSecurity } from './security/node-security.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
 import { shardCount } from './threads/shard-handle.ts'
+
+type WantedTopic = ReturnType<typeof newTopics>[number]
 
 /** The engine, which uses the shards from the calling thread through rings, in place of clients. The broker has no listener then. */
 export interface CallingThread {
@@ -65,10 +71,25 @@ export interface EngineBroker extends RunningNode {
   readonly submit: ControlPlane['submit']
 }
 
-/** With `where` = `here` the broker has one shard, whatever the settings say. */
-export function startBroker(settings: Settings, log: Log, where: ShardsPlace = 'workers'): Promise<RunningNode> {
+/** With `where` = `here` the broker has one shard, whatever the settings say. Only such a broker takes `faults`. */
+export function startBroker(
+  settings: Settings,
+  log: Log,
+  where: ShardsPlace = 'workers',
+  faults?: RequestFaults,
+): Promise<RunningNode> {
   if (!settings['process.roles'].includes('broker')) return startController(settings, log)
-  return start(new LocalBroker(settings, log, where, null))
+  return start(new LocalBroker(settings, log, where, null, faults))
+}
+
+/** Starts a single node, and creates those of the topics that it lacks. */
+export function startLoneBroker(
+  settings: Settings,
+  log: Log,
+  where: ShardsPlace,
+  topics: readonly WantedTopic[],
+): Promise<RunningNode> {
+  return start(new LocalBroker(settings, log, where, null), topics)
 }
 
 /** Starts a broker without listeners, for the engine on the calling thread. */
@@ -81,9 +102,10 @@ export function startForEngine(
   return start(new LocalBroker(settings, log, where, engine))
 }
 
-async function start(broker: LocalBroker): Promise<LocalBroker> {
+async function start(broker: LocalBroker, topics: readonly WantedTopic[] = []): Promise<LocalBroker> {
   try {
     await broker.start()
+    if (topics.length > 0) await broker.createTopics(topics)
     return broker
   } catch (error) {
     await broker.abandon()
@@ -121,7 +143,7 @@ class LocalBroker implements EngineBroker {
   readonly failed: Promise<Error>
   #fail: (error: Error) => void = () => undefined
 
-  constructor(settings: Settings, log: Log, where: ShardsPlace, engine: CallingThread | null) {
+  constructor(settings: Settings, log: Log, where: ShardsPlace, engine: CallingThread | null, faults?: RequestFaults) {
     this.#settings = settings
     this.#log = log
     this.#engine = engine
@@ -167,6 +189,7 @@ class LocalBroker implements EngineBroker {
       listenerNames: this.#listenerNames,
       shared: this.shared,
       where,
+      faults,
       hasEngine: this.#engine !== null,
       failed: this.failed,
       onFatal: this.#fail,
@@ -247,6 +270,16 @@ class LocalBroker implements EngineBroker {
     this.#http = await this.#openHttp(plane, directories)
     this.#env.disk.isPatient = true
     this.#shards.balance((shard) => this.#listeners.directTo(shard))
+  }
+
+  async createTopics(wanted: readonly WantedTopic[]): Promise<void> {
+    const topics = wanted.map((topic) => ({ ...topic, topicId: randomUuid(this.#env.random.bytes) }))
+    for (const [i, { error }] of (await this.submit('create-topics', { topics, validateOnly: false })).entries()) {
+      if (error !== null && error.code !== ErrorCode.TopicAlreadyExists)
+        throw new Error(`${topics[i]!.name}: ${error.message}`)
+    }
+    // A shard responds after it has applied the metadata that was sent before.
+    await this.#unlessFailed(Promise.all(this.#shards.all.map((shard) => shard.call.state())))
   }
 
   unref(): void {
@@ -447,7 +480,7 @@ class LocalBroker implements EngineBroker {
     })
   }
 
-  async #unlessFailed(step: Promise<void>): Promise<void> {
+  async #unlessFailed(step: Promise<unknown>): Promise<void> {
     await Promise.race([step, this.failed])
     if (this.#failure !== null) throw this.#failure
   }

@@ -2,21 +2,18 @@
 //
 // Thread: the caller's, which becomes the control thread. The broker never ends its host process: a fatal error resolves
 // `failed`, and `close` then only releases resources.
-import { existsSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
-import { KAFKA_KEYS } from '../config/kafka-keys.ts'
-import { diskReserveBytes, journalBytesFor } from '../config/limits.ts'
 import { formatAddress } from '../config/listeners.ts'
 import { checkOptions, type OptionKind } from '../config/options.ts'
 import { loadSettings, requireLoneNode } from '../config/settings.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
-import { requireMemoryFiles } from '../lib/memory-files.ts'
-import { mkdtemp, rm } from '../lib/node-files.ts'
+import { requireLinux } from '../lib/platform.ts'
+import { notePlatform } from '../native/load.ts'
 import { createLog } from '../observe/log.ts'
-import { startBroker } from './broker.ts'
+import { startLoneBroker } from './broker.ts'
+import { ScratchDirectory } from './directories/scratch-directory.ts'
+import { type GivenSettings, memorySettings } from './embedded-settings.ts'
+import { checkTopics, type GivenTopic, newTopics } from './given-topics.ts'
 import type { RunningNode } from './running-node.ts'
-
-/** Files in this tmpfs have file descriptors that sendfile accepts, and an fsync of them costs nothing. */
-const MEMORY_DIRECTORY = '/dev/shm'
 
 /** The options of `Broker.start`. Anything that is not set has the default of a standalone broker, except as noted here. */
 export interface BrokerOptions {
@@ -35,7 +32,9 @@ export interface BrokerOptions {
    */
   readonly shards?: number
   /** Settings by Kafka's names, as in server.properties. `millrace.log.level` is `error` if not set. */
-  readonly settings?: Readonly<Record<string, string | number | boolean>>
+  readonly settings?: GivenSettings
+  /** These topics exist when `start` resolves. One that is in `log.dirs` already stays as it is. */
+  readonly topics?: readonly GivenTopic[]
 }
 
 const OPTIONS: Record<keyof BrokerOptions, readonly OptionKind[] | null> = {
@@ -44,6 +43,7 @@ const OPTIONS: Record<keyof BrokerOptions, readonly OptionKind[] | null> = {
   memory: ['boolean'],
   shards: ['number', 'string'],
   settings: ['object'],
+  topics: null,
 }
 
 /**
@@ -84,22 +84,18 @@ export class Broker {
   /** Resolves when clients can connect. Rejects with a `SettingsError` that names every setting that is wrong. */
   static async start(options: BrokerOptions = {}): Promise<Broker> {
     checkOptions('Broker.start', options, OPTIONS)
-    const { memory = false, shards = memory ? 0 : undefined } = options
-    const directory = memory ? await makeMemoryDirectory() : null
-    const removeDirectory = async () => {
-      if (directory === null) return
-      await rm(directory, { recursive: true, force: true })
-      memoryDirectories.delete(directory)
-      if (memoryDirectories.size === 0) process.off('exit', removeMemoryDirectories)
-    }
+    const { memory = false, shards = memory ? 0 : undefined, topics = [] } = options
+    checkTopics('Broker.start', topics)
+    if (!memory) requireLinux('A broker on disk')
+    notePlatform()
+    const directory = memory ? await ScratchDirectory.make(true) : null
+    const removeDirectory = async () => directory?.remove()
     try {
       const { settings } = loadSettings({ overrides: overrides(options, directory, shards), isSingleNode: true })
       requireLoneNode(settings, 'Broker.start')
-      if (directory !== null && settings['log.dirs'].includes(directory)) {
-        requireMemoryFiles(MEMORY_DIRECTORY, diskReserveBytes(settings['millrace.journal.bytes'], shards || 1))
-      }
+      directory?.requireRoom(settings, shards || 1)
       const log = createLog({ level: settings['millrace.log.level'], thread: 'main' })
-      const running = await startBroker(settings, log, shards === 0 ? 'here' : 'workers')
+      const running = await startLoneBroker(settings, log, shards === 0 ? 'here' : 'workers', newTopics(topics))
       if (memory) running.unref()
       return new Broker(running, removeDirectory)
     } catch (error) {
@@ -132,67 +128,15 @@ export class Broker {
 /** The caller's settings come last, so that they win. */
 function overrides(
   { host = '127.0.0.1', port = 0, settings = {} }: BrokerOptions,
-  directory: string | null,
+  directory: ScratchDirectory | null,
   shards: number | undefined,
 ): string[] {
   const all = {
     listeners: `PLAINTEXT://${formatAddress({ host, port })}`,
     'millrace.log.level': 'error',
     ...(shards && { 'millrace.shards': shards }),
-    // The smallest journal that takes a batch of message.max.bytes. The sooner it is reused, the less memory it takes.
-    ...(directory !== null && {
-      'log.dirs': directory,
-      'group.initial.rebalance.delay.ms': 0,
-      'millrace.journal.bytes': journalBytesFor(
-        Number(settings['message.max.bytes'] ?? KAFKA_KEYS['message.max.bytes'].default),
-      ),
-    }),
+    ...(directory !== null && memorySettings(directory.path, settings)),
     ...settings,
   }
   return Object.entries(all).map(([name, value]) => `${name}=${value}`)
-}
-
-const REMOVALS_MAX = 100
-/** The directories to remove when this process exits. One listener removes them all, because Node warns about more than ten. */
-const memoryDirectories = new Set<string>()
-
-/** Threads of brokers that were not closed may still write, so the removal is retried while a directory exists. */
-function removeMemoryDirectories(): void {
-  for (const directory of memoryDirectories) {
-    for (let attempt = 0; attempt < REMOVALS_MAX && existsSync(directory); attempt++) {
-      try {
-        rmSync(directory, { recursive: true, force: true })
-      } catch {
-        // The next start removes files that are left after the last attempt.
-      }
-    }
-  }
-}
-
-/**
- * Creates a directory that is named after this process. A killed process leaves its directory behind, and the next start
- * removes it. Process ids are unique only within a PID namespace, so the name contains the namespace too.
- */
-async function makeMemoryDirectory(): Promise<string> {
-  const namespace = /\d+/.exec(readlinkSync('/proc/self/ns/pid'))![0]
-  for (const name of readdirSync(MEMORY_DIRECTORY)) {
-    const [, owner] = new RegExp(`^millrace-${namespace}-(\\d+)-`).exec(name) ?? []
-    if (owner !== undefined && !isRunning(Number(owner))) {
-      // Another user's directory cannot be removed, and stays.
-      await rm(`${MEMORY_DIRECTORY}/${name}`, { recursive: true, force: true }).catch(() => undefined)
-    }
-  }
-  const directory = await mkdtemp(`${MEMORY_DIRECTORY}/millrace-${namespace}-${process.pid}-`)
-  if (memoryDirectories.size === 0) process.on('exit', removeMemoryDirectories)
-  memoryDirectories.add(directory)
-  return directory
-}
-
-function isRunning(processId: number): boolean {
-  try {
-    process.kill(processId, 0)
-    return true
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM'
-  }
 }

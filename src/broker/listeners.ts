@@ -61,10 +61,15 @@ export class Listeners {
     this.#options = options
   }
 
-  /** Binds the addresses. Connections wait in the backlog until `open`. */
+  /** Binds the addresses. Connections wait in the backlog until `open`. The stand-in only notes them, since its shard binds them then. */
   async bind(addressOf: (host: string) => Promise<string>): Promise<void> {
     const { configured, native } = this.#options
-    if (native.kind !== 'addon') throw new Error('a node of a cluster needs the native add-on')
+    if (native.kind !== 'addon') {
+      if (configured.some(({ port }) => port === 0))
+        throw new Error('without the native add-on, a node of a cluster needs fixed ports')
+      this.bound.push(...configured.map(({ name, host, port }) => ({ name, host, port })))
+      return
+    }
     const acceptors = await this.#accept()
     this.#acceptors = acceptors
     for (const [number, { name, host, port }] of configured.entries()) {
@@ -85,7 +90,7 @@ export class Listeners {
         this.#acceptors === null
           ? await shard.call.listen(number, address, port, BACKLOG)
           : this.#bind(this.#acceptors, number, host, address, port)
-      this.bound.push({ name, host, port: bound })
+      this.bound[number] = { name, host, port: bound }
     }
   }
 

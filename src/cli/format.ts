@@ -65,7 +65,7 @@ async function format(options: FormatOptions, terminal: Terminal): Promise<void>
   }
   try {
     // It is loaded lazily, so that the other commands do not need the add-on.
-    const { formatNode } = await import('./formatting.ts')
+    const { formatNode } = await import('../broker/directories/formatting.ts')
     const { config: file, override: overrides } = options
     const sources = { ...(file !== undefined && { file }), overrides, environment: process.env }
     for (const { path, directoryId, isKept } of await formatNode(sources, options)) {

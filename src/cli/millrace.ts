@@ -1,9 +1,10 @@
 #!/usr/bin/env node
-// The millrace command.
 import { fstatSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
 import { Command } from 'commander'
+// The millrace command.
+import { requireLinux } from '../lib/platform.ts'
 import { collect } from './arguments.ts'
 import { addCommands } from './commands.ts'
 import { closeLostTerminals, isHangupIgnored } from './hangup.ts'
@@ -105,6 +106,7 @@ async function runStart(file: string | undefined, { override = [] }: { override?
       version,
       createLog,
       startBroker: async (settings, log) => {
+        requireLinux('A broker on disk')
         // The workers load their program while this thread loads the broker.
         const workers = startWorkers(settings)
         return (await import('./broker.ts')).startBroker(settings, log, workers)

@@ -14,6 +14,7 @@ import { effectiveTopicConfig, topicConfigs, topicSettings } from '../config/top
 import { isInternalTopic } from '../controller/topic-names.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
 import { DirectoryInUseError as LockedError } from '../lib/directory-lock.ts'
+import { requireLinux } from '../lib/platform.ts'
 import { realEnv } from '../lib/real-env.ts'
 import { setImmediate } from '../lib/timers.ts'
 import { type ImageCopy, type MetadataBatch, MetadataImage } from '../metadata/image.ts'
@@ -149,6 +150,7 @@ export class Engine extends EventEmitter<EngineEvents> {
    */
   static async open(options: EngineOptions): Promise<Engine> {
     checkOptions('Engine.open', options, ENGINE_OPTIONS)
+    requireLinux('The engine')
     const { shards = 1, memoryBytes = MEMORY_BYTES, batchBytes = BATCH_BYTES, lingerMs = 1 } = options
     if (typeof options.dir !== 'string' || options.dir === '') throw new TypeError('dir is the path of a directory')
     checkWholeNumber('shards', shards, 0, SHARDS_MAX)

@@ -8,6 +8,7 @@ import { closeSync, openSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { DiskError } from './env.ts'
 import { stat } from './node-files.ts'
+import { isLinux } from './platform.ts'
 
 export class DirectoryInUseError extends Error {
   override name = 'DirectoryInUseError'
@@ -24,6 +25,8 @@ const NOT_WRITABLE = ['EROFS', 'EACCES']
 
 /** Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. */
 export async function lockDirectory(path: string, lockFile: LockFile): Promise<() => void> {
+  // Elsewhere a broker has only directories that it has made for itself.
+  if (!isLinux) return () => undefined
   const server = await lockName(path)
   try {
     const descriptor = lockPath(path, lockFile)

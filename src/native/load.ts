@@ -1,10 +1,11 @@
-// Picks the native implementation: the C++ add-on, or with MILLRACE_NATIVE=off the pure-Node stand-in.
+// Picks the native implementation: the C++ add-on, or the pure-Node stand-in with MILLRACE_NATIVE=off and on other systems than Linux.
 //
 // Each thread calls it once. A missing add-on is an error, never a silent fallback to the slow implementation. An
 // add-on built from other sources than this JavaScript is detected by its constants.
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { assert } from '../lib/assert.ts'
+import { isLinux } from '../lib/platform.ts'
 import { addonPath } from './addon-path.ts'
 import type {
   Acceptor,
@@ -54,11 +55,22 @@ export interface Addon
 
 export function loadNative(environment: NodeJS.ProcessEnv = process.env): Native {
   const wanted = environment.MILLRACE_NATIVE
-  if (wanted === 'off') return standIn
+  if (wanted === 'off' || !isLinux) return standIn
   if (wanted !== undefined && wanted !== '' && wanted !== 'on') {
     throw new Error(`MILLRACE_NATIVE is '${wanted}': expected 'on' or 'off'`)
   }
   return fromAddon(loadAddon(addonPath(environment)))
+}
+
+let isPlatformNoted = isLinux
+
+/** Says once that this system has no add-on. */
+export function notePlatform(): void {
+  if (isPlatformNoted) return
+  isPlatformNoted = true
+  process.stderr.write(
+    `millrace: on ${process.platform} the broker runs in plain JavaScript, in a temporary directory: right for tests, but slow\n`,
+  )
 }
 
 /** Loads the bare module at `path`, and checks its constants. */

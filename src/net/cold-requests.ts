@@ -17,10 +17,7 @@ import type { Peer } from '../telemetry/client-telemetry.ts'
 import { requestBody, responseOf } from '../wire/bodies.ts'
 import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
 import type { Reader } from '../wire/reader.ts'
-import type { Writer } from '../wire/writer.ts'
-import { type ColdRequest, type ColdRequests, MalformedRequestError } from './requests.ts'
-
-type WriteBody = (writer: Writer) => void
+import { type ColdRequest, type ColdRequests, MalformedRequestError, type WriteBody } from './requests.ts'
 
 /** The work that a shard leaves to the control thread. Both resolve once every shard has the metadata that they changed. */
 export interface ControlThreadRequests {

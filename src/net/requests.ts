@@ -37,7 +37,7 @@ export interface ColdRequests {
    * Decodes and handles the request body that `reader` is at. The reader is reused as soon as this returns. Throws a
    * DecodeError; the promise may reject with a MalformedRequestError.
    */
-  handle(request: ColdRequest, reader: Reader): Promise<(writer: Writer) => void>
+  handle(request: ColdRequest, reader: Reader): Promise<WriteBody>
 }
 
 export interface ColdRequest {
@@ -48,7 +48,19 @@ export interface ColdRequest {
   call: ColdCall
 }
 
+export type WriteBody = (writer: Writer) => void
+
+/** A test holds back the response, or responds in place of the broker. `respond` returns null if the request expects no response. */
+export type RequestFault =
+  | { readonly delay: Promise<unknown> }
+  | { respond(reader: Reader, apiVersion: number): WriteBody | null }
+
+export interface RequestFaults {
+  take(apiKey: number, caller: Caller): RequestFault | null
+}
+
 export interface RequestsOptions {
+  faults?: RequestFaults | undefined
   shard: Shard
   cold: ColdRequests
   gate: Gate
@@ -77,6 +89,7 @@ export class Requests {
   readonly #log: LimitedLog
   readonly #introductions: Introductions
   readonly #gate: Gate
+  readonly #faults: RequestFaults | undefined
   readonly #reader: Reader
   readonly #header = new RequestHeader()
   readonly #produces: CallPool<ProduceCall>
@@ -87,7 +100,8 @@ export class Requests {
   /** The caller whose quotas apply to the request that has just begun; null if none do. */
   charged: Caller | null = null
 
-  constructor({ shard, cold, gate, log }: RequestsOptions) {
+  constructor({ shard, cold, gate, log, faults }: RequestsOptions) {
+    this.#faults = faults
     this.#shard = shard
     this.#cold = cold
     this.#gate = gate
@@ -139,9 +153,32 @@ export class Requests {
 
   #start(connection: Connection, caller: Caller, block: number): void {
     const { requestApiKey } = this.#header
+    if (this.#faults !== undefined && this.#isFailed(connection, this.#faults.take(requestApiKey, caller))) return
     if (requestApiKey === produceApi.key) this.#beginProduce(connection, caller, block)
     else if (requestApiKey === fetchApi.key) this.#beginFetch(connection, caller)
     else this.#beginCold(connection, caller)
+  }
+
+  /** Responses leave in order, so a silent call ahead of the request delays its response. */
+  #isFailed(connection: Connection, fault: RequestFault | null): boolean {
+    if (fault === null) return false
+    const { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId } = this.#header
+    const write = 'delay' in fault ? null : fault.respond(this.#reader, apiVersion)
+    const call = Object.assign(new ColdCall(), {
+      apiKey,
+      apiVersion,
+      correlationId,
+      isExempt: true,
+      isSilent: write === null,
+    })
+    const ready = 'delay' in fault ? fault.delay : Promise.resolve()
+    call.onGone = () => undefined
+    connection.add(call)
+    call.start(
+      ready.then(() => write ?? (() => undefined)),
+      () => undefined,
+    )
+    return !('delay' in fault)
   }
 
   #introduce(connection: Connection): void {
@@ -251,7 +288,7 @@ export class Requests {
     return this.#startLoginStep(connection, call, Promise.resolve(write))
   }
 
-  #startLoginStep(connection: Connection, call: ColdCall, response: Promise<(writer: Writer) => void>): true {
+  #startLoginStep(connection: Connection, call: ColdCall, response: Promise<WriteBody>): true {
     this.#charge(call)
     connection.exclusive = call
     connection.add(call)

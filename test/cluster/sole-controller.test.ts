@@ -3,7 +3,7 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { formatNode } from '../../src/cli/formatting.ts'
+import { formatNode } from '../../src/broker/directories/formatting.ts'
 import { describeCluster } from '../../src/client/apis.ts'
 import { Client } from '../../src/client/client.ts'
 import { millrace } from '../cli/millrace.ts'

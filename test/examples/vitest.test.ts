@@ -10,5 +10,5 @@ test('a test file with a broker of its own passes', async () => {
   const folder = fileURLToPath(new URL('../../examples/vitest', import.meta.url))
   const vitest = join(dirname(createRequire(import.meta.url).resolve('vitest/package.json')), 'vitest.mjs')
   const { stdout } = await promisify(execFile)(process.execPath, [vitest, 'run', '--reporter=json'], { cwd: folder })
-  expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 1 })
+  expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 3 })
 })

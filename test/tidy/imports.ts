@@ -15,7 +15,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['shard'],
   ['net'],
   ['broker'],
-  ['engine'],
+  ['engine', 'testing'],
   ['console'],
   ['', 'cli'],
 ]

@@ -8,6 +8,7 @@ import { CleanerPool } from '../../cleaner/cleaner-pool.ts'
 import type { Settings } from '../../config/settings.ts'
 import { DiskError, type Env } from '../../lib/env.ts'
 import type { ImageCopy, MetadataBatch } from '../../metadata/image.ts'
+import type { RequestFaults } from '../../net/requests.ts'
 import type { Log } from '../../observe/log.ts'
 import { packMetadata } from '../../raft/packed-metadata.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
@@ -38,6 +39,8 @@ export interface BrokerShardsOptions {
   listenerNames: readonly string[]
   shared: SharedMemory
   where: ShardsPlace
+  /** A test's faults, for a shard on this thread. */
+  faults: RequestFaults | undefined
   /** The engine uses the shards. It has no connection that could follow a partition to its new shard, so no partition moves. */
   hasEngine: boolean
   /** Resolves with the error that ended the broker, which ends every wait. */
@@ -246,14 +249,19 @@ export class BrokerShards {
     return Promise.race([Promise.all(this.all.map(step)), broken])
   }
 
+  /** The import is dynamic because workers load that module themselves. */
+  async #callingThread(): Promise<ShardThread> {
+    const { runShard } = await import('./shard-thread.ts')
+    return callingThread((data, port) => runShard(data, port, false, this.#options.faults))
+  }
+
   async #startThreads(run: RunStart): Promise<void> {
     const { plane, directories, requests, security, runEpoch, recoveryPoints, lossMs, onImage } = run
     const { env, settings, listenerNames, shared, where, onFatal, onApplied, alterIsr, onDisk } = this.#options
     const { nodeId, clusterId } = directories.metadata
     const trustedTime = await TrustedTime.open(env.disk, directories.firstPath)
     this.#trustedTime = trustedTime
-    // The import is dynamic because workers load that module themselves.
-    const threads = where === 'here' ? [callingThread((await import('./shard-thread.ts')).runShard)] : this.#workers
+    const threads = where === 'here' ? [await this.#callingThread()] : this.#workers
     const image = plane.image.copy()
     onImage(image)
     const applied = new AppliedMetadata(shared.shards, onApplied)

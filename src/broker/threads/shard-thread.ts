@@ -18,7 +18,7 @@ import { ShardRequests } from '../../net/cold-requests.ts'
 import { connectionLimits } from '../../net/connection-limits.ts'
 import { FrameLoop } from '../../net/frame-loop.ts'
 import { OutboundTls } from '../../net/outbound-tls.ts'
-import { Requests } from '../../net/requests.ts'
+import { type RequestFaults, Requests } from '../../net/requests.ts'
 import { TlsAccepts } from '../../net/tls-accepts.ts'
 import { COUNTER, Counters } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
@@ -44,7 +44,7 @@ const NO_SLOT = -1
  * Starts the shard that `data` describes on the calling thread. It runs until the control thread calls `end` or `abandon` on `port`.
  * `ownsThread` is true if nothing else runs on this thread.
  */
-export function runShard(data: ShardData, port: MessagePort, ownsThread = false): void {
+export function runShard(data: ShardData, port: MessagePort, ownsThread = false, faults?: RequestFaults): void {
   const { shardIndex, settings, shared } = data
   const native = loadNative()
   const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, settings['log.dirs'], shardIndex, realClock))
@@ -160,7 +160,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false)
     onAccepted: (...accepted) => loop.connections.accept(...accepted),
   })
   const cold = new ShardRequests(shard, data, gate, control.call)
-  loop.attach(shard, new Requests({ shard, cold, gate, log: clientLog }))
+  loop.attach(shard, new Requests({ shard, cold, gate, faults, log: clientLog }))
   // Only with the stand-in does a shard accept connections itself.
   const accept = (descriptor: number, { listener }: { listener: number }) => {
     loop.connections.accept(descriptor, listener, NO_SLOT)

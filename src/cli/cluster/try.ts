@@ -172,7 +172,7 @@ async function consolesOf(settings: readonly (readonly string[])[]): Promise<str
 
 /** Formats the nodes with a dynamic quorum (KIP-853), so that controllers can be added and removed. */
 async function format(options: TryOptions, settings: readonly (readonly string[])[]): Promise<void> {
-  const { formatNode } = await import('../formatting.ts')
+  const { formatNode } = await import('../../broker/directories/formatting.ts')
   const newId = () => randomUuid((count) => realRandom.bytes(count))
   const initialControllers = controllersOf(options)
     .map(({ id, address }) => `${id}@${address}:${newId()}`)

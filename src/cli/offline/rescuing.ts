@@ -1,4 +1,6 @@
 // `millrace cluster rescue`: makes a stopped controller the only voter, by appending to its metadata log.
+
+import { controllerEndpoint } from '../../broker/directories/formatting.ts'
 import { writeRescueNote } from '../../broker/directories/rescue-note.ts'
 import { loadSettings, type SettingsSources } from '../../config/settings.ts'
 import { lockDirectory } from '../../lib/directory-lock.ts'
@@ -7,7 +9,6 @@ import { loadNative } from '../../native/load.ts'
 import { LogDirectoryError, readLogDirectory } from '../../raft/store/log-directory.ts'
 import { locateMetadata } from '../../raft/store/metadata-location.ts'
 import { nameSoleVoter } from '../../raft/store/sole-voter.ts'
-import { controllerEndpoint } from '../formatting.ts'
 
 export interface Rescued {
   readonly path: string

@@ -8,7 +8,7 @@ import type { LimitedLog } from '../../observe/limited-log.ts'
 import type { Routes } from '../../storage/routes.ts'
 import type { Rebalance } from '../../wire/generated/69-consumer-group-describe.ts'
 import { encodeText } from '../../wire/text.ts'
-import type { InternalProducer } from '../inter-broker/internal-producer.ts'
+import type { InternalProducer } from '../produce/internal-producer.ts'
 
 const IN_FLIGHT_MAX = 1000
 

@@ -1,5 +1,5 @@
 // Turns the options of `millrace format` into a cluster's initial voters, feature levels and SCRAM credentials.
-import { loadSettings, type Settings, type SettingsSources } from '../config/settings.ts'
+import { loadSettings, type Settings, type SettingsSources } from '../../config/settings.ts'
 import {
   GROUP_FEATURE,
   METADATA_VERSION,
@@ -7,17 +7,17 @@ import {
   STREAMS_FEATURE,
   TRANSACTION_FEATURE,
   TRANSACTION_VERSION,
-} from '../controller/features.ts'
-import { knownReleases, levelOfRelease } from '../controller/releases.ts'
-import { realEnv } from '../lib/real-env.ts'
-import { isReserved } from '../model/directory-ids.ts'
-import { ELR_FEATURE } from '../model/ids.ts'
-import { isUuid, randomUuid } from '../model/uuid.ts'
-import { loadNative } from '../native/load.ts'
-import type { Endpoint, Voter } from '../raft/machine/replicas.ts'
-import { type FormattedDirectory, type Formatting, formatDirectories } from '../raft/store/format-directories.ts'
-import { parseScramCredential } from '../sasl/scram-credentials.ts'
-import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
+} from '../../controller/features.ts'
+import { knownReleases, levelOfRelease } from '../../controller/releases.ts'
+import { realEnv } from '../../lib/real-env.ts'
+import { isReserved } from '../../model/directory-ids.ts'
+import { ELR_FEATURE } from '../../model/ids.ts'
+import { isUuid, randomUuid } from '../../model/uuid.ts'
+import { loadNative } from '../../native/load.ts'
+import type { Endpoint, Voter } from '../../raft/machine/replicas.ts'
+import { type FormattedDirectory, type Formatting, formatDirectories } from '../../raft/store/format-directories.ts'
+import { parseScramCredential } from '../../sasl/scram-credentials.ts'
+import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
 
 export interface FormattingOptions {
   readonly clusterId: string

@@ -15,8 +15,8 @@ import {
   writeProduceRequest,
 } from '../../wire/generated/00-produce.ts'
 import type { RecordBatchBuilder, RecordToAppend } from '../../wire/record-batch-builder.ts'
-import type { Produces } from '../produce/produces.ts'
-import type { Brokers, RequestCodec } from './broker-requests.ts'
+import type { Brokers, RequestCodec } from '../inter-broker/broker-requests.ts'
+import type { Produces } from './produces.ts'
 
 const TIMEOUT_MS = 5000
 const BY_NAME_VERSION = 11

@@ -1,0 +1,151 @@
+// Creates the topics of a `Cluster`, and finds and moves its leaders. A change is done when every node that can respond shows it.
+import { type GivenTopic, newTopics } from '../broker/given-topics.ts'
+import { metadataRequest, topicsOf } from '../client/admin/topics.ts'
+import { createTopics, findCoordinator, listOffsets, metadata } from '../client/apis.ts'
+import { Client, RefusedError, throwIfError } from '../client/client.ts'
+import { ConnectionError } from '../client/connection.ts'
+import type { PasswordLogin } from '../client/security.ts'
+import { realClock } from '../lib/real-env.ts'
+import { setTimeout } from '../lib/timers.ts'
+import { ErrorCode, isRetriable } from '../model/error-codes.ts'
+import type { MetadataResponsePartition } from '../wire/generated/03-metadata.ts'
+import { electLeadersApi } from '../wire/generated/43-elect-leaders.ts'
+import { alterPartitionReassignmentsApi } from '../wire/generated/45-alter-partition-reassignments.ts'
+import { HOST, type PlannedNode } from './node-settings.ts'
+
+const PATIENCE_MS = 20_000
+const POLL_MS = 10
+const timeoutMs = 3000
+const PREFERRED_ELECTION = 0
+const LATEST = -1
+
+type Clients = ReadonlyMap<number, Client>
+
+export class Leaders {
+  readonly #awake: () => readonly PlannedNode[]
+  readonly #sasl: PasswordLogin | undefined
+
+  /** `awake` returns the nodes that run and are not paused. */
+  constructor(awake: () => readonly PlannedNode[], sasl: PasswordLogin | undefined) {
+    this.#awake = awake
+    this.#sasl = sasl
+  }
+
+  /** Resolves when every awake node lists all of them. */
+  async untilListed(): Promise<void> {
+    await this.#until('the nodes do not know each other', async (clients) => {
+      const known = await Promise.all(
+        [...clients.values()].map((client) => client.request(metadata, metadataRequest([]))),
+      )
+      return (
+        known.every(({ brokers }) => [...clients.keys()].every((id) => brokers.some(({ nodeId }) => nodeId === id))) ||
+        null
+      )
+    })
+  }
+
+  async create(given: readonly GivenTopic[]): Promise<void> {
+    const topics = newTopics(given).map((topic) => ({ ...topic, numPartitions: topic.partitionCount }))
+    if (topics.length === 0) return
+    await this.#until('the topics were not created', async (clients) => {
+      const response = await first(clients).request(createTopics, { topics, timeoutMs, validateOnly: false })
+      for (const { name, errorCode, errorMessage } of response.topics)
+        if (errorCode !== ErrorCode.TopicAlreadyExists) throwIfError(errorCode, `${name}: ${errorMessage}`)
+      return true
+    })
+    await this.#until('the topics do not reach every node', async (clients) => {
+      const known = await Promise.all(
+        [...clients.values()].map((client) =>
+          topicsOf(
+            client,
+            topics.map(({ name }) => name),
+          ),
+        ),
+      )
+      return known.flat().every(({ errorCode }) => errorCode === ErrorCode.None) || null
+    })
+  }
+
+  leaderOf(topic: string, partition: number): Promise<number> {
+    return this.#until(
+      `${topic}-${partition} has no leader`,
+      async (clients) => (await led(clients, topic, partition))?.leaderId ?? null,
+    )
+  }
+
+  /** The first call creates the coordinators' topic. Resolves to the number of its partitions. */
+  coordinatorPartitions(topic: string, keyType: number): Promise<number> {
+    return this.#until(`${topic} was not created`, async (clients) => {
+      await first(clients).request(findCoordinator, { key: 'any', keyType, coordinatorKeys: ['any'] })
+      const known = await Promise.all([...clients.values()].map((client) => topicsOf(client, [topic])))
+      return Math.min(...known.map(([found]) => found!.partitions.length)) || null
+    })
+  }
+
+  /** A node without a replica takes the leader's. Without `to`, another awake replica is chosen. */
+  async move(topic: string, partition: number, to?: number): Promise<number> {
+    const { leaderId, replicaNodes } = await this.#until(`${topic}-${partition} has no leader`, (clients) =>
+      led(clients, topic, partition),
+    )
+    const awake = this.#awake().map(({ id }) => id)
+    const target = to ?? [...replicaNodes, ...awake].find((id) => id !== leaderId && awake.includes(id))
+    if (target === undefined || !awake.includes(target))
+      throw new Error(
+        `${topic}-${partition} cannot move: ${to === undefined ? 'no other node runs' : `node ${to} does not run`}`,
+      )
+    const replaced = replicaNodes.includes(target) ? target : leaderId
+    const replicas = [target, ...replicaNodes.filter((id) => id !== replaced)]
+    return this.#until(`node ${target} does not become the leader of ${topic}-${partition}`, async (clients) => {
+      if ((await led(clients, topic, partition))?.leaderId === target) return target
+      const client = clients.get(target)!
+      const topics = [{ name: topic, partitions: [{ partitionIndex: partition, replicas }] }]
+      await client.request(alterPartitionReassignmentsApi, { topics, timeoutMs, allowReplicationFactorChange: true })
+      const topicPartitions = [{ topic, partitions: [partition] }]
+      await client.request(electLeadersApi, { electionType: PREFERRED_ELECTION, topicPartitions, timeoutMs })
+      return null
+    })
+  }
+
+  /** Repeats the attempt until its result is not null. */
+  async #until<Result>(problem: string, attempt: (clients: Clients) => Promise<Result | null>): Promise<Result> {
+    const endMs = realClock.nowMs() + PATIENCE_MS
+    for (let cause: unknown; ; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
+      if (realClock.nowMs() > endMs) throw new Error(`${problem} after ${PATIENCE_MS / 1000} s`, { cause })
+      if (this.#awake().length === 0) throw new Error(`${problem}: no node runs`)
+      const clients = new Map<number, Client>()
+      try {
+        for (const { id, nodesPort: port } of this.#awake())
+          clients.set(
+            id,
+            await Client.connect({ host: HOST, port }, { timeoutMs, ...(this.#sasl && { sasl: this.#sasl }) }),
+          )
+        const result = await attempt(clients)
+        if (result !== null) return result
+      } catch (error) {
+        if (!(error instanceof ConnectionError || (error instanceof RefusedError && isRetriable(error.code))))
+          throw error
+        cause = error
+      } finally {
+        for (const client of clients.values()) client.close()
+      }
+    }
+  }
+}
+
+function first(clients: Clients): Client {
+  return clients.values().next().value!
+}
+
+/** Resolves to null unless all nodes name the same leader, and that one serves. */
+async function led(clients: Clients, topic: string, partitionIndex: number): Promise<MetadataResponsePartition | null> {
+  const views = await Promise.all(
+    [...clients.values()].map(async (client) => (await topicsOf(client, [topic]))[0]!.partitions[partitionIndex]),
+  )
+  const view = views.find((each) => each !== undefined)
+  if (view === undefined) throw new RangeError(`there is no partition ${topic}-${partitionIndex}`)
+  const leader = clients.get(view.leaderId)
+  if (leader === undefined || views.some((each) => each?.leaderId !== view.leaderId)) return null
+  const topics = [{ name: topic, partitions: [{ partitionIndex, currentLeaderEpoch: -1, timestamp: LATEST }] }]
+  const response = await leader.request(listOffsets, { replicaId: -1, isolationLevel: 0, topics, timeoutMs })
+  return response.topics[0]!.partitions[0]!.errorCode === ErrorCode.None ? view : null
+}
