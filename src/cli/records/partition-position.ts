@@ -1,8 +1,9 @@
 // The position of `consume` in one partition. Pure: the reader passes in the leader's responses.
 //
 // Invariant: every record before `offset` was printed, was not requested, or was reported to the user as gone.
+
+import type { FetchedBatches } from '../../client/fetched-batches.ts'
 import type { FetchedRecord } from '../../client/records.ts'
-import type { FetchedBatches } from './fetched-batches.ts'
 import type { Bounds } from './positions.ts'
 import type { Notify } from './retries.ts'
 

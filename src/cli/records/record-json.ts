@@ -1,14 +1,11 @@
 // A record as a line of JSON: `consume --json` writes it, and `produce --json` reads it. Bytes that are not UTF-8 are {"base64": "…"}.
 // Any other JSON that is given as a key or a value is stored as it was written.
-import { isUtf8 } from 'node:buffer'
-import type { FetchedRecord, RecordHeader, RecordToProduce } from '../../client/records.ts'
+import type { RecordHeader, RecordToProduce } from '../../client/records.ts'
 import { NO_TIMESTAMP } from '../../wire/record-batch.ts'
 import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
 import { JsonReader } from './json-reader.ts'
 import { withoutMark } from './lines.ts'
-
-type JsonBytes = string | null | { readonly base64: string }
 
 export interface GivenRecord extends RecordToProduce {
   readonly key: Uint8Array | null
@@ -23,19 +20,6 @@ const HEADER_FIELDS = ['key', 'value']
 /** A batch of the default size holds no more, and each takes far more memory than its text. */
 const HEADERS_MAX = 1 << 19
 const NAME_SHOWN_MAX = 60
-
-export function recordToJson(topic: string, partition: number, record: FetchedRecord): string {
-  const { offset, timestampMs, key, value, headers } = record
-  return JSON.stringify({
-    topic,
-    partition,
-    offset,
-    timestamp: timestampMs,
-    key: bytesToJson(key),
-    value: bytesToJson(value),
-    ...(headers.length > 0 && { headers: headers.map(headerToJson) }),
-  })
-}
 
 /** Returns null for a blank line. Where files were joined, any line may begin with a byte order mark. */
 export function recordFromJson(line: Buffer): GivenRecord | null {
@@ -126,16 +110,6 @@ function base64In(object: Buffer): Buffer | null {
   const again = bytes.toString('base64')
   if (text !== again && text !== again.replace(/=+$/, '')) fail("'base64' is truncated, or is not valid base64")
   return bytes
-}
-
-function headerToJson({ key, keyBytes, value }: RecordHeader) {
-  return { key: keyBytes === undefined ? key : bytesToJson(keyBytes), value: bytesToJson(value) }
-}
-
-function bytesToJson(bytes: Uint8Array | null): JsonBytes {
-  if (bytes === null) return null
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-  return isUtf8(buffer) ? buffer.toString() : { base64: buffer.toString('base64') }
 }
 
 function fail(reason: string): never {

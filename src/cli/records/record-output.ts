@@ -1,7 +1,8 @@
 // Prints the records that `consume` has fetched. A record counts as written, and may be committed, only when the output has accepted it.
+
+import { recordToJson } from '../../client/record-to-json.ts'
 import type { FetchedRecord } from '../../client/records.ts'
 import type { RecordStreams } from '../terminal.ts'
-import { recordToJson } from './record-json.ts'
 import { type Field, recordToLine } from './record-text.ts'
 
 export interface OutputOptions {

@@ -1,9 +1,9 @@
 // How `consume` handles a leader's responses: which records it prints, and where it resumes.
 import { expect, test } from 'vitest'
-import { readBatches } from '../../../src/cli/records/fetched-batches.ts'
 import { type Origin, PartitionPosition } from '../../../src/cli/records/partition-position.ts'
-import { recordToJson } from '../../../src/cli/records/record-json.ts'
 import { recordToLine } from '../../../src/cli/records/record-text.ts'
+import { readBatches } from '../../../src/client/fetched-batches.ts'
+import { recordToJson } from '../../../src/client/record-to-json.ts'
 import { batchOf } from '../../../src/client/records.ts'
 import { crc32c } from '../../../src/native/stand-in/crc32c.ts'
 import { BATCH_CRC_FROM, ControlType, TRANSACTIONAL } from '../../../src/wire/record-batch.ts'

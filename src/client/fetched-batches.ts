@@ -1,8 +1,8 @@
 // The records that a consumer gets from one partition's part of a fetch response. Pure.
 //
 // A broker sends aborted records too, with a list of their transactions: dropping them is the consumer's job (KIP-98).
-import { addRecords, batchesIn, type FetchedRecord } from '../../client/records.ts'
-import { crc32c } from '../../native/stand-in/crc32c.ts'
+
+import { crc32c } from '../native/stand-in/crc32c.ts'
 import {
   batchIsControl,
   batchIsTransactional,
@@ -11,8 +11,9 @@ import {
   batchProducerId,
   ControlType,
   isBatchIntact,
-} from '../../wire/record-batch.ts'
-import { RecordCursor } from '../../wire/record-cursor.ts'
+} from '../wire/record-batch.ts'
+import { RecordCursor } from '../wire/record-cursor.ts'
+import { addRecords, batchesIn, type FetchedRecord } from './records.ts'
 
 export interface AbortedTransaction {
   readonly producerId: number
@@ -29,9 +30,7 @@ export interface FetchedBatches {
 
 /** Returns null if no batch is complete. It stops before a corrupt batch, and throws if that is the first. */
 export function readBatches(bytes: Uint8Array, aborted: readonly AbortedTransaction[]): FetchedBatches | null {
-  const ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
-  /** These producers are inside an aborted transaction at the present batch. */
-  const aborting = new Set<number>()
+  const aborts = new Aborts(aborted)
   const records: FetchedRecord[] = []
   let wholeCount = 0
   let last: DataView | null = null
@@ -39,12 +38,7 @@ export function readBatches(bytes: Uint8Array, aborted: readonly AbortedTransact
     for (const { batch, view } of batchesIn(bytes)) {
       if (!isBatchIntact(batch, crc32c))
         throw new Error('its checksum is wrong, or its format is older than Kafka 0.11')
-      while (ahead.length > 0 && ahead.at(-1)!.firstOffset <= batchLastOffset(view, 0))
-        aborting.add(ahead.pop()!.producerId)
-      const producerId = batchProducerId(view, 0)
-      if (batchIsControl(view, 0)) {
-        if (isAbortMarker(batch, view)) aborting.delete(producerId)
-      } else if (!(batchIsTransactional(view, 0) && aborting.has(producerId))) addRecords(records, batch)
+      if (!aborts.isAborted(batch, view) && !batchIsControl(view, 0)) addRecords(records, batch)
       wholeCount = records.length
       last = view
     }
@@ -55,8 +49,30 @@ export function readBatches(bytes: Uint8Array, aborted: readonly AbortedTransact
   return last && { records, nextOffset: batchLastOffset(last, 0) + 1, leaderEpoch: batchLeaderEpoch(last, 0) }
 }
 
+/** Follows the aborted transactions of a fetch response through its batches. */
+export class Aborts {
+  readonly #ahead: AbortedTransaction[]
+  /** These producers are inside an aborted transaction at the present batch. */
+  readonly #aborting = new Set<number>()
+
+  constructor(aborted: readonly AbortedTransaction[]) {
+    this.#ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
+  }
+
+  /** It must be called for every batch, in order. */
+  isAborted(batch: Uint8Array, view: DataView): boolean {
+    const ahead = this.#ahead
+    while (ahead.length > 0 && ahead.at(-1)!.firstOffset <= batchLastOffset(view, 0))
+      this.#aborting.add(ahead.pop()!.producerId)
+    const producerId = batchProducerId(view, 0)
+    if (!batchIsControl(view, 0)) return batchIsTransactional(view, 0) && this.#aborting.has(producerId)
+    if (isAbortMarker(batch, view)) this.#aborting.delete(producerId)
+    return false
+  }
+}
+
 /** Compaction may have left a control batch without its record. */
-function isAbortMarker(batch: Uint8Array, view: DataView): boolean {
+export function isAbortMarker(batch: Uint8Array, view: DataView): boolean {
   const cursor = new RecordCursor()
   cursor.reset(batch, view, 0, batch.length)
   return cursor.next() && cursor.controlType === ControlType.Abort
