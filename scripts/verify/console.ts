@@ -1,6 +1,6 @@
 // Does the console show a broker with 2,000 topics in a real browser, keep the text of clients as text, and leave the broker undisturbed?
 //
-//   npm run verify -- console [--images]     needs Chromium: apt-get install chromium
+//   npm run verify -- console [--images] [--only PART,…]     needs Chromium: apt-get install chromium
 //
 // `--images` also writes the screenshots in docs/images/.
 import { once } from 'node:events'
@@ -12,8 +12,11 @@ import { type BrokerProcess, startBroker } from '../../test/kit/broker-process.t
 import { freePort } from '../../test/kit/ports.ts'
 import { until } from '../../test/kit/until.ts'
 import { type Browser, type Page, startBrowser } from './console/browser.ts'
+import { checkCluster } from './console/cluster.ts'
 import { checkLogin } from './console/login.ts'
+import { isUntouched, withSecured } from './console/secured.ts'
 import { BUSY_TOPIC, fillWorld, HOSTILE_TOPIC, keepBusy, LAGGING, MARKUP } from './console/world.ts'
+import { runParts } from './lib/parts.ts'
 import { readThreads, watched } from './lib/thread-watch.ts'
 import { type Report, ROOT, verify } from './lib/verify.ts'
 
@@ -33,7 +36,17 @@ interface Tab extends Report {
   show(path: string, text: string): Promise<void>
 }
 
-await verify('console', { images: { type: 'boolean' } }, async ({ images }, report) => {
+await verify('console', { images: { type: 'boolean' }, only: { type: 'string' } }, async (flags, report) => {
+  const browser = await startBrowser()
+  const parts = {
+    node: (part: Report) => checkNode(browser, part, flags.images),
+    login: (part: Report) => checkLogin(browser, part),
+    cluster: (part: Report) => withSecured(browser, part, checkCluster),
+  }
+  await runParts(parts, flags.only, report).finally(() => browser.close())
+})
+
+async function checkNode(browser: Browser, report: Report, images = false) {
   const httpPort = await freePort()
   const watch = join(report.directory, 'watch')
   const broker = await startBroker({
@@ -45,14 +58,12 @@ await verify('console', { images: { type: 'boolean' } }, async ({ images }, repo
   await fillWorld(broker.port)
   await checkCost(broker, watch, root, report)
 
-  // The first run blocks this thread to install the browser's driver, so the load starts afterwards.
-  const browser = await startBrowser()
   const ending = new AbortController()
   const load = keepBusy(broker.port, ending.signal)
   // An error of the load is thrown at the end.
   load.catch(() => undefined)
+  const page = await browser.newPage({ viewport: { width: 1200, height: 760 } })
   try {
-    const page = await browser.newPage({ viewport: { width: 1200, height: 760 } })
     const errors: string[] = []
     page.on('console', (message) => message.type() === 'error' && errors.push(message.text()))
     page.on('pageerror', (error) => errors.push(error.message))
@@ -70,16 +81,15 @@ await verify('console', { images: { type: 'boolean' } }, async ({ images }, repo
     report.check(errors.length === 0, `the browser reports no error ${errors.join('; ')}`.trim())
     await checkChanges(tab)
     await checkProxy(browser, httpPort, report)
-    await checkLogin(browser, report)
     if (images) await takeScreenshots(browser, root)
     await checkSuspended(tab, broker)
   } finally {
-    await browser.close()
+    await page.close()
     ending.abort()
     await load
   }
   await broker.stop()
-})
+}
 
 /** Requests the first page as a browser does, and measures the longest stall of the broker's threads meanwhile. */
 async function checkCost(broker: BrokerProcess, watch: string, root: string, { check }: Report) {
@@ -276,13 +286,6 @@ async function checkChanges({ page, show, root, check }: Tab) {
     .filter({ hasText: 'its offsets can be reset when all of its members have left' })
     .waitFor()
   check(true, 'changes: the offsets of an active group are not reset, and the page says why')
-}
-
-/** Resolves to true if no text of a client has become an element, and none of its scripts has run. */
-async function isUntouched(page: Page): Promise<boolean> {
-  return (
-    (await page.evaluate(`!document.querySelector('main :is(img, script, b)') && document.title !== 'taken'`)) === true
-  )
 }
 
 function untilInPage(page: Page, expression: string): Promise<void> {

@@ -38,12 +38,15 @@ export interface Page extends Finder {
   on(event: 'request', listener: () => void): void
 }
 
+export interface PageOptions {
+  readonly viewport: { width: number; height: number }
+  readonly colorScheme?: string
+  readonly ignoreHTTPSErrors?: boolean
+  readonly timezoneId?: string
+}
+
 export interface Browser {
-  newPage(options?: {
-    viewport: { width: number; height: number }
-    colorScheme?: string
-    ignoreHTTPSErrors?: boolean
-  }): Promise<Page>
+  newPage(options?: PageOptions): Promise<Page>
   close(): Promise<void>
 }
 
