@@ -1,14 +1,11 @@
 // The options of `millrace acl`, and the ACLs that they name.
-import { isIP } from 'node:net'
 import { type Command, InvalidArgumentError } from 'commander'
-import { javaAddress } from '../../lib/ip-address.ts'
+import { flawOfAcl, OPERATIONS } from '../../client/admin/acls.ts'
 import {
   type Acl,
-  ALL_OPERATIONS,
   CLUSTER_NAME,
   nameIn,
   Operation,
-  operationName,
   PatternType,
   Permission,
   ResourceType,
@@ -17,29 +14,10 @@ import {
 import { collect } from '../arguments.ts'
 import { InputError } from '../terminal.ts'
 
-const { Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs } = Operation
+const { Read, Write, Create, Describe } = Operation
 const { Topic, Group, Cluster, TransactionalId, DelegationToken, User } = ResourceType
-const OPERATIONS: Readonly<Record<string, number>> = { ...Operation, All: ALL_OPERATIONS }
 
 type OperationsByType = Readonly<Record<number, readonly number[]>>
-
-/** An ACL with any other operation would never apply. */
-const APPLICABLE: OperationsByType = {
-  [Topic]: [Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs],
-  [Group]: [Read, Delete, Describe, DescribeConfigs, AlterConfigs],
-  [Cluster]: [
-    Create,
-    Alter,
-    Describe,
-    Operation.ClusterAction,
-    DescribeConfigs,
-    AlterConfigs,
-    Operation.IdempotentWrite,
-  ],
-  [TransactionalId]: [Write, Describe, Operation.TwoPhaseCommit],
-  [DelegationToken]: [Describe],
-  [User]: [Operation.CreateTokens, Operation.DescribeTokens],
-}
 
 /** The roles are those of `kafka-acls.sh`. */
 const PRODUCER: OperationsByType = { [Topic]: [Write, Describe, Create], [TransactionalId]: [Write, Describe] }
@@ -157,29 +135,13 @@ function operationsOn({ resourceType }: Resource, { operation = [], producer, co
   )
 }
 
-/** Throws an `InputError` for an ACL that would not do what it seems to. That is worst for one that denies. */
-export function checkNewAcl({ resourceType, resourceName, patternType, principal, host, operation }: Acl): void {
-  const applicable = APPLICABLE[resourceType]!
-  if (operation !== ALL_OPERATIONS && !applicable.includes(operation)) {
-    const type = nameIn(ResourceType, resourceType)
-    throw new InputError(
-      `a ${type} has no operation ${operationName(operation)}: it has ${applicable.map(operationName).join(', ')}`,
-    )
-  }
-  if (!principal.startsWith('User:'))
-    throw new InputError(`${principal} would match nobody: principals begin with User:`)
-  const isPrefixed = patternType === PatternType.Prefixed
-  if (isPrefixed && (resourceType === Cluster || resourceName === WILDCARD)) {
-    throw new InputError("--prefixed goes neither with --cluster nor with '*'")
-  }
-  if (resourceType === Topic && resourceName !== WILDCARD && !/^[\w.-]+$/.test(resourceName)) {
-    throw new InputError(
-      `no topic can be named '${resourceName}': for a prefix use --prefixed, and repeat --topic for several`,
-    )
-  }
-  if (host === WILDCARD) return
-  if (isIP(host) === 0)
-    throw new InputError(`--host ${host} would match nobody: it takes one IP address, not a name or a range`)
-  if (javaAddress(host) !== host)
-    throw new InputError(`hosts are compared as text: write ${host} as ${javaAddress(host)}`)
+/** Throws an `InputError` for an ACL that would not do what it seems to. */
+export function checkNewAcl(acl: Acl): void {
+  const flaw = flawOfAcl(acl, {
+    prefixed: '--prefixed',
+    cluster: '--cluster',
+    host: '--host',
+    several: 'repeat --topic',
+  })
+  if (flaw !== null) throw new InputError(flaw)
 }

@@ -2,22 +2,11 @@
 //
 // `remove` takes the options of `add`, and removes exactly what that would add. It has no filters that match more.
 import type { Command } from 'commander'
+import { allAcls, EVERY_ACL, exactFilter, namedAcl } from '../../client/admin/acls.ts'
 import { errorLines } from '../../client/admin/errors.ts'
-import { createAcls, deleteAcls, describeAcls } from '../../client/apis.ts'
-import { type Client, throwIfError } from '../../client/client.ts'
-import {
-  type Acl,
-  type AclFilter,
-  ANY,
-  EVERY_USER,
-  formatAcl,
-  matchesFilter,
-  nameIn,
-  operationName,
-  PatternType,
-  Permission,
-  ResourceType,
-} from '../../model/acl.ts'
+import { createAcls, deleteAcls } from '../../client/apis.ts'
+import type { Client } from '../../client/client.ts'
+import { type Acl, type AclFilter, EVERY_USER, formatAcl, matchesFilter, PatternType } from '../../model/acl.ts'
 import { type RemoteOptions, type Result, remote, reportingErrors, runRemote } from '../remote.ts'
 import { shownText, table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
@@ -32,16 +21,6 @@ import {
   withAcls,
   withResources,
 } from './acl-options.ts'
-
-const EVERY_ACL: AclFilter = {
-  resourceTypeFilter: ANY,
-  resourceNameFilter: null,
-  patternTypeFilter: ANY,
-  principalFilter: null,
-  hostFilter: null,
-  operation: ANY,
-  permissionType: ANY,
-}
 
 interface ListOptions extends ResourceOptions {
   readonly principal?: readonly string[]
@@ -104,37 +83,14 @@ async function removeAcls(client: Client, acls: readonly Acl[], { producer, cons
 }
 
 async function listAcls(client: Client, options: ListOptions): Promise<Result> {
-  const { errorCode, errorMessage, resources } = await client.request(describeAcls, EVERY_ACL)
-  throwIfError(errorCode, errorMessage)
   const filters = resourcesOf(options).map(applyingFilter)
-  const acls = resources
-    .flatMap(({ acls, ...resource }) => acls.map((entry) => ({ ...resource, ...entry })))
+  const acls = (await allAcls(client))
     .filter((acl) => filters.length === 0 || filters.some((filter) => matchesFilter(acl, filter)))
     .filter(({ principal }) => principal === EVERY_USER || (options.principal?.includes(principal) ?? true))
-    .map(named)
+    .map(namedAcl)
     .sort((a, b) => (Object.values(a).join('\0') < Object.values(b).join('\0') ? -1 : 1))
   const titles = ['PRINCIPAL', 'RESOURCE', 'NAME', 'PATTERN', 'PERMISSION', 'OPERATION', 'HOST']
   return { json: acls, text: table(titles, acls.map(Object.values)) }
-}
-
-function exactFilter({
-  resourceType,
-  resourceName,
-  patternType,
-  principal,
-  host,
-  operation,
-  permissionType,
-}: Acl): AclFilter {
-  return {
-    resourceTypeFilter: resourceType,
-    resourceNameFilter: resourceName,
-    patternTypeFilter: patternType,
-    principalFilter: principal,
-    hostFilter: host,
-    operation,
-    permissionType,
-  }
 }
 
 function applyingFilter({ resourceType, resourceName }: Resource): AclFilter {
@@ -147,22 +103,9 @@ function applyingFilter({ resourceType, resourceName }: Resource): AclFilter {
 }
 
 function changeOf(verb: 'added' | 'removed', acls: readonly Acl[], errors: readonly string[]): Result {
-  return { json: { [verb]: acls.map(named) }, text: acls.map((acl) => `${verb}: ${lineOf(acl)}`).join('\n'), errors }
+  return { json: { [verb]: acls.map(namedAcl) }, text: acls.map((acl) => `${verb}: ${lineOf(acl)}`).join('\n'), errors }
 }
 
 function lineOf(acl: Acl): string {
   return shownText(formatAcl(acl))
-}
-
-/** The keys are in the order of the table's columns. */
-function named(acl: Acl) {
-  return {
-    principal: acl.principal,
-    resourceType: nameIn(ResourceType, acl.resourceType),
-    resourceName: acl.resourceName,
-    patternType: nameIn(PatternType, acl.patternType),
-    permission: nameIn(Permission, acl.permissionType),
-    operation: operationName(acl.operation),
-    host: acl.host,
-  }
 }

@@ -2,13 +2,11 @@
 import { randomBytes } from 'node:crypto'
 import { appendFileSync, closeSync, fchmodSync, fstatSync, openSync } from 'node:fs'
 import { type Command, Option } from 'commander'
-import { alterUserScramCredentials, describeUserScramCredentials } from '../../client/apis.ts'
-import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
+import { deleteUser, flawOfUserName, mechanismsOf, setPassword, usersOf } from '../../client/admin/users.ts'
+import type { Client } from '../../client/client.ts'
 import { LOGIN_MODULES } from '../../config/security/classes.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import { ITERATIONS_MAX, ITERATIONS_MIN, SCRAM_MECHANISMS, scramMechanism } from '../../model/scram.ts'
-import { printable, RANDOM_BYTES, saltPassword } from '../../sasl/scram.ts'
-import type { AlterUserScramCredentialsRequest } from '../../wire/generated/51-alter-user-scram-credentials.ts'
+import { ITERATIONS_MAX, ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../model/scram.ts'
+import { printable, RANDOM_BYTES } from '../../sasl/scram.ts'
 import { integerParser } from '../arguments.ts'
 import { forEachNamed, type RemoteOptions, type Result, remote, reportingErrors, runRemote } from '../remote.ts'
 import { shownText, table } from '../table.ts'
@@ -59,8 +57,8 @@ export function addUserCommands(parent: Command, terminal: Terminal): void {
 }
 
 async function runAdd(name: string, options: AddOptions, terminal: Terminal): Promise<void> {
-  if (name === '' || /\p{Cc}/u.test(name)) throw new InputError('a name is not empty, and has no control characters')
-  if (name.startsWith('User:')) throw new InputError(`leave User: out: the principal would be User:${name}`)
+  const flaw = flawOfUserName(name)
+  if (flaw !== null) throw new InputError(flaw)
   const { passwordFile, generate, saveTo } = options
   const isGenerated = generate || (saveTo !== undefined && passwordFile === undefined)
   const password = isGenerated
@@ -86,33 +84,9 @@ async function runAdd(name: string, options: AddOptions, terminal: Terminal): Pr
   })
 }
 
-/** No earlier password stays valid, for any mechanism. Resolves to the names of the user's mechanisms. */
-async function setPassword(
-  client: Client,
-  name: string,
-  password: string,
-  earlier: readonly number[],
-  { mechanism: only, iterations }: AddOptions,
-): Promise<string[]> {
-  const wanted = SCRAM_MECHANISMS.filter((each) => (only ?? each.name) === each.name)
-  for (const mechanism of wanted) {
-    const salt = Buffer.from(printable(randomBytes(RANDOM_BYTES)))
-    const saltedPassword = await saltPassword(mechanism, password, salt, iterations)
-    await alter(client, { upsertions: [{ name, mechanism: mechanism.type, iterations, salt, saltedPassword }] })
-  }
-  await deleteCredentials(
-    client,
-    name,
-    earlier.filter((type) => !wanted.some((each) => each.type === type)),
-  )
-  return wanted.map((each) => each.name)
-}
-
 async function deleteUsers(client: Client, names: readonly string[]): Promise<Result> {
   const { results, errors } = await forEachNamed(names, async (name) => {
-    const mechanisms = await mechanismsOf(client, name)
-    if (mechanisms.length === 0) throw new RefusedError(ErrorCode.ResourceNotFound, 'there is no such user')
-    await deleteCredentials(client, name, mechanisms)
+    await deleteUser(client, name)
     return name
   })
   return {
@@ -123,45 +97,11 @@ async function deleteUsers(client: Client, names: readonly string[]): Promise<Re
 }
 
 async function listUsers(client: Client): Promise<Result> {
-  const users = (await describe(client, null))
-    .map(({ user: name, credentialInfos }) => ({
-      name,
-      credentials: credentialInfos
-        .toSorted((a, b) => a.mechanism - b.mechanism)
-        .map(({ mechanism, iterations }) => ({
-          mechanism: scramMechanism(mechanism)?.name ?? `${mechanism}`,
-          iterations,
-        })),
-    }))
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
+  const users = await usersOf(client)
   const rows = users.flatMap(({ name, credentials }) =>
     credentials.map(({ mechanism, iterations }) => [name, mechanism, iterations]),
   )
   return { json: users, text: table(['USER', 'MECHANISM', 'ITERATIONS'], rows) }
-}
-
-async function describe(client: Client, users: { name: string }[] | null) {
-  const { errorCode, errorMessage, results } = await client.request(describeUserScramCredentials, { users })
-  throwIfError(errorCode, errorMessage)
-  const found = results.filter((result) => result.errorCode !== ErrorCode.ResourceNotFound)
-  for (const result of found) throwIfError(result.errorCode, result.errorMessage)
-  return found
-}
-
-async function mechanismsOf(client: Client, name: string): Promise<number[]> {
-  return (await describe(client, [{ name }])).flatMap(({ credentialInfos }) =>
-    credentialInfos.map(({ mechanism }) => mechanism),
-  )
-}
-
-async function deleteCredentials(client: Client, name: string, mechanisms: readonly number[]): Promise<void> {
-  for (const mechanism of mechanisms) await alter(client, { deletions: [{ name, mechanism }] })
-}
-
-/** A request may name a user only once, so each mechanism takes its own. */
-async function alter(client: Client, change: Partial<AlterUserScramCredentialsRequest>): Promise<void> {
-  const { results } = await client.request(alterUserScramCredentials, { deletions: [], upsertions: [], ...change })
-  for (const { errorCode, errorMessage } of results) throwIfError(errorCode, errorMessage)
 }
 
 /** Opens a file for appending, and makes it readable by its owner only. */
