@@ -45,3 +45,5 @@ export function integerParser(min: number, max: number): (text: string) => numbe
     return Number(text)
   }
 }
+
+export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']

@@ -10,6 +10,7 @@ import { addFeatureCommands } from './feature.ts'
 import { addFormatCommand } from './format.ts'
 import { addGroupCommands } from './group/commands.ts'
 import { addLogCommands } from './offline/commands.ts'
+import { addPerfCommands } from './perf/commands.ts'
 import { addConsumeCommand } from './records/consume.ts'
 import { addProduceCommand } from './records/produce.ts'
 import { addAclCommands } from './security/acl.ts'
@@ -25,6 +26,7 @@ import { addTransactionCommands } from './transactions/commands.ts'
 export function addCommands(command: Command, terminal: Terminal, program: string): void {
   addProduceCommand(command, terminal)
   addConsumeCommand(command, terminal)
+  addPerfCommands(command, terminal)
   addStatusCommand(command, terminal)
   addTopicCommands(command, terminal)
   addConfigCommands(command, terminal)

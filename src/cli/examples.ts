@@ -15,10 +15,16 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'millrace consume orders --until-end --json | millrace produce copies --json',
   ],
   consume: [
-    'millrace consume orders --from beginning --count 10',
+    "millrace consume orders copies --until 10 --format '%t,%o,%k,%s{hex}\\n'",
     'millrace consume orders:0 --from 2026-01-31T12:00:00Z --until-end --show offset,time,key',
     'millrace consume orders --group readers --json',
   ],
+  perf: ['millrace perf produce load', 'millrace perf consume load'],
+  'perf produce': [
+    'millrace perf produce load --seconds 30 --warm-up 5',
+    'millrace perf produce load --rate 10000 --record-bytes 100',
+  ],
+  'perf consume': ['millrace perf consume load', 'millrace perf consume load --from end --seconds 30'],
   status: [
     'millrace status',
 

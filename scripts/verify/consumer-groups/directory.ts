@@ -33,8 +33,12 @@ export async function directoryMoves({ directory: parent, check }: Report): Prom
   const consumers: ScriptedMember[] = []
   const streams: ScriptedMember[] = []
   const scripted = () => [...consumers, ...streams]
-  const states = () =>
-    JSON.stringify([scripted().map(({ epoch, owned }) => [epoch, owned]), classic.map(({ history }) => history)])
+  // A classic leader asks for a rebalance whenever it sees its only broker come back. Had a member been forgotten, it would report a loss.
+  const classicStates = () =>
+    classic.map(({ owned, history }) => [[...owned].sort(), history.filter(({ event }) => event === 'lost')])
+  const states = () => JSON.stringify([scripted().map(({ epoch, owned }) => [epoch, owned]), classicStates()])
+  const untilClassicBalanced = () =>
+    waitFor('a balanced classic group', () => classic.every(({ owned }) => owned.size === PARTITIONS / classic.length))
 
   async function joinEach(): Promise<void> {
     const memberId = `member-${classic.length}`
@@ -49,8 +53,7 @@ export async function directoryMoves({ directory: parent, check }: Report): Prom
     classic.push(
       new Member(memberId, client.consume(client.installation, parameters), { add: () => undefined }, () => undefined),
     )
-    const { length } = classic
-    await waitFor('a balanced classic group', () => classic.every(({ owned }) => owned.size === PARTITIONS / length))
+    await untilClassicBalanced()
     consumers.push(new ScriptedMember(connect, { groupId: 'consumer', memberId, subscribedTopicNames: [TOPIC] }))
     streams.push(new ScriptedMember(connect, { groupId: 'streams', memberId, topology: TOPOLOGY }))
     await waitFor('balanced groups', () => isBalanced(consumers, PARTITIONS) && isBalanced(streams, PARTITIONS))
@@ -66,10 +69,11 @@ export async function directoryMoves({ directory: parent, check }: Report): Prom
 
   async function checkTakeover(name: string, before: string): Promise<void> {
     await untilHeard()
+    await untilClassicBalanced()
     const failures = scripted().flatMap(({ failure }) => failure ?? [])
     if (states() !== before)
       failures.push(`before: ${before}`, `after: ${states()}`, ...classic.map(({ details }) => details))
-    check(failures.length === 0, `${name}: every member keeps its epoch and its partitions${listed(failures)}`)
+    check(failures.length === 0, `${name}: no member is fenced, and each keeps its partitions${listed(failures)}`)
     await joinEach()
   }
 

@@ -1,4 +1,4 @@
-// `millrace consume`: prints the records of a topic, one per line.
+// `millrace consume`: prints the records of topics, one per line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { TopicChoice } from '../../client/admin/partitions.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
@@ -6,7 +6,9 @@ import { bootstrapped } from '../bootstrap.ts'
 import { showingProgress } from '../progress.ts'
 import { type RemoteOptions, reportingErrors } from '../remote.ts'
 import { InputError, type Terminal } from '../terminal.ts'
+import { ENCODINGS } from './encodings.ts'
 import { GroupReading } from './group-reading.ts'
+import { parseOutputFormat } from './output-format.ts'
 import { ISOLATION_LEVELS, type IsolationLevel, parseStart, type Start } from './positions.ts'
 import { type OutputOptions, RecordOutput } from './record-output.ts'
 import { type Reading, RecordReader } from './record-reader.ts'
@@ -15,6 +17,7 @@ import { TopicLeaders } from './topic-leaders.ts'
 
 interface ConsumeOptions extends RemoteOptions, OutputOptions {
   readonly from?: Start
+  readonly until?: Start
   readonly untilEnd?: boolean
   readonly group?: string
   readonly isolationLevel: IsolationLevel
@@ -25,8 +28,8 @@ const FLUSH_MS = 1000
 const LEAVE_MS = 3000
 
 export function addConsumeCommand(parent: Command, terminal: Terminal): void {
-  bootstrapped(parent.command('consume').description('Print the records of a topic, one per line.'))
-    .argument('<topic[:partition,...]>', 'a topic, or some of its partitions', parseTopicChoice)
+  bootstrapped(parent.command('consume').description('Print the records of topics, one per line.'))
+    .argument('<topic[:partition,...]...>', 'topics, or some of their partitions', collectTopic)
     .option(
       '-f, --from <place>',
       "where to start: 'beginning', 'end', an offset, -N for the last N offsets, or a time",
@@ -34,6 +37,7 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
     )
     .option('-n, --count <number>', 'exit after this many records', parseOffset)
     .option('-e, --until-end', 'exit at the current end of the topic')
+    .option('-u, --until <place>', 'exit before an offset, -N or a time, or at the current end', parseStart)
     .option('-s, --show <field,...>', `fields to print before the value: ${FIELDS.join(', ')}`, parseFields)
     .option('-g, --group <group>', 'join this consumer group, and resume at its committed offsets')
     .addOption(
@@ -45,56 +49,73 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
         .default('read_committed'),
     )
     .option('--json', 'print each record as a JSON object')
+    .addOption(
+      new Option('-F, --format <string>', "print each record like kcat or rpk, as in '%t %p %o %k %s\\n'")
+        .argParser(parseOutputFormat)
+        .conflicts(['json', 'show']),
+    )
+    .addOption(
+      new Option('--encoding <name>', 'print keys and values in this encoding').choices(ENCODINGS).conflicts('json'),
+    )
     // These aliases are for users of kafka-console-consumer.
     .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
     .addOption(new Option('--max-messages <number>').argParser(parseOffset).hideHelp())
-    .action((choice: TopicChoice, options: ConsumeOptions) =>
-      reportingErrors(terminal, () => consume(choice, options, terminal)),
+    .action((choices: TopicChoice[], options: ConsumeOptions) =>
+      reportingErrors(terminal, () => consume(choices, options, terminal)),
     )
 }
 
-async function consume(choice: TopicChoice, options: ConsumeOptions, terminal: Terminal): Promise<void> {
+async function consume(choices: readonly TopicChoice[], options: ConsumeOptions, terminal: Terminal): Promise<void> {
   const streams = terminal.streams!
-  const { bootstrap, group, from, untilEnd = false, isolationLevel: isolation } = options
-  const { topic, partitions } = choice
-  if (group !== undefined && partitions !== null)
+  const { bootstrap, group, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
+  if (group !== undefined && choices.some(({ partitions }) => partitions !== null))
     throw new InputError('partitions cannot be chosen with --group: the group assigns them')
-  const leaders = new TopicLeaders(bootstrap, topic, 'consumer', (message) =>
-    terminal.writeError(`millrace: ${message}`),
-  )
+  const notify = (message: string) => terminal.writeError(`millrace: ${message}`)
+  const all = choices.map(({ topic }) => new TopicLeaders(bootstrap, topic, 'consumer', notify))
+  const closeAll = () => {
+    for (const leaders of all) leaders.close()
+  }
   const stopping = new AbortController()
-  const output = new RecordOutput(topic, options, streams, () => stopping.abort())
+  const output = new RecordOutput(options, streams, () => stopping.abort())
   let failure: unknown = null
   const interrupt = () => {
     stopping.abort()
     setTimeout(() => output.abandon(), FLUSH_MS).unref()
-    setTimeout(() => leaders.close(), LEAVE_MS).unref()
+    setTimeout(closeAll, LEAVE_MS).unref()
   }
   try {
-    await leaders.open((error) => {
-      failure = error
-      interrupt()
-    })
-    const missing = partitions?.find((partition) => partition >= leaders.partitionCount)
-    if (missing !== undefined) throw new InputError(`${topic} has no partition ${missing}`)
+    for (const [i, leaders] of all.entries()) {
+      await leaders.open((error) => {
+        failure = error
+        interrupt()
+      })
+      const missing = choices[i]!.partitions?.find((partition) => partition >= leaders.partitionCount)
+      if (missing !== undefined) throw new InputError(`${leaders.topic} has no partition ${missing}`)
+    }
     if ((options.count ?? options.maxMessages) === 0) return
     streams.onInterrupt(interrupt)
     const start = from ?? (untilEnd || group !== undefined ? 'beginning' : 'end')
-    const reading = { start, untilEnd, isolation, take: output.take }
-    const reader =
-      group === undefined ? readerOf(leaders, reading, partitions) : new GroupReading(group, leaders, reading)
+    const reading = { start, until, untilEnd, isolation, take: output.take }
+    const member = group === undefined ? null : new GroupReading(group, all, reading)
+    const readers = member === null ? all.map((leaders, i) => readerOf(leaders, reading, choices[i]!.partitions)) : []
     // On a terminal the records show the progress themselves.
     await showingProgress<unknown>(
       streams.isShown ? {} : terminal,
-      () => reader.amount,
-      () => reader.run(stopping.signal),
+      () => RecordReader.amountOf(member?.readers ?? readers),
+      () => member?.run(stopping.signal) ?? RecordReader.runAll(readers, stopping.signal),
     )
   } catch (error) {
     failure ??= error
   } finally {
-    leaders.close()
+    closeAll()
   }
   if (failure !== null) throw failure
+}
+
+function collectTopic(text: string, earlier: readonly TopicChoice[] = []): TopicChoice[] {
+  const choice = parseTopicChoice(text)
+  if (earlier.some(({ topic }) => topic === choice.topic)) throw new InvalidArgumentError('It names a topic again.')
+  return [...earlier, choice]
 }
 
 function readerOf(leaders: TopicLeaders, reading: Reading, partitions: readonly number[] | null): RecordReader {

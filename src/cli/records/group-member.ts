@@ -1,10 +1,10 @@
-// A consumer group member that subscribes to one topic: it joins, sends heartbeats, and fetches and commits offsets.
+// A consumer group member that subscribes to topics by name: it joins, sends heartbeats, and fetches and commits offsets.
 //
 // It uses the classic protocol with the `range` assignor, which all clients support. Heartbeat responses announce a rebalance.
 import { metadataRequest } from '../../client/admin/topics.ts'
 import { heartbeat, joinGroup, leaveGroup, metadata, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
-import { assignedTopicsOf } from '../../client/consumer-assignment.ts'
+import { type AssignedTopic, assignedTopicsOf } from '../../client/consumer-assignment.ts'
 import { subscribedTopicsOf } from '../../coordinator/groups/classic/consumer-protocol.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
@@ -23,21 +23,22 @@ const JOIN_MS = 30_000
 /** Each method makes one attempt. */
 export class GroupMember {
   readonly #group: string
-  readonly #topic: string
+  readonly #topics: readonly string[]
   readonly #coordinator: CoordinatorConnection
   #memberId = ''
   #generationId = -1
   /** The subscribed topics and the number of assigned partitions, if this member is the group leader. */
   #assigned: { readonly topics: ReadonlySet<string>; readonly partitionCount: number } | null = null
 
-  constructor(group: string, leaders: TopicLeaders) {
+  /** The first topic's connections reach the coordinator. */
+  constructor(group: string, all: readonly TopicLeaders[]) {
     this.#group = group
-    this.#topic = leaders.topic
-    this.#coordinator = new CoordinatorConnection(group, leaders)
+    this.#topics = all.map(({ topic }) => topic)
+    this.#coordinator = new CoordinatorConnection(group, all[0]!)
   }
 
   /** Resolves to the assigned partitions when the rebalance completes. */
-  async join(): Promise<readonly number[]> {
+  async join(): Promise<readonly AssignedTopic[]> {
     for (;;) {
       const partitions = await this.#coordinator.request((coordinator) => this.#joinOnce(coordinator), JOIN_MS)
       if (partitions !== null) return partitions
@@ -65,9 +66,9 @@ export class GroupMember {
   }
 
   /** Resolves to the committed offsets of those partitions that have one. */
-  committed(partitions: readonly number[]): Promise<Map<number, number>> {
+  committed(name: string, partitions: readonly number[]): Promise<Map<number, number>> {
     return this.#coordinator.request(async (coordinator) => {
-      const topics = [{ name: this.#topic, topicId: ZERO_UUID, partitionIndexes: [...partitions] }]
+      const topics = [{ name, topicId: ZERO_UUID, partitionIndexes: [...partitions] }]
       const { groups } = await coordinator.request(offsetFetch, {
         groupId: '',
         topics: null,
@@ -84,7 +85,7 @@ export class GroupMember {
   }
 
   /** `offsets` has the next offset of each partition. Resolves to false if the generation is over, and nothing was committed. */
-  commit(offsets: ReadonlyMap<number, number>): Promise<boolean> {
+  commit(name: string, offsets: ReadonlyMap<number, number>): Promise<boolean> {
     const partitions = Array.from(offsets, ([partitionIndex, committedOffset]) => ({
       partitionIndex,
       committedOffset,
@@ -96,7 +97,7 @@ export class GroupMember {
         ...this.#self,
         generationIdOrMemberEpoch: this.#generationId,
         retentionTimeMs: -1,
-        topics: [{ name: this.#topic, topicId: ZERO_UUID, partitions }],
+        topics: [{ name, topicId: ZERO_UUID, partitions }],
       })
       return topics[0]!.partitions.every(({ errorCode }) => isCurrent(errorCode))
     })
@@ -112,14 +113,14 @@ export class GroupMember {
   }
 
   /** Resolves to null if it has to join again. */
-  async #joinOnce(coordinator: Client): Promise<readonly number[] | null> {
+  async #joinOnce(coordinator: Client): Promise<readonly AssignedTopic[] | null> {
     this.#assigned = null
     const joined = await coordinator.request(joinGroup, {
       ...this.#self,
       sessionTimeoutMs: SESSION_MS,
       rebalanceTimeoutMs: REBALANCE_MS,
       protocolType: PROTOCOL_TYPE,
-      protocols: [{ name: PROTOCOL, metadata: subscriptionTo([this.#topic]) }],
+      protocols: [{ name: PROTOCOL, metadata: subscriptionTo(this.#topics) }],
       reason: null,
     })
     if (joined.errorCode === ErrorCode.UnknownMemberId) this.#memberId = ''
@@ -135,7 +136,7 @@ export class GroupMember {
       assignments: isLeader ? await this.#assign(coordinator, joined.members) : [],
     })
     if (!isCurrent(synced.errorCode)) return null
-    return assignedTopicsOf(synced.assignment)?.find(({ topic }) => topic === this.#topic)?.partitions ?? []
+    return assignedTopicsOf(synced.assignment) ?? []
   }
 
   /** The group's leader assigns every topic that some member subscribes to. */

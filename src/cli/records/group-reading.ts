@@ -1,9 +1,8 @@
-// Consumes a topic as a group member: reads the assigned partitions from their committed offsets, and rejoins at each rebalance.
+// Consumes topics as a group member: reads the assigned partitions from their committed offsets, and rejoins at each rebalance.
 //
 // Invariant: an offset is committed only after the records before it are written. However the reading ends, the member commits and
 // leaves, so that the others need not wait for its session to time out.
 import { ConnectionError } from '../../client/connection.ts'
-import type { Amount } from '../progress.ts'
 import { GroupMember } from './group-member.ts'
 import { type Reading, RecordReader } from './record-reader.ts'
 import { Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
@@ -12,35 +11,44 @@ import type { TopicLeaders } from './topic-leaders.ts'
 /** The heartbeat and commit interval. It bounds the wait of a new member, and what is read twice after a crash. */
 const HEARTBEAT_MS = 1000
 
+/** The member's part of one topic. */
+interface Share {
+  readonly leaders: TopicLeaders
+  /** Partitions from this number on were added since the command began. */
+  readonly firstAdded: number
+  /** The committed offsets by partition, as this member last saw them. */
+  committed: Map<number, number>
+  /** It has the partitions of this generation. */
+  reader: RecordReader
+}
+
 export class GroupReading {
   readonly #group: string
-  readonly #leaders: TopicLeaders
+  readonly #shares: readonly Share[]
   readonly #reading: Reading
   readonly #member: GroupMember
   readonly #failures: Failures
-  /** Partitions from this number on were added since the command began. */
-  readonly #firstAdded: number
-  /** The committed offsets by partition, as this member last saw them. */
-  #committed = new Map<number, number>()
-  #reader: RecordReader | null = null
 
   /** `reading.start` is for partitions without a committed offset. */
-  constructor(group: string, leaders: TopicLeaders, reading: Reading) {
+  constructor(group: string, all: readonly TopicLeaders[], reading: Reading) {
     this.#group = group
-    this.#leaders = leaders
     this.#reading = reading
-    this.#member = new GroupMember(group, leaders)
+    this.#shares = all.map((leaders) => ({
+      leaders,
+      firstAdded: leaders.partitionCount,
+      committed: new Map(),
+      reader: new RecordReader(leaders, reading),
+    }))
+    this.#member = new GroupMember(group, all)
     this.#failures = new Failures(
       `group ${group}`,
-      leaders.notify,
+      all[0]!.notify,
       reading.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY,
     )
-    this.#firstAdded = leaders.partitionCount
   }
 
-  /** It counts the partitions of this generation; null before the first. */
-  get amount(): Amount | null {
-    return this.#reader?.amount ?? null
+  get readers(): RecordReader[] {
+    return this.#shares.map(({ reader }) => reader)
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -54,19 +62,23 @@ export class GroupReading {
     }
   }
 
-  /** Makes the reader of the next generation. Resolves to false if the signal came first. */
+  /** Makes the readers of the next generation. Resolves to false if the signal came first. */
   async #join(signal: AbortSignal): Promise<boolean> {
     const abandon = () => this.#member.abandonJoin()
     signal.addEventListener('abort', abandon)
     try {
-      const written = this.#uncommitted
-      const partitions = await this.#failures.retry(signal, () => this.#member.join())
-      this.#committed = await this.#failures.retry(signal, () => this.#member.committed(partitions))
-      this.#reader = new RecordReader(this.#leaders, this.#reading)
-      for (const partition of partitions) {
-        // Records that this member has printed are not printed again, even if their commit came too late.
-        const committed = Math.max(this.#committed.get(partition) ?? -1, written.get(partition) ?? -1)
-        this.#reader.add(partition, committed >= 0 ? { committed } : partition >= this.#firstAdded ? 'added' : 'from')
+      const assigned = await this.#failures.retry(signal, () => this.#member.join())
+      for (const share of this.#shares) {
+        const { leaders, firstAdded } = share
+        const written = uncommittedOf(share)
+        const partitions = assigned.find(({ topic }) => topic === leaders.topic)?.partitions ?? []
+        share.committed = await this.#failures.retry(signal, () => this.#member.committed(leaders.topic, partitions))
+        share.reader = new RecordReader(leaders, this.#reading)
+        for (const partition of partitions) {
+          // Records that this member has printed are not printed again, even if their commit came too late.
+          const committed = Math.max(share.committed.get(partition) ?? -1, written.get(partition) ?? -1)
+          share.reader.add(partition, committed >= 0 ? { committed } : partition >= firstAdded ? 'added' : 'from')
+        }
       }
       return true
     } catch (error) {
@@ -85,7 +97,7 @@ export class GroupReading {
     signal.addEventListener('abort', end, { signal: read.signal })
     if (signal.aborted) end()
     const [isDone, heartbeats] = await Promise.allSettled([
-      this.#reader!.run(over.signal).finally(() => read.abort()),
+      RecordReader.runAll(this.readers, over.signal).finally(() => read.abort()),
       this.#heartbeat(read.signal).finally(end),
     ])
     if (isDone.status === 'rejected') throw isDone.reason
@@ -108,19 +120,16 @@ export class GroupReading {
     }
   }
 
-  get #uncommitted(): Map<number, number> {
-    const offsets = [...(this.#reader?.offsets ?? [])]
-    return new Map(offsets.filter(([partition, offset]) => offset !== this.#committed.get(partition)))
-  }
-
   async #commit(): Promise<void> {
-    const offsets = this.#uncommitted
-    if (offsets.size === 0 || !(await this.#member.commit(offsets))) return
-    for (const [partition, offset] of offsets) this.#committed.set(partition, offset)
+    for (const share of this.#shares) {
+      const offsets = uncommittedOf(share)
+      if (offsets.size === 0 || !(await this.#member.commit(share.leaders.topic, offsets))) continue
+      for (const [partition, offset] of offsets) share.committed.set(partition, offset)
+    }
   }
 
   async #commitAndLeave(): Promise<void> {
-    const { notify, closed } = this.#leaders
+    const { notify, closed } = this.#shares[0]!.leaders
     const subject = `group ${this.#group}`
     let reason = 'the group has rebalanced'
     await new Failures(subject, notify)
@@ -130,11 +139,15 @@ export class GroupReading {
       })
     // If LeaveGroup fails, the session timeout removes the member.
     await this.#member.leave().catch(ignoreTransient)
-    if (this.#uncommitted.size === 0) return
+    if (this.#shares.every((share) => uncommittedOf(share).size === 0)) return
     throw new ConnectionError(
       `${subject}: the last offsets are not committed, so their records will be read again: ${reason}`,
     )
   }
+}
+
+function uncommittedOf({ reader, committed }: Share): Map<number, number> {
+  return new Map([...reader.offsets].filter(([partition, offset]) => offset !== committed.get(partition)))
 }
 
 function ignoreTransient(error: unknown): void {

@@ -49,7 +49,7 @@ export class PartitionPosition {
   }
 
   locate(bounds: Bounds): void {
-    const { logStart, highWatermark, end } = bounds
+    const { logStart, highWatermark, end, until = end } = bounds
     const isFirst = this.offset === null
     let offset = this.offset ?? this.#firstOffset(bounds)
     if (offset < logStart) {
@@ -63,8 +63,9 @@ export class PartitionPosition {
     if (!isFirst) return
     this.#first = offset
     if (!this.#untilEnd) return
-    this.#end = end
-    if (end < highWatermark) this.#notify(`a transaction is open: reading ends before it, at offset ${end}`)
+    this.#end = Math.min(end, until)
+    if (end < highWatermark && end <= until)
+      this.#notify(`a transaction is open: reading ends before it, at offset ${end}`)
   }
 
   /** The log has lost its records from `offset` on, as after an unclean election. */
@@ -73,7 +74,7 @@ export class PartitionPosition {
       this.#notify(`the log was truncated to offset ${offset}, after it was read up to ${this.offset}: resuming there`)
       this.offset = offset
       // The end that was found before may never be reached again.
-      if (this.#untilEnd) this.#end = offset
+      if (this.#untilEnd) this.#end = Math.min(this.#end, offset)
     }
     this.lastEpoch = epoch
   }

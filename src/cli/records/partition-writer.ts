@@ -4,7 +4,10 @@
 import { RefusedError } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import { batchOf, produceBatch } from '../../client/records.ts'
+import { compressedBatch } from '../../compression/record-batches.ts'
+import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { crc32c } from '../../native/stand-in/crc32c.ts'
 import type { GivenRecord } from './record-json.ts'
 import { Failures } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
@@ -26,6 +29,7 @@ const AFTER_APPEND: ReadonlySet<number> = new Set([
 export interface Producer {
   readonly producerId: number
   readonly producerEpoch: number
+  readonly codec: number
 }
 
 export class PartitionWriter {
@@ -89,7 +93,9 @@ export class PartitionWriter {
 
   async #write(records: readonly GivenRecord[]): Promise<void> {
     this.#failing.signal.throwIfAborted()
-    const batch = batchOf(records, { ...this.#producer, baseSequence: this.writtenCount % SEQUENCES })
+    const { codec, ...producer } = this.#producer
+    const plain = batchOf(records, { ...producer, baseSequence: this.writtenCount % SEQUENCES })
+    const batch = codec === Codec.None ? plain : compressedBatch(plain, codec, crc32c)
     try {
       await this.#failures.retry(this.#failing.signal, () => this.#send(batch, records.length))
     } catch (error) {

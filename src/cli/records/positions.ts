@@ -22,6 +22,13 @@ export type Start =
   | { readonly last: number }
   | { readonly timestampMs: number }
 
+export interface Range {
+  readonly start: Start
+  /** The reading stops before this place, if the partition reaches it. */
+  readonly until?: Start | undefined
+  readonly isolation: IsolationLevel
+}
+
 /** A partition's offsets as its leader has them now. They count only if there is no error. */
 export interface Bounds {
   readonly errorCode: number
@@ -31,6 +38,8 @@ export interface Bounds {
   readonly end: number
   /** The offset that the `Start` stands for. It may lie outside of the log. */
   readonly start: number
+  /** The offset that `Range.until` stands for. */
+  readonly until?: number
 }
 
 export function parseStart(text: string): Start {
@@ -48,8 +57,7 @@ export async function boundsOf(
   leader: Client,
   leaders: TopicLeaders,
   partitions: readonly number[],
-  start: Start,
-  isolation: IsolationLevel,
+  { start, until = 'end', isolation }: Range,
 ): Promise<Bounds[]> {
   const list = async (timestamp: number, level = isolation) => {
     const wanted = partitions.map((partitionIndex) => {
@@ -68,15 +76,20 @@ export async function boundsOf(
   const logStarts = await list(EARLIEST)
   const highWatermarks = await list(LATEST, 'read_uncommitted')
   const ends = isolation === 'read_uncommitted' ? highWatermarks : await list(LATEST)
-  const timed = typeof start === 'object' && 'timestampMs' in start ? await list(start.timestampMs) : ends
+  const timedAt = (place: Start) =>
+    typeof place === 'object' && 'timestampMs' in place ? list(place.timestampMs) : ends
+  const [timed, timedUntil] = [await timedAt(start), await timedAt(until)]
   return partitions.map((_, i) => {
     const [logStart, end] = [logStarts[i]!.offset, ends[i]!.offset]
     return {
-      errorCode: logStarts[i]!.errorCode || highWatermarks[i]!.errorCode || ends[i]!.errorCode || timed[i]!.errorCode,
+      errorCode:
+        [logStarts, highWatermarks, ends, timed, timedUntil].map((all) => all[i]!.errorCode).find(Boolean) ??
+        ErrorCode.None,
       logStart,
       highWatermark: highWatermarks[i]!.offset,
       end,
       start: offsetOf(start, logStart, end, timed[i]!.offset),
+      until: offsetOf(until, logStart, end, timedUntil[i]!.offset),
     }
   })
 }

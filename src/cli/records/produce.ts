@@ -1,13 +1,17 @@
-// `millrace produce`: lines of the standard input become records.
+// `millrace produce`: lines of the standard input, or whole files, become records.
+import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { NamedValue } from '../../client/admin/configs.ts'
 import type { RecordHeader } from '../../client/records.ts'
-import { collectConfig } from '../arguments.ts'
+import { Codec, codecNamed } from '../../model/codec.ts'
+import { COMPRESSIONS, collect, collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { type Amount, progressText, showingProgress } from '../progress.ts'
 import { type RemoteOptions, reportingErrors } from '../remote.ts'
 import { InputError, type Terminal } from '../terminal.ts'
+import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
+import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
 import { Lines } from './lines.ts'
 import { type GivenRecord, recordFromJson } from './record-json.ts'
 import { RecordSender } from './record-sender.ts'
@@ -18,7 +22,16 @@ interface ProduceOptions extends RemoteOptions {
   readonly partition?: number
   readonly header?: readonly NamedValue[]
   readonly raw?: boolean
+  readonly key?: string
+  readonly tombstone?: boolean
+  readonly file?: readonly string[]
+  readonly format?: InputFormat
+  readonly encoding?: Encoding
+  readonly compression?: string
 }
+
+/** This is far more than a broker accepts as a record. */
+const FILES_BYTES_MAX = 256 << 20
 
 /** Turns a line into a record. Returns null for a line that is skipped. */
 type ReadRecord = (line: Buffer) => GivenRecord | null
@@ -35,6 +48,29 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
     .option('-H, --header <name=value>', 'add a header to each record; may be repeated', collectHeader)
     .option('--json', 'read each line as a JSON record, as `consume --json` prints it')
     .option('--raw', 'keep every byte except line feeds, including a byte order mark and the CR of CRLF')
+    .addOption(new Option('-K, --key <text>', 'the key of every record').conflicts(['keySeparator', 'json']))
+    .addOption(
+      new Option(
+        '-Z, --tombstone',
+        'produce an empty value as null; with --key, produce one tombstone and read nothing',
+      ).conflicts(['json', 'file']),
+    )
+    .addOption(
+      new Option('--file <path>', 'produce a whole file as one record; may be repeated')
+        .argParser(collect)
+        .conflicts(['keySeparator', 'json']),
+    )
+    .addOption(
+      new Option('-F, --format <string>', "split each line like rpk, as in '%p %k %v{base64}'")
+        .argParser(parseInputFormat)
+        .conflicts(['keySeparator', 'json', 'file']),
+    )
+    .addOption(
+      new Option('--encoding <name>', 'keys and values are given in this encoding')
+        .choices(ENCODINGS)
+        .conflicts(['json', 'file']),
+    )
+    .addOption(new Option('-z, --compression <codec>', 'compress the batches').choices(COMPRESSIONS))
     .action((topic: string, options: ProduceOptions) =>
       reportingErrors(terminal, () => produceLines(topic, options, terminal)),
     )
@@ -47,8 +83,9 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
   )
   const failing = new AbortController()
   try {
+    const given = await recordsOfOptions(options)
     await leaders.open((error) => failing.abort(error))
-    const sender = await RecordSender.start(leaders, failing)
+    const sender = await RecordSender.start(leaders, failing, codecNamed(options.compression ?? '') ?? Codec.None)
     // A failure ends the command also while it waits for input.
     failing.signal.addEventListener('abort', () => input.destroy())
     const sample = (): Amount => {
@@ -57,12 +94,13 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
       return read === null ? records : { ...read, unit: 'bytes', detail: progressText(records, 0) }
     }
     // A user who types the input needs no progress line.
-    const isTyped = (input as { isTTY?: boolean }).isTTY === true
+    const isTyped = given === null && (input as { isTTY?: boolean }).isTTY === true
     if (isTyped) terminal.writeError('each line is a record; press Ctrl-D to finish')
     try {
       await showingProgress(isTyped ? {} : terminal, sample, async () => {
         try {
-          await sendLines(input, new Lines(options.raw === true), sender, readerOf(options))
+          for (const record of given ?? []) sender.add(record)
+          if (given === null) await sendLines(input, new Lines(options.raw === true), sender, readerOf(options))
         } finally {
           // The records before an invalid line are still produced.
           await sender.end()
@@ -95,10 +133,37 @@ async function sendLines(input: Readable, lines: Lines, sender: RecordSender, re
   for (const line of lines.end()) add(line)
 }
 
+/** Resolves to null if the records come from standard input. Every file is read before anything is produced. */
+async function recordsOfOptions(options: ProduceOptions): Promise<GivenRecord[] | null> {
+  const { file: paths, key, tombstone, format } = options
+  if (tombstone && key !== undefined && format === undefined) return [{ ...commonOf(options), value: null }]
+  if (paths === undefined) return null
+  const records: GivenRecord[] = []
+  let bytesLeft = FILES_BYTES_MAX
+  for (const path of paths) {
+    const pieces: Buffer[] = []
+    try {
+      for await (const piece of createReadStream(path, { end: bytesLeft })) pieces.push(piece)
+    } catch (error) {
+      throw new InputError(`${path} cannot be read: ${(error as NodeJS.ErrnoException).code}`)
+    }
+    const value = Buffer.concat(pieces)
+    bytesLeft -= value.length
+    if (bytesLeft < 0) throw new InputError(`${path}: the files exceed ${FILES_BYTES_MAX >> 20} MiB`)
+    records.push({ ...commonOf(options), value })
+  }
+  return records
+}
+
+function commonOf({ key, encoding, partition, header = [] }: ProduceOptions) {
+  const headers: RecordHeader[] = header.map(({ name, value }) => ({ key: name, value: Buffer.from(value) }))
+  return { key: key === undefined ? null : decoded(Buffer.from(key), encoding), partition: partition ?? null, headers }
+}
+
 function readerOf(options: ProduceOptions): ReadRecord {
-  const { json, keySeparator, header = [] } = options
-  const partition = options.partition ?? null
-  const extraHeaders: RecordHeader[] = header.map(({ name, value }) => ({ key: name, value: Buffer.from(value) }))
+  const { json, keySeparator, format, encoding, tombstone } = options
+  const common = commonOf(options)
+  const { partition, headers } = common
   if (json) {
     return (line) => {
       const record = recordFromJson(line)
@@ -106,18 +171,27 @@ function readerOf(options: ProduceOptions): ReadRecord {
       return {
         ...record,
         ...(partition !== null && { partition, isCopy: false }),
-        headers: [...(record.headers ?? []), ...extraHeaders],
+        headers: [...(record.headers ?? []), ...headers],
       }
     }
   }
-  if (keySeparator === undefined) return (value) => ({ key: null, value, partition, headers: extraHeaders })
+  const recordOf = ({ value, ...fields }: LineFields): GivenRecord => {
+    if (value === undefined && !tombstone)
+      throw new InputError('--format has no %v: add --tombstone to produce tombstones')
+    return { ...common, ...fields, value: value === undefined || (tombstone && value.length === 0) ? null : value }
+  }
+  if (format !== undefined) return (line) => (line.length === 0 ? null : recordOf(format(line, encoding)))
+  if (keySeparator === undefined) return (line) => recordOf({ value: decoded(line, encoding) })
   // A tab is hard to type in a shell, so `\t` stands for it.
   const separator = Buffer.from(keySeparator.replaceAll('\\t', '\t'))
   return (line) => {
     const at = line.indexOf(separator)
     if (at < 0 && /^[ \t]*$/.test(line.toString('latin1'))) return null
     if (at < 0) throw new InputError(`it has no '${keySeparator}' after a key`)
-    return { key: line.subarray(0, at), value: line.subarray(at + separator.length), partition, headers: extraHeaders }
+    return recordOf({
+      key: decoded(line.subarray(0, at), encoding),
+      value: decoded(line.subarray(at + separator.length), encoding),
+    })
   }
 }
 

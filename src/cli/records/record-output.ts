@@ -3,40 +3,59 @@
 import { recordToJson } from '../../client/record-to-json.ts'
 import type { FetchedRecord } from '../../client/records.ts'
 import type { RecordStreams } from '../terminal.ts'
-import { type Field, recordToLine } from './record-text.ts'
+import { type Encoding, encoded } from './encodings.ts'
+import type { OutputFormat } from './output-format.ts'
+import { type Field, recordToLine, safe } from './record-text.ts'
 
 export interface OutputOptions {
   readonly count?: number
   readonly maxMessages?: number
   readonly show?: readonly Field[]
   readonly json?: boolean
+  readonly format?: OutputFormat
+  readonly encoding?: Encoding
 }
 
 export class RecordOutput {
   readonly #streams: RecordStreams
-  readonly #lineOf: (partition: number, record: FetchedRecord) => Buffer
+  readonly #lineOf: (topic: string, partition: number, record: FetchedRecord) => Uint8Array
   readonly #onEnd: () => void
   /** Each ends the wait for one write. */
   readonly #waits = new Set<(isWritten: boolean) => void>()
   #leftCount: number
 
   /** `onEnd` is called when there are enough records, or the output is closed. */
-  constructor(topic: string, options: OutputOptions, streams: RecordStreams, onEnd: () => void) {
-    const { maxMessages = Number.POSITIVE_INFINITY, count = maxMessages, json = false, show = [] } = options
+  constructor(options: OutputOptions, streams: RecordStreams, onEnd: () => void) {
+    const {
+      maxMessages = Number.POSITIVE_INFINITY,
+      count = maxMessages,
+      json = false,
+      show = [],
+      format,
+      encoding,
+    } = options
     this.#streams = streams
-    this.#lineOf = json
-      ? (partition, record) => Buffer.from(`${recordToJson(topic, partition, record)}\n`)
-      : (partition, record) => recordToLine(partition, record, show, streams.isShown)
+    const plain = streams.isShown ? safe : (bytes: Uint8Array) => bytes
+    const shown = encoding === undefined ? plain : (bytes: Uint8Array) => encoded(bytes, encoding)
+    let number = 0
+    this.#lineOf = (topic, partition, record) => {
+      if (json) return Buffer.from(`${recordToJson(topic, partition, record)}\n`)
+      return (
+        format?.({ topic, partition, record, number: ++number, shown }) ??
+        recordToLine(topic, partition, record, show, shown)
+      )
+    }
     this.#onEnd = onEnd
     this.#leftCount = count
   }
 
   /** Resolves to how many of the records are written. */
-  readonly take = async (partition: number, records: readonly FetchedRecord[]): Promise<number> => {
+  readonly take = async (topic: string, partition: number, records: readonly FetchedRecord[]): Promise<number> => {
     const wanted = records.slice(0, this.#leftCount)
     this.#leftCount -= wanted.length
     if (this.#leftCount === 0) this.#onEnd()
-    if (await this.#write(Buffer.concat(wanted.map((record) => this.#lineOf(partition, record))))) return wanted.length
+    if (await this.#write(Buffer.concat(wanted.map((record) => this.#lineOf(topic, partition, record)))))
+      return wanted.length
     this.#onEnd()
     return 0
   }

@@ -1,4 +1,5 @@
 // Reads partitions of a topic from their leaders. Each leader has one request in flight, and none waits for another.
+import { setMaxListeners } from 'node:events'
 import { fetch } from '../../client/apis.ts'
 import { RefusedError, throwIfError } from '../../client/client.ts'
 import { type FetchedBatches, readBatches } from '../../client/fetched-batches.ts'
@@ -10,18 +11,16 @@ import type { Row, Rows } from '../../wire/rows.ts'
 import type { Amount } from '../progress.ts'
 import { InputError } from '../terminal.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
-import { boundsOf, ISOLATION_LEVELS, type IsolationLevel, type Start } from './positions.ts'
+import { boundsOf, ISOLATION_LEVELS, type Range } from './positions.ts'
 import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
 const FETCH_BOUNDS = { maxWaitMs: 500, maxBytes: 8 << 20, partitionMaxBytes: 1 << 20 }
 
-export interface Reading {
-  readonly start: Start
+export interface Reading extends Range {
   readonly untilEnd: boolean
-  readonly isolation: IsolationLevel
   /** Writes records of a partition in order. Resolves to how many are written: fewer only after it has stopped the reader. */
-  take(partition: number, records: readonly FetchedRecord[]): Promise<number>
+  take(topic: string, partition: number, records: readonly FetchedRecord[]): Promise<number>
 }
 
 interface Partition {
@@ -51,14 +50,30 @@ export class RecordReader {
     this.#reading = reading
   }
 
-  get amount(): Amount {
-    const all = Array.from(this.#partitions.values(), ({ position }) => position.progress)
+  static amountOf(readers: readonly RecordReader[]): Amount {
+    const all = readers.flatMap((reader) =>
+      Array.from(reader.#partitions.values(), ({ position }) => position.progress),
+    )
     const total = all.reduce((sum, { total }) => sum + total, 0)
     return {
       done: all.reduce((sum, { done }) => sum + done, 0),
       total: Number.isFinite(total) ? total : null,
       unit: 'records',
     }
+  }
+
+  /**
+   * Resolves to true when every partition is read to its end, to false when the signal stopped them. No write is in flight then. The first
+   * reader that fails stops the others.
+   */
+  static async runAll(readers: readonly RecordReader[], signal: AbortSignal): Promise<boolean> {
+    const stopAll = (error: unknown) => {
+      for (const reader of readers) reader.#stopping.abort()
+      throw error
+    }
+    const results = await Promise.allSettled(readers.map((reader) => reader.#run(signal).catch(stopAll)))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+    return readers.every((reader) => reader.#isDone)
   }
 
   /** The offset after the last written record, by partition. */
@@ -80,8 +95,8 @@ export class RecordReader {
     this.#partitions.set(index, { index, position, failures, isBusy: false, retryAtMs: 0 })
   }
 
-  /** Resolves to true when every partition is read to its end, to false when the signal stopped it. No write is in flight then. */
-  async run(signal: AbortSignal): Promise<boolean> {
+  async #run(signal: AbortSignal): Promise<void> {
+    setMaxListeners(0, signal)
     const stop = () => this.#stopping.abort()
     const stopped = this.#stopping.signal
     signal.addEventListener('abort', stop, { signal: stopped })
@@ -95,7 +110,6 @@ export class RecordReader {
     for (const leaderId of this.#rounds.keys()) this.#leaders.abandon(leaderId)
     await Promise.all(this.#rounds.values())
     if (this.#failure !== null) throw this.#failure
-    return this.#isDone
   }
 
   get #isDone(): boolean {
@@ -144,10 +158,9 @@ export class RecordReader {
   }
 
   async #locate(leaderId: number, partitions: readonly Partition[]): Promise<void> {
-    const { start, isolation } = this.#reading
     const indexes = partitions.map(({ index }) => index)
     const found = await this.#leaders.atLeader(leaderId, (leader) =>
-      boundsOf(leader, this.#leaders, indexes, start, isolation),
+      boundsOf(leader, this.#leaders, indexes, this.#reading),
     )
     for (const [i, bounds] of found.entries()) {
       if (bounds.errorCode === ErrorCode.None) partitions[i]!.position.locate(bounds)
@@ -187,7 +200,7 @@ export class RecordReader {
     const batches = this.#batchesOf(partition, data, bytes)
     if (batches === null) return
     const records = position.shownOf(batches)
-    const writtenCount = records.length === 0 ? 0 : await this.#reading.take(index, records)
+    const writtenCount = records.length === 0 ? 0 : await this.#reading.take(this.#leaders.topic, index, records)
     position.advance(batches, records[writtenCount])
     this.#partitions.delete(index)
     this.#partitions.set(index, partition)

@@ -26,7 +26,7 @@ export class RecordSender {
   #hasFolded = false
   #onProgress: () => void = () => undefined
 
-  static async start(leaders: TopicLeaders, failing: AbortController): Promise<RecordSender> {
+  static async start(leaders: TopicLeaders, failing: AbortController, codec: number): Promise<RecordSender> {
     const producer = await new Failures('a producer id', leaders.notify).retry(failing.signal, () =>
       leaders.anyBroker.request(async (broker) => {
         const response = await broker.request(initProducerId, {
@@ -41,7 +41,7 @@ export class RecordSender {
         return { producerId: response.producerId, producerEpoch: response.producerEpoch }
       }),
     )
-    return new RecordSender(leaders, producer, failing)
+    return new RecordSender(leaders, { ...producer, codec }, failing)
   }
 
   private constructor(leaders: TopicLeaders, producer: Producer, failing: AbortController) {

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import type { FetchedRecord } from '../../client/records.ts'
 import { shownText } from '../table.ts'
 
-export const FIELDS = ['partition', 'offset', 'time', 'headers', 'key'] as const
+export const FIELDS = ['topic', 'partition', 'offset', 'time', 'headers', 'key'] as const
 export type Field = (typeof FIELDS)[number]
 
 const TAB = Buffer.from('\t')
@@ -12,20 +12,23 @@ const COMMA = Buffer.from(',')
 const EQUALS = Buffer.from('=')
 const NOTHING = Buffer.alloc(0)
 
-/** On a terminal (`isShown`) control characters are escaped. Otherwise the bytes are unchanged. */
+/** `shown` makes keys and values fit for the output. */
 export function recordToLine(
+  topic: string,
   partition: number,
   record: FetchedRecord,
   fields: readonly Field[],
-  isShown: boolean,
+  shown: (bytes: Uint8Array) => Uint8Array,
 ): Buffer {
-  const cell = (bytes: Uint8Array | null) => (bytes === null ? NOTHING : isShown ? safe(bytes) : bytes)
+  const cell = (bytes: Uint8Array | null) => (bytes === null ? NOTHING : shown(bytes))
   const cells: Uint8Array[] = []
   for (const field of fields) cells.push(cellOf(field), TAB)
   return Buffer.concat([...cells, cell(record.value), LINE_FEED])
 
   function cellOf(field: Field): Uint8Array {
     switch (field) {
+      case 'topic':
+        return Buffer.from(topic)
       case 'partition':
         return Buffer.from(`${partition}`)
       case 'offset':
@@ -45,11 +48,12 @@ export function recordToLine(
 }
 
 /** A producer may give a timestamp that no date can hold: that is shown as a number. */
-function timeOf(timestampMs: number): string {
+export function timeOf(timestampMs: number): string {
   return timestampMs < 0 ? '' : (new Date(timestampMs).toJSON() ?? `${timestampMs}`)
 }
 
-function safe(bytes: Uint8Array): Buffer {
+/** Escapes control characters and bytes that are not UTF-8, for a terminal. */
+export function safe(bytes: Uint8Array): Buffer {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   if (isUtf8(buffer)) return Buffer.from(shownText(buffer.toString()))
   const escaped = buffer

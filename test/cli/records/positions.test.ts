@@ -42,7 +42,9 @@ test("a header's name that is not UTF-8 keeps its bytes, and a time beyond all d
   batch[batch.lastIndexOf('?')] = 0xe9
   batch.writeUInt32BE(crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0), BATCH_CRC_FROM - 4)
   const record = readBatches(batch, [])!.records[0]!
-  expect(recordToLine(0, record, ['time', 'headers'], false).toString('latin1')).toBe('9000000000000000\tcaf\xe9=\ta\n')
+  expect(recordToLine('t', 0, record, ['time', 'headers'], (bytes) => bytes).toString('latin1')).toBe(
+    '9000000000000000\tcaf\xe9=\ta\n',
+  )
   expect(JSON.parse(recordToJson('t', 0, record)).headers).toEqual([{ key: { base64: 'Y2Fm6Q==' }, value: null }])
 })
 

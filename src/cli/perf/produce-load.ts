@@ -1,0 +1,111 @@
+// The load of `millrace perf produce`. Batches are built once and only get a new timestamp, so the command costs less than the broker.
+import { randomBytes } from 'node:crypto'
+import { produce } from '../../client/apis.ts'
+import { throwIfError } from '../../client/client.ts'
+import { produceRequest } from '../../client/record-requests.ts'
+import { batchOf } from '../../client/records.ts'
+import { compressedBatch } from '../../compression/record-batches.ts'
+import type { Crc32c } from '../../lib/crc32c.ts'
+import {
+  BATCH_CRC_FROM,
+  BATCH_HEADER_BYTES,
+  batchMaxTimestamp,
+  setBatchBaseTimestamp,
+  setBatchCrc,
+  setBatchMaxTimestamp,
+} from '../../wire/record-batch.ts'
+import { pause } from '../records/retries.ts'
+import { type Run, runLanes } from './lanes.ts'
+
+/** These are `max.request.size` of Kafka's producer, and the bytes that a small record has beside its value. */
+const REQUEST_BYTES_MAX = 1 << 20
+const RECORD_BYTES = 9
+
+export interface ProduceLoad {
+  readonly records: number
+  readonly recordBytes: number
+  readonly batchBytes: number
+  /** The records per second; Infinity for as many as the brokers take. */
+  readonly rate: number
+  readonly acks: number
+  readonly inFlight: number
+  readonly codec: number
+  readonly crc32c: Crc32c
+}
+
+/** With a rate, a request that is sent late counts from the time when it was due. So a stall shows in every record that it has delayed. */
+export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
+  const { leaders, measurement, ending } = run
+  const { rate, recordBytes, batchBytes } = load
+  const fullCount = Math.max(1, Math.floor((batchBytes - BATCH_HEADER_BYTES) / (recordBytes + RECORD_BYTES)))
+  // With a rate, a request has one batch with the records of a millisecond.
+  const perBatch = Math.min(fullCount, Math.ceil(rate / 1000))
+  const batchesMax = Number.isFinite(rate)
+    ? 1
+    : Math.max(1, Math.floor(REQUEST_BYTES_MAX / Math.max(batchBytes, recordBytes)))
+  const stamped = batchMaker(load)
+  const turns = new Map<number, number>()
+  const startedMs = performance.now()
+  let [scheduled, left] = [0, load.records]
+
+  return runLanes(run, load.inFlight, async (leaderId, partitions) => {
+    const isCounted = measurement.isWarm
+    const count = Math.min(
+      perBatch * Math.min(batchesMax, partitions.length),
+      isCounted ? left : Number.POSITIVE_INFINITY,
+    )
+    if (count === 0) return pause(10, ending.signal)
+    if (isCounted) left -= count
+    let fromMs = Number.isFinite(rate) ? startedMs + (1000 * scheduled) / rate : performance.now()
+    scheduled += count
+    if (fromMs > performance.now()) {
+      await pause(fromMs - performance.now(), ending.signal)
+      if (ending.signal.aborted) return
+      fromMs = performance.now()
+    }
+    const turn = turns.get(leaderId) ?? 0
+    const batches = Array.from(
+      { length: Math.ceil(count / perBatch) },
+      (_, i) => [partitions[(turn + i) % partitions.length]!, Math.min(perBatch, count - i * perBatch)] as const,
+    )
+    turns.set(leaderId, turn + batches.length)
+    try {
+      const request = () =>
+        produceRequest(
+          leaders.topic,
+          batches.map(([partition, records]) => [partition, stamped(records)]),
+          load.acks,
+        )
+      const { responses } = await leaders.atLeader(leaderId, (leader) => leader.request(produce, request()))
+      const { partitionResponses } = responses.at(0)
+      for (let i = 0; i < partitionResponses.count; i++)
+        throwIfError(partitionResponses.at(i).errorCode, partitionResponses.at(i).errorMessage)
+    } catch (error) {
+      if (isCounted) left += count
+      scheduled -= count
+      throw error
+    }
+    if (isCounted) measurement.add(count, count * recordBytes, performance.now() - fromMs)
+    if (measurement.records >= load.records) ending.abort()
+  })
+}
+
+/** Values are random capital letters, as in Kafka's own tool. A returned batch is valid until the next call. */
+function batchMaker({ recordBytes, codec, crc32c }: ProduceLoad): (recordCount: number) => Uint8Array {
+  const made = new Map<number, Uint8Array>()
+  const value = () => randomBytes(recordBytes).map((byte) => 65 + (byte % 26))
+  return (recordCount) => {
+    if (!made.has(recordCount)) {
+      const records = Array.from({ length: recordCount }, () => ({ value: value(), timestampMs: 0 }))
+      made.set(recordCount, compressedBatch(batchOf(records), codec, crc32c))
+    }
+    const batch = made.get(recordCount)!
+    const view = new DataView(batch.buffer)
+    const nowMs = Date.now()
+    if (batchMaxTimestamp(view, 0) === nowMs) return batch
+    setBatchBaseTimestamp(view, 0, nowMs)
+    setBatchMaxTimestamp(view, 0, nowMs)
+    setBatchCrc(view, 0, crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0))
+    return batch
+  }
+}
