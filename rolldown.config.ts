@@ -64,8 +64,8 @@ const programs = PROGRAMS.map((program) =>
   defineConfig({
     input: `src/${program}.ts`,
     platform: 'node',
-    // piscina finds its own worker beside itself. jose is loaded only for OAUTHBEARER.
-    external: ['piscina', 'jose'],
+    // piscina finds its own worker beside itself. jose is loaded only for OAUTHBEARER, and yaml only for `millrace apply`.
+    external: ['piscina', 'jose', 'yaml'],
     // A test's node starts sooner with its shard in the same file.
     plugins: program === 'testing/node-worker' ? [ascii] : [loadedApart, ascii],
     output: { file: `dist/${program}.js`, codeSplitting: false, comments: false },

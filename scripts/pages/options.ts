@@ -28,7 +28,7 @@ export function optionTables(): Record<string, string> {
     const common = options.filter(isCommon).map(({ long }) => code(long!))
     return [
       `### ${code(usage)}`,
-      `${command.description()}${common.length === 0 ? '' : ` Accepts ${common.join(' and ')}.`}`,
+      `${command.description()}${common.length === 0 ? '' : ` Accepts ${new Intl.ListFormat('en-GB').format(common)}.`}`,
       ...(rows.length === 0 ? [] : [table(['Argument or option', 'Description'], rows)]),
     ].join('\n\n')
   })
@@ -37,7 +37,7 @@ export function optionTables(): Record<string, string> {
 
 /** The page explains these options once. */
 function isCommon({ long, description }: Option): boolean {
-  return long === '--bootstrap' || (long === '--json' && description === 'print JSON')
+  return long === '--bootstrap' || long === '--profile' || (long === '--json' && description === 'print JSON')
 }
 
 function describe({ description, defaultValue = '' }: Option): string {

@@ -1,16 +1,14 @@
 // Chooses a command's bootstrap brokers, and how it connects to them.
 //
-// The first brokers that are set win: --bootstrap, the file of --command-config, MILLRACE_BOOTSTRAP, the profile (a client.properties as
-// Kafka's tools take it), and the default address of `millrace start`. The security of --command-config applies to any brokers. The
-// profile's applies only to its own, so that its login never goes to another cluster.
-import { existsSync } from 'node:fs'
-import { homedir } from 'node:os'
-import { join } from 'node:path'
+// The first brokers that are set win: --bootstrap, the file of --command-config or --profile, MILLRACE_BOOTSTRAP, the current profile (a
+// client.properties as Kafka's tools take it), and the default address of `millrace start`. The security of --command-config applies to
+// any brokers. A profile's applies only to its own, so that its login never goes to another cluster.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type SecuredAddress, secured } from '../client/admin/connect.ts'
 import type { Address } from '../client/connection.ts'
 import { formatAddress } from '../config/listeners.ts'
-import { Profile, securityOfScheme, type Warn } from './profile.ts'
+import { Profile, securityOfScheme, type Warn } from './profile/profile.ts'
+import { ProfileStore } from './profile/store.ts'
 
 const HERE = '127.0.0.1:9092'
 const ADDRESS = /^(?:((?:SASL_)?(?:PLAINTEXT|SSL)):\/\/)?(?:\[([0-9A-F:.]+)\]|([^\s:]+)):(\d{1,5})$/i
@@ -25,6 +23,7 @@ interface Servers {
 interface Named {
   readonly bootstrap?: Servers | undefined
   readonly commandConfig?: string | undefined
+  readonly profile?: string | undefined
 }
 
 export interface Target {
@@ -45,11 +44,12 @@ export function bootstrapped(command: Command): Command {
       '--command-config <client.properties>',
       "brokers, TLS and the SASL login, with the names of Kafka's clients",
     )
+    .option('--profile <name>', 'the brokers and the login of a saved profile')
     .hook('preAction', (_, action) => {
-      const { bootstrapServer, bootstrap = bootstrapServer, commandConfig } = action.opts()
+      const { bootstrapServer, bootstrap = bootstrapServer, commandConfig, profile } = action.opts()
       const warn = (message: string) => action.configureOutput().writeErr!(`millrace: ${message}\n`)
       try {
-        const target = targetOf({ bootstrap, commandConfig }, process.env, warn)
+        const target = targetOf({ bootstrap, commandConfig, profile }, process.env, warn)
         for (const [name, value] of Object.entries(target)) action.setOptionValue(name, value)
       } catch (error) {
         action.error(`error: ${(error as Error).message}`)
@@ -75,22 +75,38 @@ export function parseServers(text: string): Servers {
 
 /** Throws if an address or a file is invalid. */
 export function targetOf(
-  { bootstrap, commandConfig }: Named,
+  { bootstrap, commandConfig, profile }: Named,
   environment: NodeJS.ProcessEnv,
   warn: Warn = () => undefined,
 ): Target {
-  const { MILLRACE_BOOTSTRAP: variable, MILLRACE_PROFILE: named } = environment
+  const { MILLRACE_BOOTSTRAP: variable } = environment
+  const store = new ProfileStore(environment)
+  if (profile !== undefined && commandConfig !== undefined)
+    throw new Error('--profile and --command-config exclude each other')
+  if (profile !== undefined) return namedTarget(store.find(profile), bootstrap, warn)
   const ofVariable = () => (variable ? from('MILLRACE_BOOTSTRAP', variable) : undefined)
   if (commandConfig !== undefined) {
     const file = new Profile(commandConfig, warn)
     return target(bootstrap ?? serversOf(file) ?? ofVariable() ?? fallback(file, warn), file)
   }
-  const path = named || join(environment.XDG_CONFIG_HOME || join(homedir(), '.config'), 'millrace', 'client.properties')
   const given = bootstrap ?? ofVariable()
-  if (given !== undefined) return target(given, profileFor(given, path))
-  if (!named && !existsSync(path)) return target(parseServers(HERE), null)
-  const profile = new Profile(path, warn)
-  return target(serversOf(profile) ?? fallback(profile, warn), profile)
+  if (given !== undefined) return target(given, profileFor(given, store))
+  const current = store.current()
+  if (current === null) return target(parseServers(HERE), null)
+  if (current.isNamed) return namedTarget(current.path, undefined, warn)
+  const file = new Profile(current.path, warn)
+  return target(serversOf(file) ?? fallback(file, warn), file)
+}
+
+/** A named profile stands for one cluster, so no other brokers take the place of its own. */
+function namedTarget(path: string, given: Servers | undefined, warn: Warn): Target {
+  const file = new Profile(path, warn)
+  const own = serversOf(file)
+  if (own === undefined) throw new Error(`${path} has no bootstrap.servers`)
+  if (given !== undefined && !lists(file, given))
+    throw new Error(`${path} does not list the brokers of --bootstrap, and its login goes to no others`)
+  if (file.isExposed) warn(`${path} has a secret, and other users can read it: run chmod 600 on it`)
+  return target({ addresses: (given ?? own).addresses, scheme: own.scheme ?? given?.scheme }, file)
 }
 
 function target({ addresses, scheme }: Servers, file: Profile | null): Target {
@@ -99,15 +115,20 @@ function target({ addresses, scheme }: Servers, file: Profile | null): Target {
 }
 
 /** Returns the profile if it lists all these brokers. One that is missing or invalid says nothing about them. */
-function profileFor({ addresses, scheme }: Servers, path: string): Profile | null {
-  if (scheme === 'PLAINTEXT') return null
+function profileFor(servers: Servers, store: ProfileStore): Profile | null {
+  if (servers.scheme === 'PLAINTEXT') return null
   try {
-    const profile = new Profile(path, () => undefined)
-    const listed = serversOf(profile)?.addresses.map(formatAddress) ?? []
-    return addresses.every((address) => listed.includes(formatAddress(address))) ? profile : null
+    const current = store.current()
+    const profile = current && new Profile(current.path, () => undefined)
+    return profile !== null && lists(profile, servers) ? profile : null
   } catch {
     return null
   }
+}
+
+function lists(profile: Profile, { addresses }: Servers): boolean {
+  const listed = serversOf(profile)?.addresses.map(formatAddress) ?? []
+  return addresses.every((address) => listed.includes(formatAddress(address)))
 }
 
 function serversOf({ brokers }: Profile): Servers | undefined {

@@ -1,8 +1,9 @@
 // Registers every command except `millrace start`.
 import type { Command } from 'commander'
+import { addApplyCommand } from './apply/command.ts'
 import { addBundleCommand } from './bundle.ts'
 import { addClusterCommands } from './cluster/try.ts'
-import { addCompletionCommand } from './completion.ts'
+import { addCompletionCommand } from './completion/command.ts'
 import { addConfigCommands } from './config.ts'
 import { addDoctorCommand } from './doctor/doctor.ts'
 import { addExamples } from './examples.ts'
@@ -11,6 +12,7 @@ import { addFormatCommand } from './format.ts'
 import { addGroupCommands } from './group/commands.ts'
 import { addLogCommands } from './offline/commands.ts'
 import { addPerfCommands } from './perf/commands.ts'
+import { addProfileCommands } from './profile/commands.ts'
 import { addConsumeCommand } from './records/consume.ts'
 import { addProduceCommand } from './records/produce.ts'
 import { addAclCommands } from './security/acl.ts'
@@ -30,6 +32,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addStatusCommand(command, terminal)
   addTopicCommands(command, terminal)
   addConfigCommands(command, terminal)
+  addApplyCommand(command, terminal)
   addGroupCommands(command, terminal)
   addTransactionCommands(command, terminal)
   addAclCommands(command, terminal)
@@ -42,6 +45,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addFeatureCommands(command, terminal)
   addDoctorCommand(command, terminal)
   addBundleCommand(command, terminal)
+  addProfileCommands(command, terminal)
   addCompletionCommand(command, terminal)
   addExamples(command)
 }

@@ -12,7 +12,7 @@ import {
 import { errorLines } from '../client/admin/errors.ts'
 import type { Client } from '../client/client.ts'
 import { collectConfig } from './arguments.ts'
-import { type RemoteOptions, type Result, remote, resultOf, runInCluster, runRemote } from './remote.ts'
+import { changing, type RemoteOptions, type Result, remote, resultOf, runInCluster, runRemote } from './remote.ts'
 import { table } from './table.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -28,14 +28,16 @@ interface DescribeOptions extends ResourceOptions {
 export function addConfigCommands(parent: Command, terminal: Terminal): void {
   const config = parent.command('config').description('Describe and alter the configs of topics and brokers.')
   const describe = ofResource(
-    config.command('describe').description('Show the configs that are set on a topic or a broker.'),
+    remote(config.command('describe').description('Show the configs that are set on a topic or a broker.')),
   )
     .option('-a, --all', 'include default values')
     .action((options: DescribeOptions) => {
       checkResource(describe, options)
       return runRemote(options, terminal, (client) => describeConfig(client, options))
     })
-  const set = ofResource(config.command('set').description('Set configs. They take effect without a restart.'))
+  const set = ofResource(
+    changing(config.command('set')).description('Set configs. They take effect without a restart.'),
+  )
     .argument('<name=value...>', 'the configs to set', collectConfig)
     .action((configs: NamedValue[], options: ResourceOptions) => {
       checkResource(set, options)
@@ -43,16 +45,16 @@ export function addConfigCommands(parent: Command, terminal: Terminal): void {
       const text = `${nameOf(options)}: set ${shown.join(', ')}`
       const names = configs.map(({ name }) => name)
       return alter(options, names, terminal, async (client) =>
-        resultOf(await setConfigs(client, options, configs), () => text),
+        resultOf(await setConfigs(client, options, configs, options.dryRun), () => text),
       )
     })
-  const remove = ofResource(config.command('delete').description('Reset configs to their defaults.'))
+  const remove = ofResource(changing(config.command('delete')).description('Reset configs to their defaults.'))
     .argument('<names...>')
     .action((names: string[], options: ResourceOptions) => {
       checkResource(remove, options)
       const text = `${nameOf(options)}: deleted ${names.join(', ')}`
       return alter(options, names, terminal, async (client) =>
-        resultOf(await deleteConfigs(client, options, names), () => text),
+        resultOf(await deleteConfigs(client, options, names, options.dryRun), () => text),
       )
     })
 }
@@ -77,7 +79,7 @@ function nameOf({ topic, broker }: ResourceOptions): string {
 }
 
 function ofResource(command: Command): Command {
-  return remote(command)
+  return command
     .addOption(new Option('-t, --topic <name>', 'the topic').conflicts('broker'))
     .addOption(new Option('-n, --broker <id>', 'the broker'))
 }

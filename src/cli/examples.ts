@@ -48,6 +48,19 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'config describe': ['millrace config describe --topic orders --all', 'millrace config describe --broker 1'],
   'config set': ['millrace config set --topic orders retention.ms=86400000 segment.bytes=104857600'],
   'config delete': ['millrace config delete --topic orders retention.ms'],
+  apply: [
+    'millrace apply topics.yaml',
+    'millrace apply topics.yaml --dry-run --json',
+    'millrace apply topics.yaml --yes --prune configs,acls',
+  ],
+  profile: ['millrace profile add staging --bootstrap broker-1:9092', 'millrace profile use staging'],
+  'profile add': [
+    'millrace profile add staging --bootstrap broker-1:9092',
+    'millrace profile add production --from secure/admin.properties',
+  ],
+  'profile list': ['millrace profile list'],
+  'profile use': ['millrace profile use staging', 'millrace profile use default'],
+  'profile delete': ['millrace profile delete staging'],
   group: ['millrace group describe readers', 'millrace group watch readers'],
   'group list': ['millrace group list', 'millrace group list --state Stable,Empty'],
   'group describe': ['millrace group describe readers', 'millrace group describe readers --members'],
@@ -116,7 +129,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   cluster: ['millrace cluster try', 'millrace cluster spread --replication-factor 3'],
   'cluster try': [
     'millrace cluster try',
-    'millrace cluster try --secure --nodes 5 --port 19092',
+    'millrace cluster try --secure --nodes 5 --port 19092 --data ./cluster',
     'millrace cluster try -o millrace.http.listener=127.0.0.1:9644',
   ],
   'cluster spread': ['millrace cluster spread', 'millrace cluster spread --replication-factor 3'],

@@ -4,7 +4,7 @@ import { errorLines } from '../client/admin/errors.ts'
 import { type Client, SOFTWARE, throwIfError } from '../client/client.ts'
 import { apiVersionsApi } from '../wire/generated/18-api-versions.ts'
 import { updateFeaturesApi } from '../wire/generated/57-update-features.ts'
-import { type RemoteOptions, type Result, remote, runRemote } from './remote.ts'
+import { changing, type RemoteOptions, type Result, remote, runRemote } from './remote.ts'
 import { table } from './table.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -29,7 +29,7 @@ export function addFeatureCommands(parent: Command, terminal: Terminal): void {
   remote(feature.command('list').description('List the finalized and the supported levels of each feature.')).action(
     (options: RemoteOptions) => runRemote(options, terminal, listFeatures),
   )
-  remote(feature.command('set').description('Upgrade or downgrade features of a running cluster, atomically.'))
+  changing(feature.command('set').description('Upgrade or downgrade features of a running cluster, atomically.'))
     .argument('<name=level...>', 'the levels to set', collectLevel)
     .option('--downgrade', 'allow lower levels (a safe downgrade)')
     .action((levels: Level[], options: SetOptions) =>
@@ -60,7 +60,7 @@ async function listFeatures(client: Client): Promise<Result> {
 async function setFeatures(
   client: Client,
   levels: readonly Level[],
-  { downgrade = false }: SetOptions,
+  { downgrade = false, dryRun = false }: SetOptions,
 ): Promise<Result> {
   const featureUpdates = levels.map(({ name, level }) => ({
     feature: name,
@@ -68,7 +68,7 @@ async function setFeatures(
     allowDowngrade: downgrade,
     upgradeType: downgrade ? SAFE_DOWNGRADE : UPGRADE,
   }))
-  const request = { timeoutMs: TIMEOUT_MS, featureUpdates, validateOnly: false }
+  const request = { timeoutMs: TIMEOUT_MS, featureUpdates, validateOnly: dryRun }
   const { errorCode, errorMessage, results } = await client.request(updateFeaturesApi, request)
   throwIfError(errorCode, errorMessage)
   const errors = results.flatMap((each) => errorLines(each.feature, each.errorCode, each.errorMessage))

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { fstatSync, readFileSync } from 'node:fs'
+import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
 import { Command } from 'commander'
@@ -59,6 +60,9 @@ const terminal: Terminal = {
     get askSecret() {
       return process.stdin.isTTY ? askSecret : undefined
     },
+    get ask() {
+      return process.stdin.isTTY ? ask : undefined
+    },
     output: process.stdout,
     isShown: process.stdout.isTTY,
     onInterrupt: (stop) => {
@@ -87,6 +91,15 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 await command.parseAsync()
 // An interrupted command does not wait for a reader that has stopped reading.
 if (isInterrupted && process.stdout.writableLength > 0) process.exit()
+
+/** The end of the input is an empty answer. */
+async function ask(prompt: string): Promise<string> {
+  process.stderr.write(prompt)
+  const lines = createInterface({ input: process.stdin })
+  return new Promise<string>((resolve) => lines.once('line', resolve).once('close', () => resolve(''))).finally(() =>
+    lines.close(),
+  )
+}
 
 async function runStart(file: string | undefined, { override = [] }: { override?: string[] }): Promise<void> {
   // To save memory, V8 runs full collections on threads that make little garbage. Records wait for each of them. The flag counts for

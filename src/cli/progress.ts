@@ -12,7 +12,7 @@ export interface Amount {
   readonly done: number
   /** It is null if the total is unknown. */
   readonly total: number | null
-  readonly unit: 'records' | 'partitions' | 'bytes'
+  readonly unit: 'records' | 'partitions' | 'bytes' | 'changes'
   /** Text for the end of the line. */
   readonly detail?: string
 }

@@ -19,6 +19,8 @@ export interface RemoteOptions {
   /** The file that the security of `bootstrap` comes from. */
   readonly commandConfig?: string | undefined
   readonly json?: boolean
+  /** The action changes nothing, and its result is marked so. */
+  readonly dryRun?: boolean
   /** The connect timeout. It defaults to the client's request timeout. */
   readonly timeoutMs?: number
 }
@@ -35,15 +37,29 @@ export function remote(command: Command): Command {
   return bootstrapped(command).option('--json', 'print JSON')
 }
 
+/** Adds the options of a command that changes something. */
+export function changing(command: Command): Command {
+  return remote(command).option('--dry-run', 'check and show the change, without making it')
+}
+
+function asDryRun({ json, text, errors = [] }: Result): Result {
+  const marked = (value: unknown) => value && { ...value, isDryRun: true }
+  return {
+    json: Array.isArray(json) ? json.map(marked) : marked(json),
+    text: text.replace(/.+/g, '$& (dry run)'),
+    errors,
+  }
+}
+
 export function runRemote(
-  { bootstrap, json = false, timeoutMs }: RemoteOptions,
+  { bootstrap, json = false, dryRun = false, timeoutMs }: RemoteOptions,
   terminal: Terminal,
   action: (client: Client) => Promise<Result>,
 ): Promise<void> {
   return reportingErrors(terminal, async () => {
     const client = await connectToFirst(bootstrap, timeoutMs)
     try {
-      const result = await action(client)
+      const result = dryRun ? asDryRun(await action(client)) : await action(client)
       const out = json ? JSON.stringify(result.json, null, 2) : result.text
       if (out !== '') terminal.writeOut(out)
       for (const line of result.errors ?? []) terminal.writeError(`millrace: ${line}`)

@@ -19,6 +19,8 @@ export interface RecordStreams {
   inputRead?(): { readonly done: number; readonly total: number } | null
   /** Asks for a line on the terminal without showing it. It is undefined unless the input is a terminal. */
   readonly askSecret?: ((prompt: string) => Promise<string>) | undefined
+  /** Asks for a line on the terminal. It is undefined unless the input is a terminal. */
+  readonly ask?: ((prompt: string) => Promise<string>) | undefined
   readonly output: Writable
   /** The output is a terminal. */
   readonly isShown: boolean

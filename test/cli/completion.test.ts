@@ -1,34 +1,94 @@
-// Runs the completion script in a real shell, and checks what the Tab key offers.
+// Runs the completion scripts in real shells, and checks what the Tab key offers.
 import { spawnSync } from 'node:child_process'
-import { expect, test } from 'vitest'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { shellWord } from '../../src/lib/shell-word.ts'
+import { Terminal } from '../docs/terminal.ts'
+import { TestBroker } from '../kit/test-broker.ts'
+import { retry } from '../kit/until.ts'
 import { millrace } from './millrace.ts'
 
-/** Each calls the script's function as its shell does. */
+const HOSTILE = ['$(touch ran)', '`touch ran`', 'a b;touch ran', `it's "x" * !!\\`]
+let broker: TestBroker
+let terminal: Terminal
+let address: string
+
+beforeAll(async () => {
+  broker = await TestBroker.start({ 'offsets.topic.num.partitions': 1 })
+  address = `127.0.0.1:${broker.port}`
+  terminal = new Terminal(join(broker.directory, '.terminal'))
+  vi.stubEnv('XDG_CONFIG_HOME', terminal.directory)
+  await millrace('topic create orders', address)
+  await millrace('profile add local', address)
+  for (const group of [...HOSTILE, 'two\ntouch ran'])
+    await retry(async () =>
+      expect(await millrace(['group', 'reset-offsets', group, '-t', 'orders', '--to-earliest'], address)).toContain(
+        'exit 0',
+      ),
+    )
+})
+
+afterAll(async () => {
+  vi.unstubAllEnvs()
+  await broker.destroy()
+})
+
+/** Each calls the script as its shell does, and prints the words that the program would get. */
 const CALLS = {
-  bash: `_millrace; printf '%s\\n' "\${COMPREPLY[@]}"`,
-  zsh: 'compgen -F _millrace',
+  bash: (line: string, words: string[]) =>
+    `COMP_LINE=${line}; COMP_POINT=\${#COMP_LINE}; COMP_WORDS=(${words.join(' ')}); COMP_CWORD=${words.length - 1}
+    _millrace millrace ${words.at(-1)}; for word in "\${COMPREPLY[@]}"; do eval "printf '%s\\n' $word"; done`,
+  zsh: (_: string, words: string[]) =>
+    `compadd() { if [[ $1 = -a ]]; then print -rl -- "\${(@P)2}"; else print -rl -- \${(M)@:#$PREFIX*}; fi }
+    words=(${words.join(' ')}); CURRENT=${words.length}; PREFIX=${words.at(-1)}; _millrace`,
+  fish: (line: string) => `complete -C ${line}`,
 }
 
-/** Each line is typed up to its end; its last word may be empty. */
-async function completed(shell: keyof typeof CALLS, lines: readonly string[]): Promise<string[]> {
-  const [, ...script] = await millrace(`completion ${shell}`)
-  const calls = lines.map((line) => {
-    const words = line.split(' ').map((word) => `'${word}'`)
-    return `COMP_WORDS=(${words.join(' ')}); COMP_CWORD=${words.length - 1}; echo $(${CALLS[shell]})`
-  })
-  const { stdout, stderr } = spawnSync(shell, ['-c', [...script, ...calls].join('\n')], { encoding: 'utf8' })
+async function completed(shell: keyof typeof CALLS, line: string): Promise<string[]> {
+  const script: string[] = []
+  await millrace(`completion ${shell}`, undefined, { onOutput: (text) => script.push(text) })
+  terminal.write('script', [...script, CALLS[shell](shellWord(line), line.split(' ').map(shellWord))].join('\n'))
+  const { stdout, stderr } = await terminal.attempt(`${shell} script`)
   expect(stderr).toBe('')
-  return stdout.trimEnd().split('\n')
+  return stdout.trimEnd().split('\n').sort()
 }
 
-const shells = (['bash', 'zsh'] as const).filter((shell) => spawnSync(shell, ['-c', 'true']).status === 0)
+const shells = (['bash', 'zsh', 'fish'] as const).filter((shell) => spawnSync(shell, ['-c', 'true']).status === 0)
 
 test.each(shells)('%s completes commands, subcommands and options', async (shell) => {
-  const lines = ['millrace to', 'millrace topic de', 'millrace topic create orders --part', 'millrace group watch --in']
-  const offers = await completed(shell, lines)
-  // Zsh filters the offers by the typed word later.
-  const matching = offers.map((offer, i) =>
-    offer.split(' ').filter((word) => word.startsWith(lines[i]!.split(' ').at(-1)!)),
-  )
-  expect(matching).toEqual([['topic'], ['describe', 'delete-records', 'delete'], ['--partitions'], ['--interval']])
+  expect(await completed(shell, 'millrace to')).toEqual(['topic'])
+  expect(await completed(shell, 'millrace topic de')).toEqual(['delete', 'delete-records', 'describe'])
+  expect(await completed(shell, 'millrace topic create orders --part')).toEqual(['--partitions'])
+  expect(await completed(shell, 'millrace group watch --in')).toEqual(['--interval'])
+})
+
+test.each(shells)('%s completes names, and runs none of them', async (shell) => {
+  expect(await completed(shell, `millrace consume -b ${address} or`)).toEqual(['orders'])
+  const offers = await completed(shell, 'millrace group describe --profile local ')
+  // Fish adds the files of the working directory.
+  expect(offers.filter((offer) => !['bin/', 'millrace/', 'script'].includes(offer))).toEqual(HOSTILE.toSorted())
+  expect(existsSync(join(terminal.directory, 'ran'))).toBe(false)
+})
+
+const offered = async (before: string, after = '--profile local') =>
+  (await millrace(['completion', 'bash', '--before', `millrace ${before}`, '--after', after])).slice(1)
+
+test('the place of the cursor decides what is offered', async () => {
+  expect(await offered('acl add --topic=or')).toEqual(['ders'])
+  expect(await offered('topic delete a "or')).toEqual(['ders'])
+  expect(await offered('status --profile l', '')).toEqual(['ocal'])
+  expect(await offered('topic create or')).toEqual([])
+  expect(await offered('group delete "')).toEqual([])
+  expect(await offered('consume orders -g a\\')).toEqual([' b\\;touch\\ ran'])
+})
+
+test('a broker that hangs, or an unknown profile, offers nothing and says nothing', async () => {
+  const silent = createServer((socket) => socket.resume()).listen(0, '127.0.0.1')
+  await once(silent, 'listening')
+  expect(await offered('consume ', `-b 127.0.0.1:${(silent.address() as AddressInfo).port}`)).toEqual([])
+  expect(await offered('consume ', '--profile none')).toEqual([])
+  silent.close()
 })

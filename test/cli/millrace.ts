@@ -8,6 +8,8 @@ export interface Session {
   readonly input?: readonly (string | Uint8Array)[] | AsyncIterable<string>
   /** The output is a terminal. */
   readonly isShown?: boolean
+  /** Answers the command's questions, as a user at a terminal does. */
+  readonly ask?: (prompt: string) => Promise<string>
   /** Ends the command as Ctrl-C does. */
   readonly interrupt?: Promise<unknown>
   /** It is called with each piece of output as it is written. */
@@ -15,7 +17,11 @@ export interface Session {
 }
 
 /** Resolves to the exit code, followed by the lines of output. Lines of stderr begin with `! `. */
-export async function millrace(line: string, bootstrap?: string, session: Session = {}): Promise<string[]> {
+export async function millrace(
+  line: string | readonly string[],
+  bootstrap?: string,
+  session: Session = {},
+): Promise<string[]> {
   const { input = [], isShown = false, interrupt, onOutput } = session
   const out: string[] = []
   const records: Buffer[] = []
@@ -43,6 +49,7 @@ export async function millrace(line: string, bootstrap?: string, session: Sessio
         },
       }),
       isShown,
+      ask: session.ask,
       onInterrupt: (stop: () => void) => void interrupt?.then(stop),
     },
   }
@@ -54,7 +61,7 @@ export async function millrace(line: string, bootstrap?: string, session: Sessio
   silence(command)
   try {
     const remote = bootstrap === undefined ? [] : ['--bootstrap', bootstrap]
-    await command.parseAsync([...line.split(' '), ...remote], { from: 'user' })
+    await command.parseAsync([...(typeof line === 'string' ? line.split(' ') : line), ...remote], { from: 'user' })
   } catch (error) {
     exitCode = (error as { exitCode: number }).exitCode
   }

@@ -1,5 +1,4 @@
 // Runs every line of docs/command.md in order, and compares the output with the page.
-import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { leafCommands } from '../../scripts/pages/options.ts'
 import { millrace } from '../cli/millrace.ts'
@@ -34,6 +33,7 @@ beforeAll(async () => {
   terminal = await LocalTerminal.open()
   process.chdir(terminal.directory)
   vi.stubEnv('MILLRACE_BOOTSTRAP', terminal.environment.MILLRACE_BOOTSTRAP)
+  vi.stubEnv('XDG_CONFIG_HOME', terminal.directory)
 })
 
 afterAll(async () => {
@@ -49,13 +49,17 @@ async function run(line: string, onOutput: (text: string) => void = () => undefi
   // `group watch` runs until Ctrl-C, which follows its first output.
   let interrupt!: () => void
   const interrupted = new Promise<void>((resolve) => (interrupt = resolve))
-  const [exit, ...printed] = await millrace(line.replace('millrace ', ''), undefined, {
-    ...(line.includes(' watch ') && { interrupt: interrupted }),
-    onOutput: (text) => {
-      interrupt()
-      onOutput(text)
+  const [exit, ...printed] = await millrace(
+    (line.includes('--bootstrap') ? terminal.localize(line) : line).replace('millrace ', ''),
+    undefined,
+    {
+      ...(line.includes(' watch ') && { interrupt: interrupted }),
+      onOutput: (text) => {
+        interrupt()
+        onOutput(text)
+      },
     },
-  })
+  )
   const error = ERRORS.get(line)
   if (error !== undefined) expect(printed.join('\n')).toContain(error)
   // The exit code of `doctor` depends on the machine.
@@ -113,18 +117,18 @@ test('a cluster does what the page says', async () => {
 })
 
 test('the lines that `cluster try --secure` prints work', async () => {
-  const [, ...advice] = (await run('millrace cluster try --secure --nodes 1 -o millrace.shards=1')).trim().split('\n')
+  const [, ...advice] = (await run('millrace cluster try --secure --nodes 1 -o millrace.shards=1'))
+    .trim()
+    .split('\n')
+    .slice(0, -1)
   expect((await terminal.attempt('millrace topic list')).stderr).toContain('TLS')
   expect(advice).toHaveLength(5)
   for (const line of advice) await run(line.replace(/^(as [a-z ]+:)? +/, ''))
   expect(await terminal.node.stop()).toBe(0)
 })
 
-/** Finds a node among the children of `millrace cluster try`. */
 function pidOfNode(node: number): number {
-  const { pid } = terminal.node
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number)
-  return children.find((id) => readFileSync(`/proc/${id}/cmdline`, 'utf8').split('\0').includes(`node.id=${node}`))!
+  return Number(/their pids: ([ \d]+)/.exec(terminal.node.output)![1]!.split(' ')[node - 1])
 }
 
 test('the page has an example of every command', () => {

@@ -15,6 +15,7 @@ const VOLATILE: readonly (readonly [pattern: RegExp, placeholder: string])[] = [
   [/(127\.0\.0\.1:)\d+/g, '$1<port>'],
   [/\b1\d{12}\b/g, '<time>'],
   [/\d+ (?:bytes|records of metadata)/g, '<size>'],
+  [/(their pids:)[ \d]+/g, '$1 <pids>'],
   // The findings of `millrace doctor` depend on the machine.
   [/^(.+?) {2,}(?:good|slow|bad|unknown) {2,}.*$/gm, '$1 <found>'],
   // The width of a column depends on its contents.
@@ -36,6 +37,7 @@ export class LocalTerminal extends Terminal {
     Object.assign(this.environment, {
       KAFKA_LISTENERS: `PLAINTEXT://127.0.0.1:${port}`,
       MILLRACE_BOOTSTRAP: `127.0.0.1:${port}`,
+      XDG_CONFIG_HOME: this.directory,
       // These only save time.
       KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: '1',
       KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '1',

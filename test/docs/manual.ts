@@ -35,6 +35,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['test/docs/authentication.test.ts', ({ page }) => page === 'docs/authentication.md'],
   ['test/docs/security.test.ts', ({ page, heading }) => /acls|quotas/.test(page) || heading === 'Security'],
   ['scripts/verify/controller-changes.ts', ({ heading }) => heading === 'Add and remove controllers'],
+  ['test/cli/apply/apply.test.ts', ({ heading }) => heading === 'Apply a file'],
   ['test/docs/command.test.ts', ({ page }) => page === 'docs/command.md'],
   ['test/docs/sessions.test.ts', () => true],
 ]

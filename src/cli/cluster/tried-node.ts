@@ -32,6 +32,15 @@ export class TriedNode {
     this.ended = once(child, 'exit').then(([code]) => code as number | null)
   }
 
+  get pid(): number {
+    return this.#child.pid!
+  }
+
+  async kill(): Promise<void> {
+    this.#child.kill('SIGKILL')
+    await this.ended
+  }
+
   async stop(): Promise<void> {
     this.#child.stdin!.end()
     const timer = setTimeout(() => this.#child.kill('SIGKILL'), STOP_MS_MAX)

@@ -1,7 +1,7 @@
-// `millrace cluster try`: runs a temporary cluster on loopback, and deletes its data afterwards.
+// `millrace cluster try`: runs a cluster on loopback, and deletes its data afterwards unless it is told to keep it.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { formatAddress } from '../../config/listeners.ts'
 import { realRandom } from '../../lib/real-env.ts'
@@ -12,7 +12,8 @@ import { folderOf, type NodePlan, ownSettings, securitySettings } from '../secur
 import { ADMIN_FILE, CLIENT_FILE, DAYS, TlsFolder } from '../security/tls-folder.ts'
 import type { Terminal } from '../terminal.ts'
 import { addReplicaCommands } from './commands.ts'
-import { TriedNode } from './tried-node.ts'
+import { keep, keptLayout, type Layout } from './kept-data.ts'
+import { COMMANDS_HELP, TriedCluster } from './tried-cluster.ts'
 
 const NODES_MAX = 9
 const FIRST_PORT = 9092
@@ -33,6 +34,7 @@ interface TryOptions {
   readonly port: number
   readonly override: readonly string[]
   readonly secure?: boolean
+  readonly data?: string
 }
 
 /** `program` is the path of the command's script, which is run for each node. */
@@ -42,7 +44,9 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
     .description('Try a local cluster, reassign partitions, and decommission nodes.')
   cluster
     .command('try')
-    .description('Run a temporary cluster on this machine. Ctrl-C stops it and deletes its data.')
+    .description(
+      'Run a temporary cluster on this machine. Type `stop N`, `kill N` or `start N` for a node. Ctrl-C stops all.',
+    )
     .option(
       '-n, --nodes <count>',
       'the number of nodes; each is a broker and a controller',
@@ -55,6 +59,7 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
       integerParser(1, PORT_MAX),
       FIRST_PORT,
     )
+    .option('--data <directory>', 'keep the data here, and start from what is there (default: it is deleted on exit)')
     .option('--secure', 'require TLS, logins and ACLs, as `millrace tls init` sets them up')
     .option(
       '-o, --override <key=value>',
@@ -62,47 +67,56 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
       collect,
       [],
     )
-    .action((options: TryOptions) => tryCluster(options, terminal, program))
+    .action((options: TryOptions, command: Command) => {
+      const given = (['nodes', 'port', 'secure'] as const).filter(
+        (name) => command.getOptionValueSource(name) === 'cli',
+      )
+      return tryCluster(options, Object.fromEntries(given.map((name) => [name, options[name]])), terminal, program)
+    })
   addReplicaCommands(cluster, terminal)
 }
 
-async function tryCluster(options: TryOptions, terminal: Terminal, program: string): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'millrace-cluster-'))
-  const nodes: TriedNode[] = []
+/** `given` has the options that were typed. The others may come from kept data. */
+async function tryCluster(
+  typed: TryOptions,
+  given: Partial<Layout>,
+  terminal: Terminal,
+  program: string,
+): Promise<void> {
+  const directory = typed.data === undefined ? await mkdtemp(join(tmpdir(), 'millrace-cluster-')) : resolve(typed.data)
+  let cluster: TriedCluster | undefined
   const stopped = new Promise<void>((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, resolve)
   })
   try {
+    if (directory.includes(',')) throw new Error(`${directory} has a comma, which log.dirs would split`)
+    const kept = await keptLayout(directory, given)
+    const options = { secure: false, ...typed, ...kept }
     const secured = options.secure ? securedNodesOf(options, directory) : null
-    if (secured !== null) TlsFolder.create(join(directory, SECURE), secured, DAYS)
     const settings = settingsOf(options, directory, secured)
+    if (kept === null) {
+      await keep(directory, options, async () => {
+        if (secured !== null) TlsFolder.create(join(directory, SECURE), secured, DAYS)
+        await format(options, settings)
+      })
+    }
     const consoles = await consolesOf(settings)
     for (const [i, address] of consoles.entries()) settings[i]!.push(`${HTTP_LISTENER}=${address}`)
-    await format(options, settings)
-    for (const [i, each] of settings.entries()) {
-      nodes.push(new TriedNode(program, each, (line) => terminal.writeError(`node ${i + 1}: ${line}`)))
-    }
-    const ended = nodes.map((node) => node.ended)
-    const isReady = await Promise.race([
-      Promise.all(nodes.map(({ ready }) => ready)).then(() => true),
-      stopped,
-      ...ended,
-    ])
-    if (isReady === true) {
-      const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
-      const lines = [`${nodes.length} nodes serve ${brokers} until Ctrl-C`]
-      if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
-      if (secured !== null) lines.push(...adviceOf(join(directory, SECURE)))
-      terminal.writeOut(lines.join('\n'))
-      // The user may kill a node to watch the failover, so the command runs until all have exited.
-      await Promise.race([stopped, Promise.all(ended)])
-    } else if (isReady !== undefined) throw new Error('a node exited while the cluster was starting')
+    cluster = new TriedCluster(program, settings, terminal)
+    if ((await Promise.race([cluster.start().then(() => true), stopped])) !== true) return
+    const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
+    const lines = [`${settings.length} nodes serve ${brokers} until Ctrl-C`]
+    if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
+    if (secured !== null) lines.push(...adviceOf(join(directory, SECURE)))
+    lines.push(`their pids: ${cluster.pids.join(' ')}${cluster.takeCommands() ? `; ${COMMANDS_HELP}` : ''}`)
+    terminal.writeOut(lines.join('\n'))
+    await Promise.race([stopped, cluster.ended])
   } catch (error) {
     terminal.writeError(`millrace: ${(error as Error).message}`)
     terminal.setExitCode(1)
   } finally {
-    await Promise.all(nodes.map((node) => node.stop()))
-    await rm(directory, { recursive: true, force: true, maxRetries: 3 })
+    await cluster?.stop()
+    if (typed.data === undefined) await rm(directory, { recursive: true, force: true, maxRetries: 3 })
   }
 }
 

@@ -10,6 +10,7 @@ import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import { parseDatetime, parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import {
+  changing,
   forEachNamed,
   type RemoteOptions,
   type Result,
@@ -22,6 +23,7 @@ import {
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
 import { describeGroupsOf } from './describe.ts'
+import { checkGroupDeletion, expectedOffsetDeletion } from './expected.ts'
 import { showHistory } from './history.ts'
 import { watchGroups } from './watch.ts'
 
@@ -51,7 +53,6 @@ interface ResetOptions extends TopicOptions {
   readonly toOffset?: number
   readonly shiftBy?: number
   readonly toDatetime?: number
-  readonly dryRun?: boolean
 }
 
 export function addGroupCommands(parent: Command, terminal: Terminal): void {
@@ -102,22 +103,24 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
         )
       }
       const { topic, dryRun = false } = options
-      return runInCluster(options, terminal, async (cluster) =>
+      // The table of a dry run is the same as that of a reset.
+      return runInCluster({ ...options, dryRun: false }, terminal, async (cluster) =>
         resultOf(await resetOffsets(cluster, groupId, topic, to, dryRun), resetTable),
       )
     })
-  remote(group.command('delete').description('Delete groups that have no members, with their committed offsets.'))
+  changing(group.command('delete').description('Delete groups that have no members, with their committed offsets.'))
     .argument('<groups...>')
     .action((groups: string[], options: RemoteOptions) =>
-      runInCluster(options, terminal, (cluster) => deleteAll(cluster, groups)),
+      runInCluster(options, terminal, (cluster) => deleteAll(cluster, groups, options)),
     )
-  remote(group.command('delete-offsets').description('Delete the committed offsets of a group.'))
+  changing(group.command('delete-offsets').description('Delete the committed offsets of a group.'))
     .argument('<group>')
     .addOption(topicOption())
     .action((groupId: string, options: TopicOptions) =>
       runInCluster(options, terminal, async (cluster) =>
-        resultOf(await deleteOffsets(cluster, groupId, options.topic), ({ deleted }) =>
-          deleted.map((each) => `deleted the offset of ${nameOf(each)}`).join('\n'),
+        resultOf(
+          await (options.dryRun ? expectedOffsetDeletion : deleteOffsets)(cluster, groupId, options.topic),
+          ({ deleted }) => deleted.map((each) => `deleted the offset of ${nameOf(each)}`).join('\n'),
         ),
       ),
     )
@@ -141,8 +144,9 @@ async function listAll(cluster: Cluster, { state = [], type = [] }: ListOptions)
   }
 }
 
-async function deleteAll(cluster: Cluster, groups: readonly string[]): Promise<Result> {
+async function deleteAll(cluster: Cluster, groups: readonly string[], { dryRun }: RemoteOptions): Promise<Result> {
   const { results: deleted, errors } = await forEachNamed(groups, async (groupId) => {
+    if (dryRun) return checkGroupDeletion(cluster, groupId).then(() => groupId)
     const coordinator = await cluster.coordinatorOf(groupId)
     const { results } = await coordinator.request(deleteGroups, { groupsNames: [groupId] })
     throwIfGroupError(results[0]!.errorCode)

@@ -24,17 +24,17 @@ const PRODUCER: OperationsByType = { [Topic]: [Write, Describe, Create], [Transa
 const CONSUMER: OperationsByType = { [Topic]: [Read, Describe], [Group]: [Read] }
 
 export interface ResourceOptions {
-  readonly topic?: readonly string[]
-  readonly group?: readonly string[]
-  readonly transactionalId?: readonly string[]
+  readonly topic?: readonly string[] | undefined
+  readonly group?: readonly string[] | undefined
+  readonly transactionalId?: readonly string[] | undefined
   readonly cluster?: boolean
-  readonly delegationToken?: readonly string[]
-  readonly userPrincipal?: readonly string[]
+  readonly delegationToken?: readonly string[] | undefined
+  readonly userPrincipal?: readonly string[] | undefined
 }
 
 export interface AclOptions extends ResourceOptions {
   readonly principal: readonly string[]
-  readonly host?: readonly string[]
+  readonly host?: readonly string[] | undefined
   readonly operation?: readonly number[]
   readonly producer?: boolean
   readonly consumer?: boolean
@@ -75,7 +75,7 @@ export function collectPrincipal(text: string, earlier: readonly string[] = []):
   return [...earlier, text]
 }
 
-function collectOperations(text: string, earlier: readonly number[] = []): number[] {
+export function collectOperations(text: string, earlier: readonly number[] = []): number[] {
   const operationOf = (given: string) => {
     const name = Object.keys(OPERATIONS).find(
       (each) => each.toLowerCase() === given.trim().replaceAll('_', '').toLowerCase(),

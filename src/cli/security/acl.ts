@@ -7,7 +7,7 @@ import { errorLines } from '../../client/admin/errors.ts'
 import { createAcls, deleteAcls } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
 import { type Acl, type AclFilter, EVERY_USER, formatAcl, matchesFilter, PatternType } from '../../model/acl.ts'
-import { type RemoteOptions, type Result, remote, reportingErrors, runRemote } from '../remote.ts'
+import { changing, type RemoteOptions, type Result, remote, reportingErrors, runRemote } from '../remote.ts'
 import { shownText, table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
 import {
@@ -21,6 +21,7 @@ import {
   withAcls,
   withResources,
 } from './acl-options.ts'
+import { checkMayAlter } from './may-alter.ts'
 
 interface ListOptions extends ResourceOptions {
   readonly principal?: readonly string[]
@@ -28,16 +29,16 @@ interface ListOptions extends ResourceOptions {
 
 export function addAclCommands(parent: Command, terminal: Terminal): void {
   const acl = parent.command('acl').description('Add, remove and list ACLs.')
-  withAcls(remote(acl.command('add').description('Allow or deny operations on resources.'))).action(
+  withAcls(changing(acl.command('add').description('Allow or deny operations on resources.'))).action(
     (options: AclOptions & RemoteOptions) =>
       reportingErrors(terminal, async () => {
         const acls = aclsOf(options)
         acls.forEach(checkNewAcl)
-        await runRemote(options, terminal, (client) => addAcls(client, acls))
+        await runRemote(options, terminal, (client) => addAcls(client, acls, options.dryRun))
       }),
   )
   withAcls(
-    remote(acl.command('remove').description('Remove exactly the ACLs that `add` makes of the same options.')),
+    changing(acl.command('remove').description('Remove exactly the ACLs that `add` makes of the same options.')),
   ).action((options: AclOptions & RemoteOptions) =>
     reportingErrors(terminal, async () => {
       const acls = aclsOf(options)
@@ -53,7 +54,13 @@ export function addAclCommands(parent: Command, terminal: Terminal): void {
     )
 }
 
-async function addAcls(client: Client, acls: readonly Acl[]): Promise<Result> {
+export async function addAcls(client: Client, acls: readonly Acl[], isDryRun = false): Promise<Result> {
+  if (isDryRun) {
+    // A cluster without an authorizer refuses to describe ACLs, as it refuses to add them.
+    await allAcls(client)
+    await checkMayAlter(client)
+    return changeOf('added', acls, [])
+  }
   const creations = acls.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
   const { results } = await client.request(createAcls, { creations })
   const errors = results.flatMap(({ errorCode, errorMessage }, i) =>
@@ -66,8 +73,14 @@ async function addAcls(client: Client, acls: readonly Acl[]): Promise<Result> {
   )
 }
 
-async function removeAcls(client: Client, acls: readonly Acl[], { producer, consumer }: AclOptions): Promise<Result> {
-  const { filterResults } = await client.request(deleteAcls, { filters: acls.map(exactFilter) })
+export async function removeAcls(
+  client: Client,
+  acls: readonly Acl[],
+  { producer, consumer, dryRun }: Pick<AclOptions & RemoteOptions, 'producer' | 'consumer' | 'dryRun'>,
+): Promise<Result> {
+  const { filterResults } = await (dryRun
+    ? expectedRemoval(client, acls)
+    : client.request(deleteAcls, { filters: acls.map(exactFilter) }))
   const removed = filterResults.flatMap(({ matchingAcls }) => matchingAcls.filter(({ errorCode }) => errorCode === 0))
   // The two roles share an ACL, so the one that is removed second lacks it.
   const mayBeMissing = (producer || consumer) && removed.length > 0
@@ -80,6 +93,19 @@ async function removeAcls(client: Client, acls: readonly Acl[], { producer, cons
     )
   })
   return changeOf('removed', removed, errors)
+}
+
+async function expectedRemoval(client: Client, acls: readonly Acl[]) {
+  const present = new Set((await allAcls(client)).map(keyOfAcl))
+  await checkMayAlter(client)
+  const success = { errorCode: 0, errorMessage: null }
+  const matching = (acl: Acl) => (present.has(keyOfAcl(acl)) ? [{ ...acl, ...success }] : [])
+  return { filterResults: acls.map((acl) => ({ ...success, matchingAcls: matching(acl) })) }
+}
+
+/** Equal ACLs have equal keys. */
+export function keyOfAcl(acl: Acl): string {
+  return JSON.stringify(exactFilter(acl))
 }
 
 async function listAcls(client: Client, options: ListOptions): Promise<Result> {

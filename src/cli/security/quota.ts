@@ -4,7 +4,7 @@ import { errorLines } from '../../client/admin/errors.ts'
 import { alterClientQuotas, describeClientQuotas } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { EntityType, entityKey, formatEntity, type QuotaEntity, QuotaKey } from '../../model/quota.ts'
-import { type RemoteOptions, type Result, remote, runRemote } from '../remote.ts'
+import { changing, type RemoteOptions, type Result, remote, runRemote } from '../remote.ts'
 import { shownText, table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -28,26 +28,26 @@ export function addQuotaCommands(parent: Command, terminal: Terminal): void {
   const quota = parent
     .command('quota')
     .description('Set, delete and list the quotas of users, client ids and addresses.')
-  const set = ofEntity(quota.command('set').description('Set quotas. Each broker enforces them by itself.'))
+  const set = ofEntity(changing(quota.command('set')).description('Set quotas. Each broker enforces them by itself.'))
     .argument('<key=value...>', `the keys are ${KEYS.join(', ')}`, collectQuota)
     .action((quotas: Quota[], options: EntityOptions) => {
       const entity = requiredEntity(set, options)
-      return runRemote(options, terminal, (client) => setQuotas(client, entity, quotas))
+      return runRemote(options, terminal, (client) => setQuotas(client, entity, quotas, options))
     })
-  const remove = ofEntity(quota.command('delete').description('Delete quotas.'))
+  const remove = ofEntity(changing(quota.command('delete')).description('Delete quotas.'))
     .argument('[keys...]', 'the quotas to delete (default: all of this entity)', collectKey)
     .action((keys: string[], options: EntityOptions) => {
       const entity = requiredEntity(remove, options)
-      return runRemote(options, terminal, (client) => deleteQuotas(client, entity, keys))
+      return runRemote(options, terminal, (client) => deleteQuotas(client, entity, keys, options))
     })
   ofEntity(
-    quota.command('list').description('List all quotas, or those that name a user, a client id or an address.'),
+    remote(quota.command('list')).description('List all quotas, or those that name a user, a client id or an address.'),
   ).action((options: EntityOptions) => runRemote(options, terminal, (client) => listQuotas(client, entityOf(options))))
 }
 
 function ofEntity(command: Command): Command {
   const clients = ['user', 'defaultUser', 'clientId', 'defaultClientId']
-  return remote(command)
+  return command
     .option('-u, --user <name>', 'a user', parseUser)
     .addOption(new Option('--default-user', 'each user without a quota of its own').conflicts('user'))
     .option('-c, --client-id <id>', 'a client id')
@@ -96,7 +96,12 @@ function requiredEntity(command: Command, options: EntityOptions): QuotaEntity {
   return entity
 }
 
-function setQuotas(client: Client, entity: QuotaEntity, quotas: readonly Quota[]): Promise<Result> {
+function setQuotas(
+  client: Client,
+  entity: QuotaEntity,
+  quotas: readonly Quota[],
+  options: RemoteOptions,
+): Promise<Result> {
   const ops = quotas.map((quota) => ({ ...quota, remove: false }))
   return alter(
     client,
@@ -104,17 +109,23 @@ function setQuotas(client: Client, entity: QuotaEntity, quotas: readonly Quota[]
     ops,
     { set: byKey(quotas) },
     `set ${quotas.map(({ key, value }) => `${key}=${value}`).join(', ')}`,
+    options,
   )
 }
 
-async function deleteQuotas(client: Client, entity: QuotaEntity, keys: readonly string[]): Promise<Result> {
-  const entry = (await describe(client, entity)).find((each) => each.entity.length === entity.length)
+async function deleteQuotas(
+  client: Client,
+  entity: QuotaEntity,
+  keys: readonly string[],
+  options: RemoteOptions,
+): Promise<Result> {
+  const entry = (await describeQuotas(client, entity)).find((each) => each.entity.length === entity.length)
   const present = entry?.values.map(({ key }) => key).sort() ?? []
   const deleted = keys.length === 0 ? present : keys
   const missing = deleted.length === 0 ? 'quota' : deleted.find((key) => !present.includes(key))
   if (missing !== undefined) return { json: null, text: '', errors: [`${subjectOf(entity)} has no ${missing}`] }
   const ops = deleted.map((key) => ({ key, value: 0, remove: true }))
-  return alter(client, entity, ops, { deleted }, `deleted ${deleted.join(', ')}`)
+  return alter(client, entity, ops, { deleted }, `deleted ${deleted.join(', ')}`, options)
 }
 
 async function alter(
@@ -123,20 +134,26 @@ async function alter(
   ops: (Quota & { remove: boolean })[],
   json: object,
   text: string,
+  { dryRun = false }: RemoteOptions,
 ): Promise<Result> {
-  const { entries } = await client.request(alterClientQuotas, {
-    entries: [{ entity: [...entity], ops }],
-    validateOnly: false,
-  })
-  const errors = entries.flatMap(({ errorCode, errorMessage }) =>
-    errorLines(subjectOf(entity), errorCode, errorMessage),
-  )
+  const errors = await alterQuotas(client, entity, ops, dryRun)
   if (errors.length > 0) return { json: null, text: '', errors }
   return { json: { entity: byType(entity), ...json }, text: `${subjectOf(entity)}: ${text}` }
 }
 
+/** Resolves to a line for each error. */
+export async function alterQuotas(
+  client: Client,
+  entity: QuotaEntity,
+  ops: (Quota & { remove: boolean })[],
+  validateOnly: boolean,
+): Promise<string[]> {
+  const { entries } = await client.request(alterClientQuotas, { entries: [{ entity: [...entity], ops }], validateOnly })
+  return entries.flatMap(({ errorCode, errorMessage }) => errorLines(subjectOf(entity), errorCode, errorMessage))
+}
+
 async function listQuotas(client: Client, parts: QuotaEntity): Promise<Result> {
-  const entries = (await describe(client, parts))
+  const entries = (await describeQuotas(client, parts))
     .map(({ entity, values }) => ({
       entity: entity.toSorted((a, b) => (a.entityType > b.entityType ? -1 : 1)),
       values: values.toSorted((a, b) => (a.key < b.key ? -1 : 1)),
@@ -150,7 +167,7 @@ async function listQuotas(client: Client, parts: QuotaEntity): Promise<Result> {
 }
 
 /** Resolves to the entities that have these parts, and maybe others. */
-async function describe(client: Client, parts: QuotaEntity) {
+export async function describeQuotas(client: Client, parts: QuotaEntity) {
   // The match types are 0 for a name, and 1 for the default.
   const components = parts.map(({ entityType, entityName }) => ({
     entityType,

@@ -3,14 +3,24 @@ import { randomBytes } from 'node:crypto'
 import { appendFileSync, closeSync, fchmodSync, fstatSync, openSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { deleteUser, flawOfUserName, mechanismsOf, setPassword, usersOf } from '../../client/admin/users.ts'
-import type { Client } from '../../client/client.ts'
+import { type Client, RefusedError } from '../../client/client.ts'
 import { LOGIN_MODULES } from '../../config/security/classes.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
 import { ITERATIONS_MAX, ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../model/scram.ts'
 import { printable, RANDOM_BYTES } from '../../sasl/scram.ts'
 import { integerParser } from '../arguments.ts'
-import { forEachNamed, type RemoteOptions, type Result, remote, reportingErrors, runRemote } from '../remote.ts'
+import {
+  changing,
+  forEachNamed,
+  type RemoteOptions,
+  type Result,
+  remote,
+  reportingErrors,
+  runRemote,
+} from '../remote.ts'
 import { shownText, table } from '../table.ts'
 import { InputError, type Terminal } from '../terminal.ts'
+import { checkMayAlter } from './may-alter.ts'
 import { readPassword } from './password.ts'
 import { formatProperties } from './properties-text.ts'
 
@@ -19,13 +29,14 @@ interface AddOptions extends RemoteOptions {
   readonly generate?: boolean
   readonly saveTo?: string
   readonly replace?: boolean
+  readonly ifNotExists?: boolean
   readonly mechanism?: string
   readonly iterations: number
 }
 
 export function addUserCommands(parent: Command, terminal: Terminal): void {
   const user = parent.command('user').description('Add, delete and list the users that log in with SCRAM.')
-  remote(user.command('add').description('Add a user. The password is asked for, or read from stdin.'))
+  changing(user.command('add').description('Add a user. The password is asked for, or read from stdin.'))
     .argument('<name>', 'the name, without User:')
     .option('--password-file <file>', 'read the password from this file')
     .addOption(new Option('--generate', 'generate a password, and print it once').conflicts('passwordFile'))
@@ -34,6 +45,7 @@ export function addUserCommands(parent: Command, terminal: Terminal): void {
       'append the login to this file; the password is generated unless a file has it',
     )
     .option('--replace', 'change the password if the user exists')
+    .addOption(new Option('--if-not-exists', 'leave a user that exists as it is, and succeed').conflicts('replace'))
     .addOption(
       new Option('--mechanism <name>', 'only this mechanism (default: both)').choices(
         SCRAM_MECHANISMS.map(({ name }) => name),
@@ -46,10 +58,10 @@ export function addUserCommands(parent: Command, terminal: Terminal): void {
       ITERATIONS_MIN,
     )
     .action((name: string, options: AddOptions) => reportingErrors(terminal, () => runAdd(name, options, terminal)))
-  remote(user.command('delete').description('Delete users. Their ACLs, quotas and open connections stay.'))
+  changing(user.command('delete').description('Delete users. Their ACLs, quotas and open connections stay.'))
     .argument('<names...>')
     .action((names: string[], options: RemoteOptions) =>
-      runRemote(options, terminal, (client) => deleteUsers(client, names)),
+      runRemote(options, terminal, (client) => deleteUsers(client, names, options)),
     )
   remote(user.command('list').description('List the users, with their mechanisms.')).action((options: RemoteOptions) =>
     runRemote(options, terminal, listUsers),
@@ -61,20 +73,26 @@ async function runAdd(name: string, options: AddOptions, terminal: Terminal): Pr
   if (flaw !== null) throw new InputError(flaw)
   const { passwordFile, generate, saveTo } = options
   const isGenerated = generate || (saveTo !== undefined && passwordFile === undefined)
-  const password = isGenerated
-    ? printable(randomBytes(RANDOM_BYTES))
-    : await readPassword(passwordFile, terminal.streams!)
+  // A dry run asks for no password, but checks one that is in a file.
+  const password =
+    isGenerated || (options.dryRun && passwordFile === undefined)
+      ? printable(randomBytes(RANDOM_BYTES))
+      : await readPassword(passwordFile, terminal.streams!)
   await runRemote(options, terminal, async (client) => {
     const earlier = await mechanismsOf(client, name)
+    if (earlier.length > 0 && options.ifNotExists)
+      return { json: { name, isSkipped: true }, text: `User:${name} exists` }
     if (earlier.length > 0 && !options.replace)
       throw new InputError(`the user ${name} exists: --replace changes the password`)
+    const done = `${earlier.length > 0 ? 'changed the password of' : 'added'} User:${name}`
+    if (options.dryRun) return checkMayAlter(client).then(() => ({ json: { name }, text: done }))
     // A file that cannot be written must fail the command before the password changes.
     const file = saveTo === undefined ? null : openPrivately(saveTo)
     try {
       const mechanisms = await setPassword(client, name, password, earlier, options)
       if (file !== null) appendFileSync(file, `\n${loginOf(name, password, mechanisms.at(-1)!)}`)
       const shown = isGenerated && saveTo === undefined ? password : undefined
-      const lines = [`${earlier.length > 0 ? 'changed the password of' : 'added'} User:${name}`]
+      const lines = [done]
       if (saveTo !== undefined) lines.push(`the login is in ${saveTo}`)
       if (shown !== undefined) lines.push(`password: ${shown}`)
       return { json: { name, mechanisms, password: shown, savedTo: saveTo }, text: lines.join('\n') }
@@ -84,9 +102,15 @@ async function runAdd(name: string, options: AddOptions, terminal: Terminal): Pr
   })
 }
 
-async function deleteUsers(client: Client, names: readonly string[]): Promise<Result> {
+async function checkDeletion(client: Client, name: string): Promise<void> {
+  if ((await mechanismsOf(client, name)).length === 0)
+    throw new RefusedError(ErrorCode.ResourceNotFound, 'there is no such user')
+  await checkMayAlter(client)
+}
+
+async function deleteUsers(client: Client, names: readonly string[], { dryRun }: RemoteOptions): Promise<Result> {
   const { results, errors } = await forEachNamed(names, async (name) => {
-    await deleteUser(client, name)
+    await (dryRun ? checkDeletion : deleteUser)(client, name)
     return name
   })
   return {

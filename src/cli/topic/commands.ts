@@ -1,19 +1,42 @@
 // `millrace topic`: lists, describes, creates, alters and deletes topics, and deletes their records.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { errorLines } from '../../client/admin/errors.ts'
 import type { TopicChoice } from '../../client/admin/partitions.ts'
-import { createTopic, deleteTopicsNamed, type NewTopic, TIMEOUT_MS, topicsOf } from '../../client/admin/topics.ts'
-import { createPartitions } from '../../client/apis.ts'
+import {
+  addPartitions,
+  createTopic,
+  deleteTopicsNamed,
+  existingTopics,
+  type NewTopic,
+  topicsOf,
+} from '../../client/admin/topics.ts'
 import type { Client } from '../../client/client.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
 import { collectConfig, parseOffset, parseTopicChoice } from '../arguments.ts'
-import { type RemoteOptions, type Result, remote, resultOf, runInCluster, runInView, runRemote } from '../remote.ts'
+import {
+  changing,
+  type RemoteOptions,
+  type Result,
+  remote,
+  resultOf,
+  runInCluster,
+  runInView,
+  runRemote,
+} from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
-import { deleteRecordsOf } from './delete-records.ts'
+import { deleteRecordsOf, expectedDeletion } from './delete-records.ts'
 import { describeTopics } from './describe.ts'
 import { showHotSpots } from './hot.ts'
 
-type CreateOptions = RemoteOptions & NewTopic
+const IF_EXISTS = ['--if-exists', 'skip a topic that does not exist'] as const
+
+interface CreateOptions extends RemoteOptions, NewTopic {
+  readonly ifNotExists?: boolean
+}
+
+interface ExistsOptions extends RemoteOptions {
+  readonly ifExists?: boolean
+}
 
 interface DeleteRecordsOptions extends RemoteOptions {
   readonly before?: number
@@ -27,8 +50,12 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
   )
   remote(topic.command('describe').description('Show the leader, replicas, ISR and offsets of each partition.'))
     .argument('[topics...]', 'the topics to describe (default: all)')
-    .action((names: string[], options: RemoteOptions) =>
-      runRemote(options, terminal, (client) => describeTopics(client, names)),
+    .option(...IF_EXISTS)
+    .action((names: string[], options: ExistsOptions) =>
+      runRemote(options, terminal, async (client) => {
+        const chosen = await chosenOf(client, names, options)
+        return chosen.length === 0 && names.length > 0 ? { json: [], text: '' } : describeTopics(client, chosen)
+      }),
     )
   remote(topic.command('hot').description('Show the partitions and keys that take most of the recent records.'))
     .argument('<topic>')
@@ -36,7 +63,7 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
     .action((name: string, options: RemoteOptions & { minutes: number }) =>
       runInView(options, terminal, (cluster) => showHotSpots(cluster, name, options.minutes)),
     )
-  remote(topic.command('create').description('Create a topic.'))
+  changing(topic.command('create').description('Create a topic.'))
     .argument('<topic>')
     .option('-p, --partitions <count>', "the number of partitions (default: the broker's num.partitions)", parseCount)
     .option(
@@ -45,23 +72,26 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
       parseCount,
     )
     .option('-c, --config <name=value>', 'a topic config; may be repeated', collectConfig)
+    .option('--if-not-exists', 'leave a topic that exists as it is, and succeed')
     .action((name: string, options: CreateOptions) =>
-      runRemote(options, terminal, async (client) =>
-        resultOf(
-          await createTopic(client, name, options),
-          ({ partitions, replicationFactor, topicId }) =>
-            `created ${name}: partitions ${partitions}, replication factor ${replicationFactor}, id ${topicId}`,
-        ),
-      ),
+      runRemote(options, terminal, (client) => create(client, name, options)),
     )
-  remote(topic.command('alter').description('Add partitions to a topic.'))
+  changing(topic.command('alter').description('Add partitions to a topic.'))
     .argument('<topic>')
     .requiredOption('-p, --partitions <count>', 'the new total number of partitions', parseCount)
-    .action((name: string, options: RemoteOptions & { partitions: number }) =>
-      runRemote(options, terminal, (client) => alterTopic(client, name, options.partitions)),
+    .option(...IF_EXISTS)
+    .action((name: string, options: ExistsOptions & { partitions: number }) =>
+      runRemote(options, terminal, async (client) => {
+        const { partitions, dryRun = false } = options
+        if ((await chosenOf(client, [name], options)).length === 0) return skipped(name, 'does not exist')
+        return resultOf(
+          await addPartitions(client, name, partitions, dryRun),
+          () => `altered ${name}: partitions ${partitions}`,
+        )
+      }),
     )
   const deleting = topic.command('delete-records').description('Permanently delete the oldest records of partitions.')
-  remote(deleting)
+  changing(deleting)
     .argument('<topic[:partition,...]>', 'a topic, or some of its partitions', parseTopicChoice)
     .addOption(
       new Option('--before <offset>', 'delete the records before this offset').argParser(parseOffset).conflicts('all'),
@@ -70,17 +100,38 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
     .action((choice: TopicChoice, options: DeleteRecordsOptions) => {
       const before = options.all ? 'everything' : options.before
       if (before === undefined) return deleting.error("error: one of '--before <offset>' and '--all' must be given")
-      return runInCluster(options, terminal, (cluster) => deleteRecordsOf(terminal, cluster, choice, before))
+      return runInCluster(options, terminal, (cluster) =>
+        options.dryRun ? expectedDeletion(cluster, choice, before) : deleteRecordsOf(terminal, cluster, choice, before),
+      )
     })
-  remote(topic.command('delete').description('Delete topics and their records.'))
+  changing(topic.command('delete').description('Delete topics and their records.'))
     .argument('<topics...>')
-    .action((names: string[], options: RemoteOptions) =>
+    .option(...IF_EXISTS)
+    .action((names: string[], options: ExistsOptions) =>
       runRemote(options, terminal, async (client) =>
-        resultOf(await deleteTopicsNamed(client, names), ({ deleted }) =>
-          deleted.map((name) => `deleted ${name}`).join('\n'),
+        resultOf(
+          await deleteTopicsNamed(client, await chosenOf(client, names, options), options.dryRun),
+          ({ deleted }) => deleted.map((name) => `deleted ${name}`).join('\n'),
         ),
       ),
     )
+}
+
+async function chosenOf(client: Client, names: string[], { ifExists }: ExistsOptions): Promise<string[]> {
+  return ifExists ? existingTopics(client, names) : names
+}
+
+function skipped(topic: string, reason: string): Result {
+  return { json: { topic, isSkipped: true }, text: `${topic} ${reason}` }
+}
+
+async function create(client: Client, name: string, options: CreateOptions): Promise<Result> {
+  const outcome = await createTopic(client, name, options, options.dryRun)
+  if (options.ifNotExists && outcome.errorCode === ErrorCode.TopicAlreadyExists) return skipped(name, 'exists')
+  return resultOf(outcome, ({ partitions, replicationFactor, topicId }) => {
+    const id = options.dryRun ? '' : `, id ${topicId}`
+    return `created ${name}: partitions ${partitions}, replication factor ${replicationFactor}${id}`
+  })
 }
 
 async function listTopics(client: Client): Promise<Result> {
@@ -103,17 +154,6 @@ async function listTopics(client: Client): Promise<Result> {
       ]),
     ),
   }
-}
-
-async function alterTopic(client: Client, name: string, count: number): Promise<Result> {
-  const { results } = await client.request(createPartitions, {
-    topics: [{ name, count, assignments: null }],
-    timeoutMs: TIMEOUT_MS,
-    validateOnly: false,
-  })
-  const { errorCode, errorMessage } = results[0]!
-  if (errorCode !== 0) return { json: null, text: '', errors: errorLines(name, errorCode, errorMessage) }
-  return { json: { topic: name, partitions: count }, text: `altered ${name}: partitions ${count}` }
 }
 
 function parseCount(text: string): number {

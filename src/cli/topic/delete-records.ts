@@ -1,8 +1,9 @@
 // `millrace topic delete-records`: permanently deletes the records of partitions before an offset.
-import type { Cluster, FoundOffset } from '../../client/admin/cluster.ts'
+import { type Cluster, chosenPartitions, type FoundOffset } from '../../client/admin/cluster.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import { inOrder, nameOf, type TopicChoice } from '../../client/admin/partitions.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import { type Amount, showingProgress } from '../progress.ts'
 import type { Result } from '../remote.ts'
 import { table } from '../table.ts'
@@ -40,4 +41,25 @@ export async function deleteRecordsOf(
     ),
     errors: results.flatMap((result) => errorLines(nameOf(result), result.errorCode, null)),
   }
+}
+
+/** DeleteRecords has no validateOnly, so a dry run compares `before` with the offsets of each partition. */
+export async function expectedDeletion(
+  cluster: Cluster,
+  choice: TopicChoice,
+  before: number | 'everything',
+): Promise<Result> {
+  const { partitions, errors } = await chosenPartitions(cluster, [choice])
+  const [starts, ends] = await Promise.all([cluster.offsets(partitions, EARLIEST), cluster.offsets(partitions, LATEST)])
+  const lines: string[] = []
+  const json = partitions.flatMap((each, row) => {
+    const [start, end] = [starts[row]!, ends[row]!]
+    const earliestOffset = before === 'everything' ? end.offset : Math.max(before, start.offset)
+    const errorCode = start.errorCode || end.errorCode || (earliestOffset > end.offset ? ErrorCode.OffsetOutOfRange : 0)
+    errors.push(...errorLines(nameOf(each), errorCode, null))
+    if (errorCode !== ErrorCode.None) return []
+    lines.push(`${nameOf(each)}: earliest offset ${start.offset} -> ${earliestOffset}`)
+    return { ...each, earliestOffset }
+  })
+  return { json, text: lines.join('\n'), errors }
 }

@@ -22,8 +22,8 @@ const SOURCES: Readonly<Record<number, string>> = {
 }
 
 /** The operations of IncrementalAlterConfigs. */
-const SET = 0
-const DELETE = 1
+export const SET = 0
+export const DELETE = 1
 
 /** Exactly one of the two is set. */
 export interface Resource {
@@ -61,9 +61,15 @@ export function withSources({ configs }: DescribeConfigsResult) {
 }
 
 /** The outcome has null for the value of a secret. */
-export function setConfigs(client: Client, resource: Resource, configs: readonly NamedValue[]) {
+export function setConfigs(client: Client, resource: Resource, configs: readonly NamedValue[], validateOnly = false) {
   const changes = configs.map((config) => ({ ...config, configOperation: SET }))
-  return alter(client, resource, changes, { set: configs.map((config) => withoutSecret(resource, config)) })
+  return alter(
+    client,
+    resource,
+    changes,
+    { set: configs.map((config) => withoutSecret(resource, config)) },
+    validateOnly,
+  )
 }
 
 /** As in DescribeConfigs, a broker's config of unknown type counts as a secret. */
@@ -75,9 +81,9 @@ export function withoutSecret(
   return { name, value: isSecret ? null : value }
 }
 
-export function deleteConfigs(client: Client, resource: Resource, names: readonly string[]) {
+export function deleteConfigs(client: Client, resource: Resource, names: readonly string[], validateOnly = false) {
   const changes = names.map((name) => ({ name, value: null, configOperation: DELETE }))
-  return alter(client, resource, changes, { deleted: names })
+  return alter(client, resource, changes, { deleted: names }, validateOnly)
 }
 
 async function alter(
@@ -85,11 +91,12 @@ async function alter(
   resource: Resource,
   configs: { name: string; value: string | null; configOperation: number }[],
   done: object,
+  validateOnly: boolean,
 ): Promise<Outcome<object>> {
   const { resourceType, resourceName } = resourceOf(resource)
   const { responses } = await client.request(incrementalAlterConfigs, {
     resources: [{ resourceType, resourceName, configs }],
-    validateOnly: false,
+    validateOnly,
   })
   const { errorCode, errorMessage } = responses[0]!
   if (errorCode !== 0) return { value: null, errors: errorLines(resourceName, errorCode, errorMessage) }

@@ -1,7 +1,9 @@
 // Describes, creates and deletes topics.
+import { Operation } from '../../model/acl.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
-import { createTopics, deleteTopics, metadata } from '../apis.ts'
+import { createPartitions, createTopics, deleteTopics, metadata } from '../apis.ts'
 import type { Client } from '../client.ts'
 import type { NamedValue } from './configs.ts'
 import { errorLines } from './errors.ts'
@@ -11,8 +13,8 @@ export const TIMEOUT_MS = 30_000
 const BROKER_DEFAULT = -1
 
 export interface NewTopic {
-  readonly partitions?: number
-  readonly replicationFactor?: number
+  readonly partitions?: number | undefined
+  readonly replicationFactor?: number | undefined
   readonly config?: readonly NamedValue[]
 }
 
@@ -33,28 +35,58 @@ export async function topicsOf(client: Client, names: readonly string[] | null):
   return topics.sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1))
 }
 
-export async function createTopic(client: Client, name: string, options: NewTopic) {
+export async function createTopic(client: Client, name: string, options: NewTopic, validateOnly = false) {
   const { partitions = BROKER_DEFAULT, replicationFactor = BROKER_DEFAULT, config = [] } = options
   const wanted = { name, numPartitions: partitions, replicationFactor, assignments: [], configs: [...config] }
   const { topics } = await client.request(createTopics, {
     topics: [wanted],
     timeoutMs: TIMEOUT_MS,
-    validateOnly: false,
+    validateOnly,
   })
   const { topicId, errorCode, errorMessage, numPartitions, replicationFactor: made } = topics[0]!
-  if (errorCode !== 0) return { value: null, errors: errorLines(name, errorCode, errorMessage) }
+  if (errorCode !== 0) return { value: null, errors: errorLines(name, errorCode, errorMessage), errorCode }
   return {
     value: { topic: name, topicId, partitions: numPartitions, replicationFactor: made },
     errors: [],
   }
 }
 
-export async function deleteTopicsNamed(client: Client, names: readonly string[]) {
-  const { responses } = await client.request(deleteTopics, {
+export async function addPartitions(client: Client, name: string, count: number, validateOnly: boolean) {
+  const topics = [{ name, count, assignments: null }]
+  const { results } = await client.request(createPartitions, { topics, timeoutMs: TIMEOUT_MS, validateOnly })
+  const { errorCode, errorMessage } = results[0]!
+  if (errorCode !== 0) return { value: null, errors: errorLines(name, errorCode, errorMessage) }
+  return { value: { topic: name, partitions: count }, errors: [] }
+}
+
+/** Resolves to the names without those that the broker reports as unknown. */
+export async function existingTopics(client: Client, names: readonly string[]): Promise<string[]> {
+  const unknown = (await topicsOf(client, names)).filter(
+    ({ errorCode }) => errorCode === ErrorCode.UnknownTopicOrPartition,
+  )
+  return names.filter((name) => !unknown.some((topic) => topic.name === name))
+}
+
+/** DeleteTopics has no validateOnly, so Metadata tells whether each topic exists and the user may delete it. */
+async function expectedDeletions(client: Client, names: readonly string[]) {
+  const { topics } = await client.request(metadata, {
+    ...metadataRequest(names),
+    includeTopicAuthorizedOperations: true,
+  })
+  const responses = topics.map(({ name, errorCode, topicAuthorizedOperations }) => {
+    const isAllowed = (topicAuthorizedOperations & (1 << Operation.Delete)) !== 0
+    return { name, errorCode: errorCode || (isAllowed ? 0 : ErrorCode.TopicAuthorizationFailed), errorMessage: null }
+  })
+  return { responses }
+}
+
+export async function deleteTopicsNamed(client: Client, names: readonly string[], isDryRun = false) {
+  const request = {
     topics: names.map((name) => ({ name, topicId: ZERO_UUID })),
     topicNames: [...names],
     timeoutMs: TIMEOUT_MS,
-  })
+  }
+  const { responses } = await (isDryRun ? expectedDeletions(client, names) : client.request(deleteTopics, request))
   const deleted = responses.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
   return {
     value: { deleted },

@@ -2,11 +2,13 @@
 // security, and no other setting.
 //
 // A typo in it must not silently send a command to the default broker, which may belong to another cluster, or send it unencrypted.
-import { type ClientSecurity, clientSecurityOf, PLAINTEXT } from '../client/security.ts'
-import { type Given, quote } from '../config/given.ts'
-import { KnownNames } from '../config/names.ts'
-import { connectionSecurityOf } from '../config/security/client-properties.ts'
-import { readSettingsFile } from '../config/settings-file.ts'
+import { statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { type ClientSecurity, clientSecurityOf, PLAINTEXT } from '../../client/security.ts'
+import { type Given, quote } from '../../config/given.ts'
+import { KnownNames } from '../../config/names.ts'
+import { connectionSecurityOf } from '../../config/security/client-properties.ts'
+import { readSettingsFile } from '../../config/settings-file.ts'
 
 const BROKERS = 'bootstrap.servers'
 const PROTOCOL = 'security.protocol'
@@ -34,6 +36,19 @@ export class Profile {
   /** The line that names the brokers. */
   get brokers(): Given | undefined {
     return this.#lastOf(BROKERS)
+  }
+
+  /** The settings of TLS and the login, with paths that hold in any working directory. */
+  get portableSecurity(): [key: string, value: string][] {
+    return this.#settings
+      .filter(({ key }) => key === PROTOCOL || /^(ssl\.|sasl\.|config\.providers)[\w.-]*$/.test(key))
+      .map(({ key, text }) => [key, key.endsWith('.location') && /^[^$]+$/.test(text) ? resolve(text.trim()) : text])
+  }
+
+  /** Other users can read the file, and it has a secret. */
+  get isExposed(): boolean {
+    const hasSecret = this.#settings.some(({ key }) => /\.(password|secret|jaas\.config|keystore\.key)$/.test(key))
+    return hasSecret && process.platform !== 'win32' && (statSync(this.path).mode & 0o044) !== 0
   }
 
   /** `scheme` is the protocol before the addresses. Reads the stores, and throws if the security cannot be had as it is set. */
