@@ -125,6 +125,11 @@ const required = defineConfig({
 
 /** What browsers get from the console. */
 const PAGE = 'src/console/page'
+const PAGE_FILES = {
+  'index.html': ['index.html'],
+  'console.css': ['console.css', 'records/records.css'],
+  'icon.svg': ['icon.svg'],
+}
 const page = defineConfig({
   input: `${PAGE}/console.ts`,
   platform: 'browser',
@@ -132,8 +137,9 @@ const page = defineConfig({
     {
       name: 'page files',
       generateBundle() {
-        for (const fileName of ['index.html', 'console.css', 'icon.svg']) {
-          this.emitFile({ type: 'asset', fileName, source: readFileSync(join(PAGE, fileName), 'utf8') })
+        for (const [fileName, parts] of Object.entries(PAGE_FILES)) {
+          const source = parts.map((part) => readFileSync(join(PAGE, part), 'utf8')).join('\n')
+          this.emitFile({ type: 'asset', fileName, source })
         }
       },
     },

@@ -14,6 +14,8 @@ import { until } from '../../test/kit/until.ts'
 import { type Browser, type Page, startBrowser } from './console/browser.ts'
 import { checkCluster } from './console/cluster.ts'
 import { checkLogin } from './console/login.ts'
+import { checkRecords } from './console/records.ts'
+import { checkSearch } from './console/search.ts'
 import { isUntouched, withSecured } from './console/secured.ts'
 import { BUSY_TOPIC, fillWorld, HOSTILE_TOPIC, keepBusy, LAGGING, MARKUP } from './console/world.ts'
 import { runParts } from './lib/parts.ts'
@@ -40,6 +42,8 @@ await verify('console', { images: { type: 'boolean' }, only: { type: 'string' } 
   const browser = await startBrowser()
   const parts = {
     node: (part: Report) => checkNode(browser, part, flags.images),
+    records: (part: Report) => withSecured(browser, part, (secured) => checkRecords(secured, flags.images)),
+    search: (part: Report) => withSecured(browser, part, (secured) => checkSearch(secured, flags.small)),
     login: (part: Report) => checkLogin(browser, part),
     cluster: (part: Report) => withSecured(browser, part, checkCluster),
   }
@@ -155,7 +159,7 @@ async function checkMessages({ page, show, check }: Tab) {
     (await page.locator('.messages td button').first().textContent()) === '11',
     'messages: from an offset of a partition',
   )
-  await page.getByLabel('Key contains').fill('customer-142')
+  await page.getByLabel('Contains').fill('customer-142')
   await page.getByRole('button', { name: 'Search' }).click()
   await page.locator('.pager', { hasText: 'searched' }).waitFor()
   const keys = await page.locator('.messages tbody td:nth-child(4)').allTextContents()

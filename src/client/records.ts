@@ -141,12 +141,11 @@ export function recordsIn(
   bytes: Uint8Array,
   from: number,
   end: number,
-  decompressedBytesMax = DECOMPRESSED_BYTES_MAX,
 ): { records: FetchedRecord[]; nextOffset: number } {
   const records: FetchedRecord[] = []
   let nextOffset = -1
   for (const { batch, view } of batchesIn(bytes.subarray(from, end))) {
-    if (!batchIsControl(view, 0)) addRecords(records, batch, decompressedBytesMax)
+    if (!batchIsControl(view, 0)) addRecords(records, batch)
     nextOffset = batchLastOffset(view, 0) + 1
   }
   return { records, nextOffset }
@@ -165,21 +164,24 @@ export function* batchesIn(bytes: Uint8Array): Generator<{ batch: Uint8Array; vi
 }
 
 /** @internal */
-export function addRecords(records: FetchedRecord[], batch: Uint8Array, bytesMax = DECOMPRESSED_BYTES_MAX): void {
-  const bytes = batchCompression(viewOf(batch), 0) === 0 ? batch : decompressedBatch(batch, bytesMax)
+export function addRecords(records: FetchedRecord[], batch: Uint8Array): void {
+  const bytes = batchCompression(viewOf(batch), 0) === 0 ? batch : decompressedBatch(batch, DECOMPRESSED_BYTES_MAX)
   const view = viewOf(bytes)
   const cursor = new RecordCursor()
   cursor.reset(bytes, view, 0, bytes.length)
+  while (cursor.next()) records.push(recordAt(bytes, view, cursor))
+}
+
+/** @internal Copies the cursor's record out of its uncompressed batch. */
+export function recordAt(batch: Uint8Array, view: DataView, cursor: RecordCursor): FetchedRecord {
   // With LogAppendTime the broker stamps the batch, and the records keep their producer's times.
-  const appendedMs = (batchAttributes(view, 0) & LOG_APPEND_TIME) === 0 ? null : batchMaxTimestamp(view, 0)
-  while (cursor.next()) {
-    records.push({
-      offset: batchBaseOffset(view, 0) + cursor.offsetDelta,
-      timestampMs: appendedMs ?? batchBaseTimestamp(view, 0) + cursor.timestampDelta,
-      key: copied(bytes, cursor.keyOffset, cursor.keyLength),
-      value: copied(bytes, cursor.valueOffset, cursor.valueLength),
-      headers: headersAt(bytes, cursor),
-    })
+  const isStamped = (batchAttributes(view, 0) & LOG_APPEND_TIME) !== 0
+  return {
+    offset: batchBaseOffset(view, 0) + cursor.offsetDelta,
+    timestampMs: isStamped ? batchMaxTimestamp(view, 0) : batchBaseTimestamp(view, 0) + cursor.timestampDelta,
+    key: copied(batch, cursor.keyOffset, cursor.keyLength),
+    value: copied(batch, cursor.valueOffset, cursor.valueLength),
+    headers: headersAt(batch, cursor),
   }
 }
 

@@ -6,11 +6,14 @@ import { createTopic, deleteTopicsNamed } from '../client/admin/topics.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { Link } from './broker-link.ts'
 import { BadRequest, type Body } from './query.ts'
+import { produce, replay } from './records/writes.ts'
 import { describeTopic } from './topics.ts'
 
 export type Change = (link: Link, body: Body) => Promise<Outcome<unknown>>
 
 export const CHANGES: Readonly<Record<string, Change>> = {
+  produce,
+  replay,
   'create-topic': ({ client }, body) => {
     const [partitions, replicationFactor] = [body.count('partitions'), body.count('replicas')]
     return createTopic(client, body.text('topic'), {

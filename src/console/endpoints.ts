@@ -7,8 +7,9 @@ import { Operation } from '../model/acl.ts'
 import type { Link } from './broker-link.ts'
 import { groupOf, groupsOf } from './groups.ts'
 import { loadOf } from './load.ts'
-import { messageOf, messagesOf } from './messages.ts'
 import type { Query } from './query.ts'
+import { exportOf, messageOf } from './records/chosen.ts'
+import { messagesOf, tailOf } from './records/messages.ts'
 import type { HotSpots, Load, Status } from './responses.ts'
 import { partitionsOf, topicConfigsOf } from './topics.ts'
 import type { Workspace } from './workspaces.ts'
@@ -36,6 +37,8 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), Date.now() - HOT_MS),
   messages: messagesOf,
   message: messageOf,
+  tail: tailOf,
+  export: exportOf,
   groups: groupsOf,
   group: groupOf,
 }

@@ -22,9 +22,9 @@ export class Query {
   }
 
   /** Returns an empty string if the parameter is absent. */
-  text(name: string): string {
+  text(name: string, lengthMax = TEXT_MAX): string {
     const text = this.#values.get(name) ?? ''
-    if (text.length > TEXT_MAX) throw new BadRequest(`${name} is longer than ${TEXT_MAX} characters`)
+    if (text.length > lengthMax) throw new BadRequest(`${name} is longer than ${lengthMax} characters`)
     return text
   }
 
@@ -76,6 +76,14 @@ export class Body {
     const value = this.#values[name]
     if (typeof value !== 'string' || value === '') throw new BadRequest(`${name} is missing`)
     return value
+  }
+
+  /** Returns no objects if the field is absent or null. */
+  list(name: string): Body[] {
+    const value = this.#values[name] ?? []
+    const isObject = (each: unknown) => typeof each === 'object' && each !== null && !Array.isArray(each)
+    if (!Array.isArray(value) || !value.every(isObject)) throw new BadRequest(`${name} is not a list of objects`)
+    return value.map((each) => new Body(JSON.stringify(each)))
   }
 
   /** Returns null if the field is absent or null. */

@@ -146,25 +146,3 @@ export interface GroupResponse {
   }[]
   readonly offsetCount: number
 }
-
-export interface Message {
-  readonly partition: number
-  readonly offset: number
-  /** It is null if the record has no timestamp. */
-  readonly timestampMs: number | null
-  readonly key: ShownBytes | null
-  readonly value: ShownBytes | null
-  readonly headers: readonly { readonly name: string; readonly value: ShownBytes | null }[]
-  readonly headerCount: number
-}
-
-export interface Messages {
-  readonly messages: readonly Message[]
-  /** The cursor to pass as `at` in the next request. It is null at the end. */
-  readonly next: string | null
-  readonly searched: number
-  /** The number of partitions that were not searched. */
-  readonly leftOut: number
-  /** Partitions and batches that could not be read. */
-  readonly problems: readonly string[]
-}

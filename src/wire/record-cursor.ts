@@ -74,9 +74,14 @@ export class RecordCursor {
     this.headersLeft = this.headerCount
     while (this.nextHeader());
     if (reader.position !== this.recordEnd) reader.fail('malformed record')
-    reader.position = this.headersOffset
-    this.headersLeft = this.headerCount
+    this.rewindHeaders()
     return true
+  }
+
+  /** Moves to before the record's first header. */
+  rewindHeaders(): void {
+    this.reader.position = this.headersOffset
+    this.headersLeft = this.headerCount
   }
 
   /** Moves to the record's next header; false after the last. */

@@ -1,7 +1,8 @@
 // The console of a running broker, over HTTP.
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { ConfigRow, GroupResponse, Messages, Page, TopicRow } from '../../src/console/responses.ts'
+import type { Messages } from '../../src/console/records/responses.ts'
+import type { ConfigRow, GroupResponse, Page, TopicRow } from '../../src/console/responses.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, produce } from '../kit/client.ts'
 import { commit, findCoordinators } from '../kit/group-client.ts'

@@ -1,7 +1,7 @@
 // How the console shows keys and values.
 import { expect, test } from 'vitest'
 import { shownBytes } from '../../src/client/shown-bytes.ts'
-import { indented, isTooDeep } from '../../src/console/page/json-text.ts'
+import { isTooDeep, parseJson } from '../../src/console/page/json-text.ts'
 
 const nested = (depth: number, inner = '') => `${'['.repeat(depth)}${inner}${']'.repeat(depth)}`
 
@@ -13,12 +13,26 @@ test('bytes are hexadecimal unless they are text, also when all are below 0x80',
   expect(shownBytes(Buffer.from(text), 400)).toEqual({ bytes: 11, text })
 })
 
-test('JSON is indented if that neither changes it nor makes it too long', () => {
-  expect(indented('{ "a b": [1, "\\" ]"] }')).toBe('{\n  "a b": [\n    1,\n    "\\" ]"\n  ]\n}')
-  const wide = nested(30, '1,'.repeat(50_000).concat('1'))
-  for (const text of [nested(3000), wide, '[12345678901234567890]', `[${'"a" '.repeat(30_000)}`]) {
-    expect(indented(text) === text, text.slice(0, 40)).toBe(true)
-  }
+test('JSON keeps the digits of its numbers, and the order and the duplicates of its keys', () => {
+  expect(parseJson('{ "b": 12345678901234567890, "2": [1.10, "\\" ],:", {}], "b":-1e400 }')).toEqual({
+    isArray: false,
+    members: [
+      ['"b"', '12345678901234567890'],
+      [
+        '"2"',
+        {
+          isArray: true,
+          members: [
+            ['0', '1.10'],
+            ['1', '"\\" ],:"'],
+            ['2', { isArray: false, members: [] }],
+          ],
+        },
+      ],
+      ['"b"', '-1e400'],
+    ],
+  })
+  for (const text of [nested(3000), '12', '{"a":1} x', `[${'"a" '.repeat(30_000)}`]) expect(parseJson(text)).toBeNull()
 })
 
 test('brackets in strings do not count as depth', () => {

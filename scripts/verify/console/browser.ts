@@ -17,10 +17,11 @@ interface Locator extends Finder {
   first(): Locator
   filter(options: { hasText: string }): Locator
   all(): Promise<Locator[]>
-  waitFor(options?: { state: 'detached' }): Promise<void>
+  waitFor(options?: { state?: 'detached'; timeout?: number }): Promise<void>
   click(): Promise<void>
   press(key: string): Promise<void>
   fill(text: string): Promise<void>
+  selectOption(value: string): Promise<unknown>
   isVisible(): Promise<boolean>
   textContent(): Promise<string>
   allTextContents(): Promise<string[]>
@@ -30,6 +31,9 @@ export interface Page extends Finder {
   goto(url: string): Promise<unknown>
   evaluate(expression: string): Promise<unknown>
   waitForResponse(url: RegExp): Promise<unknown>
+  waitForEvent(event: 'download'): Promise<{ path(): Promise<string> }>
+  setViewportSize(size: { width: number; height: number }): Promise<void>
+  emulateMedia(options: { colorScheme: string }): Promise<void>
   screenshot(options: { path: string }): Promise<unknown>
   close(): Promise<void>
   on(event: 'console', listener: (message: { type(): string; text(): string }) => void): void

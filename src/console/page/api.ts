@@ -32,7 +32,7 @@ export function get<Body>(endpoint: string, values: Values = {}, signal: AbortSi
   return send(`api/${endpoint}?${query}`, { signal })
 }
 
-export function change<Body>(what: string, values: Values): Promise<Body> {
+export function change<Body>(what: string, values: object): Promise<Body> {
   return send(`api/${what}`, { method: 'POST', body: JSON.stringify(values) })
 }
 

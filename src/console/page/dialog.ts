@@ -6,7 +6,7 @@ export interface Field {
   readonly name: string
   readonly text: string
   readonly value?: string
-  readonly type?: 'text' | 'number' | 'password'
+  readonly type?: 'text' | 'number' | 'password' | 'lines'
   readonly isRequired?: boolean
   /** With choices, the field is a drop-down list. */
   readonly choices?: readonly string[]
@@ -24,6 +24,7 @@ export interface DialogOptions {
 
 export function openDialog({ title, text, fields, submitText, isDangerous = false, onDone }: DialogOptions): void {
   const inputs = fields.map(({ name, value = '', type = 'text', isRequired = false, choices }) => {
+    if (type === 'lines') return element('textarea', { name, rows: '4', spellcheck: 'false' })
     const input =
       choices === undefined
         ? element('input', {

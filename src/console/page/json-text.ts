@@ -1,10 +1,17 @@
-// Checks the depth of untrusted JSON, and indents it for display. Pure, and linear in the length of the text.
+// Checks the depth of untrusted JSON, and parses it for display. Pure, and linear in the length of the text.
 
 const DEPTH_MAX = 32
-/** Indentation may grow a text by this factor, or up to `LENGTH_ALLOWED`. */
-const GROWTH_MAX = 4
-const LENGTH_ALLOWED = 50_000
-const STRING_OR_SPACE = /("(?:[^"\\]|\\.)*")|\s+/g
+/** In valid JSON, commas and colons say nothing that the order of the other tokens does not. */
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}"]+/g
+
+/** Names and scalars are kept as they were written, so numbers keep their digits, and members their order and their duplicates. */
+export type JsonNode = string | JsonBranch
+
+export interface JsonBranch {
+  readonly isArray: boolean
+  /** The name of an array's member is its index. */
+  readonly members: (readonly [name: string, node: JsonNode])[]
+}
 
 /** It only counts brackets, so it can run before the text is parsed. */
 export function isTooDeep(text: string): boolean {
@@ -20,15 +27,24 @@ export function isTooDeep(text: string): boolean {
   return false
 }
 
-/** Indents JSON, unless that changes it (numbers may have more digits than JavaScript keeps) or makes it too long. */
-export function indented(text: string): string {
-  if (!/^\s*[[{]/.test(text) || isTooDeep(text)) return text
+/** Returns null unless the text is a JSON object or array of a limited depth. */
+export function parseJson(text: string): JsonBranch | null {
+  if (!/^\s*[[{]/.test(text) || isTooDeep(text)) return null
   try {
-    const value: unknown = JSON.parse(text)
-    if (JSON.stringify(value) !== text.replace(STRING_OR_SPACE, '$1')) return text
-    const lines = JSON.stringify(value, null, 2)
-    return lines.length <= Math.max(LENGTH_ALLOWED, GROWTH_MAX * text.length) ? lines : text
+    JSON.parse(text)
   } catch {
-    return text
+    return null
   }
+  const tokens = text.match(TOKEN)!
+  let at = 0
+  const read = (): JsonNode => {
+    const token = tokens[at++]!
+    if (token !== '[' && token !== '{') return token
+    const branch: JsonBranch = { isArray: token === '[', members: [] }
+    while (tokens[at] !== ']' && tokens[at] !== '}')
+      branch.members.push([branch.isArray ? String(branch.members.length) : tokens[at++]!, read()])
+    at++
+    return branch
+  }
+  return read() as JsonBranch
 }

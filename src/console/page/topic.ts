@@ -4,7 +4,7 @@ import { get } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'
 import { bytes, count, UNKNOWN } from './format.ts'
-import { showMessages } from './messages.ts'
+import { showMessages } from './records/messages.ts'
 import { pager, table } from './table.ts'
 import type { ViewContext } from './view.ts'
 
