@@ -3,7 +3,9 @@
 //
 // The only dynamic broker configs are the defaults of topic configs (controller/configs/alter-broker-configs.ts), and the stores of
 // one broker's listeners. A broker reads all others at startup.
+
 import { changeableDefaults } from '../config/changeable-defaults.ts'
+import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
 import { FIXED_SECURITY, isFixedSecuritySetting, listenerOfStoreSetting } from '../config/security/stored-stores.ts'
 import type { ApiError, ConfigChange, ConfigChanges } from '../controller/commands.ts'
@@ -207,8 +209,13 @@ function validateBrokerId(name: string, { nodeId, image }: ControlContext): ApiE
   return invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`)
 }
 
+/** Kerberos settings are stored, as in Kafka, and the log says that they have no effect. No restart would give them one. */
 function validateDynamic(given: readonly AlteredConfig[]): ApiError | null {
-  const fixed = given.filter(({ name }) => !changeableDefaults.has(name) && listenerOfStoreSetting(name) === null)
+  const isDynamic = (name: string) =>
+    changeableDefaults.has(name) ||
+    listenerOfStoreSetting(name) !== null ||
+    (name.startsWith('sasl.kerberos.') && name in KAFKA_KEYS)
+  const fixed = given.filter(({ name }) => !isDynamic(name))
   if (fixed.length === 0) return null
   return invalid(`Cannot update these configs dynamically, they are read when the broker starts: ${namesOf(fixed)}`)
 }

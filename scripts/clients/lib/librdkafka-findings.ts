@@ -10,12 +10,9 @@ export type Results = Record<string, TestResult>
 
 /** The prerequisites of tests, by the prefix of their names. */
 const NEEDS: Record<string, string> = {
-  '0081_admin do_test_AlterConfigs': 'dynamic per-broker configs',
-  '0081_admin do_test_IncrementalAlterConfigs': 'dynamic per-broker configs',
   '0081_admin do_test_CreateAcls': 'an authorizer',
   '0081_admin do_test_DescribeAcls': 'an authorizer',
   '0081_admin do_test_DeleteAcls': 'an authorizer',
-  '0081_admin do_test_UserScramCredentials': 'SASL: DescribeUserScramCredentials, AlterUserScramCredentials',
   '0098_consumer_txn': 'three brokers',
   '0101_fetch_from_follower': 'three brokers',
   '0103_transactions': 'three brokers',
