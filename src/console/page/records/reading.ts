@@ -24,7 +24,7 @@ export interface Reading {
 
 export function search({ context, query, table, bar, below }: Reading): void {
   const state = element('span', { role: 'status' })
-  const progress = element('progress', { 'aria-label': 'Searched' })
+  const progress = element('progress', { value: '0', 'aria-label': 'Searched' })
   const problems = new Set<string>()
   const list = problemList()
   let running: AbortController | null = null
@@ -40,7 +40,7 @@ export function search({ context, query, table, bar, below }: Reading): void {
     const isFiltered = query.text !== ''
     const none = problems.size === 0 ? 'No messages' : 'No messages could be read'
     const parts = [found === 0 && isFinished ? none : plural(found, 'message')]
-    if (isFiltered) parts.push(`${count(total - remaining)} of ${count(total)} searched`)
+    if (isFiltered && total > 0) parts.push(`${count(total - remaining)} of ${count(total)} searched`)
     if (found >= ROWS_MAX) parts.push('the page holds no more')
     fill(state, parts.join(' · '))
     fill(list, ...Array.from(problems, (problem) => element('li', {}, problem)).slice(0, PROBLEMS_MAX))
