@@ -1,5 +1,5 @@
 // A plan is the difference between a cluster and a file, with the requests that remove it.
-import type { Client } from '../../client/client.ts'
+import { type Client, RefusedError } from '../../client/client.ts'
 import { shownText } from '../table.ts'
 
 export const PRUNABLE = ['topics', 'configs', 'acls', 'quotas'] as const
@@ -40,7 +40,11 @@ export function changesOf(steps: readonly Step[]): Change[] {
 
 /** Resolves to the errors of the step, each with its line. */
 export async function errorsOf({ source, send }: Step, client: Client, validateOnly: boolean): Promise<string[]> {
-  return (await send(client, validateOnly)).map((line) => (source === undefined ? line : `${source}: ${line}`))
+  const errors = await send(client, validateOnly).catch((error) => {
+    if (error instanceof RefusedError) return [error.message]
+    throw error
+  })
+  return errors.map((line) => (source === undefined ? line : `${source}: ${line}`))
 }
 
 export function differenceText(changes: readonly Change[]): string {

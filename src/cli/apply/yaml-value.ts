@@ -100,12 +100,15 @@ export async function readYaml(file: string): Promise<Value> {
   const lineCounter = new yaml.LineCounter()
   // The library's check for duplicate keys takes quadratic time.
   const options = { schema: 'failsafe', lineCounter, prettyErrors: false, uniqueKeys: false, merge: false }
-  const document = yaml.parseDocument(textOf(file), options)
+  const text = textOf(file)
+  const document = yaml.parseDocument(text, options)
   const sourceAt = (offset = 0) => `${file}:${Math.max(1, lineCounter.linePos(offset).line)}`
   const root = new Value(sourceAt(), 'the file', null)
   for (const { pos, code, message } of [...document.errors, ...document.warnings]) {
     const problem = code === 'MULTIPLE_DOCS' ? 'a second document begins here: a file has one' : message
-    new Value(sourceAt(pos[0]), '', null).refuse(problem)
+    const line = text.split('\n')[lineCounter.linePos(pos[0]).line - 1] ?? ''
+    const hint = /[\p{Cf}\u00a0]/u.test(line) ? `; the line has an invisible character: ${quoted(line)}` : ''
+    new Value(sourceAt(pos[0]), '', null).refuse(problem + hint)
   }
   const anchors = new Map<string, { content: Content; count: number }>()
   let count = 0

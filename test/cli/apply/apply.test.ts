@@ -31,6 +31,7 @@ test('a user who may create the topics but not the ACLs changes nothing', async 
   expect(await millrace(`apply ${file} --yes --command-config ${login}`)).toEqual([
     'exit 1',
     expect.stringContaining('needs Alter on the cluster'),
+    '! millrace: nothing was changed',
   ])
   expect((await millrace(`topic list ${admin()}`)).join()).not.toContain('fresh')
   expect((await millrace(`topic delete orders --dry-run --command-config ${login}`))[1]).toContain(

@@ -52,6 +52,10 @@ test.each<[string | Buffer, string]>([
   ['topics:\n  a.b:\n  a_b:', '3: a_b collides with a.b'],
   ['topics:\n\ta:', '2: Tabs are not allowed'],
   ['topics:\n\u00a0\u00a0a:', '2: "\\u{a0}\\u{a0}a" is no key'],
+  [
+    topic('partitions:\u00a03\n    configs: {}'),
+    '3: Implicit keys need to be on a single line; the line has an invisible character',
+  ],
   ['topics: {}\n---\nacls: []', '2: a second document'],
   [topic('replicationFactor: 3'), '3: "replicationFactor" is no key of a; did you mean replication-factor?'],
   [topic('partitions: 010'), '3: partitions has a leading zero'],
