@@ -69,7 +69,9 @@ test.each(shells)('%s completes names, and runs none of them', async (shell) => 
   expect(await completed(shell, `millrace consume -b ${address} or`)).toEqual(['orders'])
   const offers = await completed(shell, 'millrace group describe --profile local ')
   // Fish adds the files of the working directory.
-  expect(offers.filter((offer) => !['bin/', 'millrace/', 'script'].includes(offer))).toEqual(HOSTILE.toSorted())
+  expect(offers.filter((offer) => !['bin/', 'fish/', 'millrace/', 'script'].includes(offer))).toEqual(
+    HOSTILE.toSorted(),
+  )
   expect(existsSync(join(terminal.directory, 'ran'))).toBe(false)
 })
 
