@@ -12,7 +12,7 @@ import { type BrokerProcess, startBroker } from '../../test/kit/broker-process.t
 import { freePort } from '../../test/kit/ports.ts'
 import { until } from '../../test/kit/until.ts'
 import { type Browser, type Page, startBrowser } from './console/browser.ts'
-import { checkCluster } from './console/cluster.ts'
+import { CLUSTER_SETTINGS, checkCluster } from './console/cluster.ts'
 import { checkLogin } from './console/login.ts'
 import { checkRecords } from './console/records.ts'
 import { checkSearch } from './console/search.ts'
@@ -45,7 +45,8 @@ await verify('console', { images: { type: 'boolean' }, only: { type: 'string' } 
     records: (part: Report) => withSecured(browser, part, (secured) => checkRecords(secured, flags.images)),
     search: (part: Report) => withSecured(browser, part, (secured) => checkSearch(secured, flags.small)),
     login: (part: Report) => checkLogin(browser, part),
-    cluster: (part: Report) => withSecured(browser, part, checkCluster),
+    cluster: (part: Report) =>
+      withSecured(browser, part, (secured) => checkCluster(secured, flags.images), CLUSTER_SETTINGS),
   }
   await runParts(parts, flags.only, report).finally(() => browser.close())
 })
@@ -284,7 +285,7 @@ async function checkChanges({ page, show, root, check }: Tab) {
   await show(`group?name=${LAGGING}`, LAGGING)
   await page.getByText(/records behind/).waitFor()
   await page.getByRole('button', { name: 'Reset offsets' }).click()
-  await submit({}, 'Reset')
+  await submit({}, 'Preview')
   await page
     .getByRole('alert')
     .filter({ hasText: 'its offsets can be reset when all of its members have left' })
@@ -297,13 +298,9 @@ function untilInPage(page: Page, expression: string): Promise<void> {
 }
 
 async function takeScreenshots(browser: Browser, root: string) {
-  const views = { overview: '', group: `group?name=${LAGGING}` }
-  const pictures = Object.entries(views).map(async ([name, path]) => {
-    const colorScheme = name === 'group' ? 'dark' : 'light'
-    const page = await browser.newPage({ viewport: { width: 1100, height: 700 }, colorScheme })
-    await page.goto(`${root}#/${path}`)
-    await sleep(SCREENSHOT_SECONDS * 1000)
-    await page.screenshot({ path: join(ROOT, `docs/images/console-${name}.png`) })
-  })
-  await Promise.all(pictures)
+  const page = await browser.newPage({ viewport: { width: 1100, height: 700 }, colorScheme: 'dark' })
+  await page.goto(`${root}#/group?name=${LAGGING}`)
+  await sleep(SCREENSHOT_SECONDS * 1000)
+  await page.screenshot({ path: join(ROOT, 'docs/images/console-group.png') })
+  await page.close()
 }

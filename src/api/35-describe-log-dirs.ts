@@ -14,6 +14,8 @@ import { defineControlApi, type LogSize } from './define-api.ts'
 export const describeLogDirs = defineControlApi(
   describeLogDirsCodec,
   async (request, context) => {
+    if (request.onlyLoad)
+      return { errorCode: ErrorCode.None, results: [], loads: [context.load()].filter((load) => load !== null) }
     const isRequested = filterOf(request)
     const directories = await context.describeLogDirs()
     const results = directories.map(({ path, hasFailed, totalBytes, usableBytes, logs }) => ({
@@ -24,9 +26,12 @@ export const describeLogDirs = defineControlApi(
       usableBytes,
       isCordoned: false,
     }))
-    return { errorCode: ErrorCode.None, results }
+    return { errorCode: ErrorCode.None, results, loads: null }
   },
-  { clusterOperation: Operation.Describe, errorResponse: ({ code }) => ({ errorCode: code, results: [] }) },
+  {
+    clusterOperation: Operation.Describe,
+    errorResponse: ({ code }) => ({ errorCode: code, results: [], loads: null }),
+  },
 )
 
 function filterOf({ topics }: DescribeLogDirsRequest): (log: LogSize) => boolean {

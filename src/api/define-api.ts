@@ -14,6 +14,7 @@ import type { Operation } from '../model/acl.ts'
 import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
+import type { NodeLoad } from '../observe/load.ts'
 import type { Quotas } from '../quota/quotas.ts'
 import type { QuorumDescription } from '../raft/machine/quorum-description.ts'
 import type { ChangeVotersRequest, QuorumRequest, QuorumResponse } from '../raft/machine/quorum-messages.ts'
@@ -159,6 +160,8 @@ export interface ControlContext extends RequestContext {
   /** Resolves to the producers of each partition, in order. A partition that this node does not host has none. */
   activeProducers(partitions: readonly PartitionName[]): Promise<readonly (readonly ActiveProducer[])[]>
   describeLogDirs(): Promise<readonly LogDirDescription[]>
+  /** It is null on a node without shards. */
+  load(): NodeLoad | null
   /**
    * Serves a client's request that another broker has forwarded. Resolves to the response body, or to the error of the
    * envelope.

@@ -23,6 +23,7 @@ import { type CounterSnapshot, Counters } from '../observe/counters.ts'
 import { ErrorCounts } from '../observe/error-counts.ts'
 import type { HttpPort } from '../observe/http.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
+import { nodeLoadOf } from '../observe/load.ts'
 import type { Log } from '../observe/log.ts'
 import { hasMetadataLog, locateMetadata } from '../raft/store/metadata-location.ts'
 import type { ClosedLogs } from '../shard/reports/closed-logs.ts'
@@ -454,6 +455,7 @@ class LocalBroker implements EngineBroker {
         directories,
         security: this.#security,
         shards: this.#shards,
+        load: () => nodeLoadOf(this.shared),
         allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
       }),
       forwarding,

@@ -137,6 +137,7 @@ class ControllerNode implements RunningNode {
       directories,
       security,
       shards: null,
+      load: () => null,
       allocateProducerIds: noProducers,
     })
     const errorCounts = createErrorCountsMemory(1)

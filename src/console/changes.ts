@@ -7,6 +7,7 @@ import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { Link } from './broker-link.ts'
 import { BadRequest, type Body } from './query.ts'
 import { produce, replay } from './records/writes.ts'
+import { addAcl, addUser, removeAcl, removeUser } from './security.ts'
 import { describeTopic } from './topics.ts'
 
 export type Change = (link: Link, body: Body) => Promise<Outcome<unknown>>
@@ -26,6 +27,10 @@ export const CHANGES: Readonly<Record<string, Change>> = {
     const [topic, name, value] = [body.text('topic'), body.text('name'), body.textOrNull('value')]
     return value === null ? deleteConfigs(client, { topic }, [name]) : setConfigs(client, { topic }, [{ name, value }])
   },
+  'add-user': addUser,
+  'delete-user': removeUser,
+  'add-acl': addAcl,
+  'remove-acl': removeAcl,
   'reset-offsets': async ({ client, cluster }, body) => {
     const partition = body.count('partition')
     const choice = { topic: body.text('topic'), partitions: partition === null ? null : [partition] }

@@ -5,13 +5,15 @@ import { requireClusterRights } from '../client/admin/health/rights.ts'
 import { hotSpotsOf } from '../client/admin/hot-keys.ts'
 import { Operation } from '../model/acl.ts'
 import type { Link } from './broker-link.ts'
+import { brokerConfigsOf, brokerOf } from './brokers.ts'
 import { groupOf, groupsOf } from './groups.ts'
-import { loadOf } from './load.ts'
+import { clusterLoadOf, loadOf } from './load.ts'
 import type { Query } from './query.ts'
 import { exportOf, messageOf } from './records/chosen.ts'
 import { messagesOf, tailOf } from './records/messages.ts'
 import type { HotSpots, Load, Status } from './responses.ts'
-import { partitionsOf, topicConfigsOf } from './topics.ts'
+import { aclPage, quotaPage, userPage } from './security.ts'
+import { partitionsOf, topicConfigsOf, topicOf } from './topics.ts'
 import type { Workspace } from './workspaces.ts'
 
 const UNHEALTHY_MAX = 100
@@ -31,6 +33,13 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
     await requireClusterRights(client, [Operation.Describe])
     return loadOf(node)
   },
+  'cluster-load': clusterLoadOf,
+  broker: brokerOf,
+  'broker-configs': brokerConfigsOf,
+  users: userPage,
+  acls: aclPage,
+  quotas: quotaPage,
+  topic: topicOf,
   topics: (link, query, { topics }) => topics.page(link, query),
   partitions: partitionsOf,
   configs: topicConfigsOf,

@@ -15,9 +15,12 @@ import type { Link } from './broker-link.ts'
 import { pageOf } from './listing.ts'
 import type { Query } from './query.ts'
 import type { GroupResponse, GroupRow, Page } from './responses.ts'
+import { describeTopic } from './topics.ts'
 
 /** The size of a page is limited, because each group costs a few requests. */
 const GROUPS_MAX = 50
+/** The groups of a topic are found among this many. */
+const SEARCHED_MAX = 10_000
 const MEMBERS_MAX = 200
 const OFFSETS_MAX = 500
 
@@ -31,9 +34,13 @@ type Committed = TopicPartition & { readonly offset: number }
 
 type Described = { readonly members: number; readonly offsets: readonly Committed[] }
 
-export async function groupsOf({ cluster }: Link, query: Query): Promise<Page<GroupRow>> {
+/** With a `topic`, only the groups that have committed offsets in it are listed, and their lag is that in the topic. */
+export async function groupsOf({ client, cluster }: Link, query: Query): Promise<Page<GroupRow>> {
+  const topic = query.text('topic')
+  if (topic !== '') await describeTopic(client, topic)
   const all = await listAllGroups(cluster)
-  const listed = all.listed.map(({ groupId: group, groupState: state, coordinator }) => ({ group, state, coordinator }))
+  const every = all.listed.map(({ groupId: group, groupState: state, coordinator }) => ({ group, state, coordinator }))
+  const listed = topic === '' ? every : await readersOf(cluster, every, topic, all.errors)
   const sort = query.choice('sort', ['group', 'state'])
   const isDescending = query.choice('order', ['up', 'down']) === 'down'
   const page = pageOf(
@@ -44,23 +51,60 @@ export async function groupsOf({ cluster }: Link, query: Query): Promise<Page<Gr
     isDescending,
     query.part(GROUPS_MAX),
   )
-  const { rows, problems } = await withLags(cluster, page.rows)
+  const { rows, problems } = await withLags(cluster, page.rows, topic)
   return { ...page, rows, problems: [...all.errors, ...problems] }
 }
 
+async function readersOf(
+  cluster: Cluster,
+  listed: readonly Listed[],
+  topic: string,
+  problems: string[],
+): Promise<Listed[]> {
+  const readers = new Set<string>()
+  if (listed.length > SEARCHED_MAX) problems.push(`only ${SEARCHED_MAX} of ${listed.length} groups were searched`)
+  await atCoordinators(cluster, listed.slice(0, SEARCHED_MAX), problems, async (coordinator, groups) => {
+    for (const [group, offsets] of await committedAt(coordinator, groups, problems))
+      if (offsets.some((each) => each.topic === topic)) readers.add(group)
+  })
+  return listed.filter(({ group }) => readers.has(group))
+}
+
+/** Calls each coordinator with its groups, a page at a time. */
+async function atCoordinators(
+  cluster: Cluster,
+  listed: readonly Listed[],
+  problems: string[],
+  send: (coordinator: Client, groups: string[]) => Promise<void>,
+): Promise<void> {
+  const calls = Array.from(new Set(listed.map(({ coordinator }) => coordinator)), async (nodeId) => {
+    const groups = listed.filter(({ coordinator }) => coordinator === nodeId).map(({ group }) => group)
+    try {
+      while (groups.length > 0) await cluster.call(nodeId, (client) => send(client, groups.splice(0, GROUPS_MAX)))
+    } catch (error) {
+      problems.push(`the groups of broker ${nodeId} are unknown: ${unknownOf(error).unknown}`)
+    }
+  })
+  await Promise.all(calls)
+}
+
+/** An empty `topic` stands for all. */
 async function withLags(
   cluster: Cluster,
   listed: readonly Listed[],
+  topic: string,
 ): Promise<{ rows: GroupRow[]; problems: string[] }> {
   const described = new Map<string, Described>()
   const problems: string[] = []
-  const calls = Array.from(new Set(listed.map(({ coordinator }) => coordinator)), async (nodeId) => {
-    const groups = listed.filter(({ coordinator }) => coordinator === nodeId).map(({ group }) => group)
-    await cluster
-      .call(nodeId, (coordinator) => describeInto(described, problems, coordinator, groups))
-      .catch((error) => problems.push(`the groups of broker ${nodeId} are unknown: ${unknownOf(error).unknown}`))
+  await atCoordinators(cluster, listed, problems, async (coordinator, groups) => {
+    const members = new Map(
+      (await describeAt(coordinator, groups)).map(({ group, members }) => [group, members.length]),
+    )
+    for (const [group, committed] of await committedAt(coordinator, groups, problems)) {
+      const offsets = committed.filter((each) => topic === '' || each.topic === topic)
+      described.set(group, { members: members.get(group) ?? 0, offsets })
+    }
   })
-  await Promise.all(calls)
   const partitions = new Map(
     [...described.values()].flatMap(({ offsets }) => offsets).map((each) => [nameOf(each), each]),
   )
@@ -79,13 +123,12 @@ async function withLags(
   return { rows, problems: [...problems, ...unknownLines(found)] }
 }
 
-async function describeInto(
-  described: Map<string, Described>,
-  problems: string[],
+async function committedAt(
   coordinator: Client,
   groups: string[],
-): Promise<void> {
-  const members = new Map((await describeAt(coordinator, groups)).map(({ group, members }) => [group, members.length]))
+  problems: string[],
+): Promise<Map<string, Committed[]>> {
+  const committed = new Map<string, Committed[]>()
   const fetched = await coordinator.request(offsetFetch, {
     groupId: '',
     topics: null,
@@ -96,9 +139,10 @@ async function describeInto(
     const offsets = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, committedOffset: offset }) => ({ topic, partition, offset })),
     )
-    if (errorCode === ErrorCode.None) described.set(groupId, { members: members.get(groupId) ?? 0, offsets })
+    if (errorCode === ErrorCode.None) committed.set(groupId, offsets)
     else problems.push(`the committed offsets of ${groupId} are unknown: ${errorName(errorCode)}`)
   }
+  return committed
 }
 
 export async function groupOf({ cluster }: Link, query: Query): Promise<GroupResponse> {

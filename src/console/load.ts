@@ -1,26 +1,47 @@
-// Reads the node's counters and histograms from the memory that its threads share, without any request.
+// The load of this node, from shared memory, and that of all brokers, which each is asked for with the user's rights.
 import type { ConsoleNode } from '../broker/http/console-node.ts'
-import { COUNTER, TotalCounters } from '../observe/counters.ts'
-import { bucketEndMicros, HISTOGRAM, Histograms, sumOf } from '../observe/histograms.ts'
-import type { Load } from './responses.ts'
+import { describeBrokers, unknownOf } from '../client/admin/brokers.ts'
+import { requireClusterRights } from '../client/admin/health/rights.ts'
+import { type Client, throwIfError } from '../client/client.ts'
+import { Operation } from '../model/acl.ts'
+import { bucketEndMicros } from '../observe/histograms.ts'
+import { type NodeLoad, nodeLoadOf } from '../observe/load.ts'
+import { describeLogDirsApi } from '../wire/generated/35-describe-log-dirs.ts'
+import type { Link } from './broker-link.ts'
+import type { ClusterLoad, Load } from './responses.ts'
 
-const PRODUCE = 0
+export function loadOf(node: ConsoleNode): Load {
+  return withBuckets(nodeLoadOf(node))
+}
 
-export function loadOf({ counters, histograms, shards }: ConsoleNode): Load {
-  const totals = new TotalCounters(counters)
-  const tables = Array.from({ length: shards }, (_, shard) => new Histograms(histograms, shard))
-  const produces = [...sumOf(tables, HISTOGRAM.request + PRODUCE).counts]
-  return {
-    atMs: performance.now(),
-    connections: totals.get(COUNTER.openConnections),
-    writtenBytes: totals.get(COUNTER.appendedBytes),
-    writtenRecords: totals.get(COUNTER.appendedRecords),
-    readBytes: totals.get(COUNTER.fetchedMemoryBytes) + totals.get(COUNTER.fetchedFileBytes),
-    produces,
-    syncs: [...sumOf(tables, HISTOGRAM.journalSync).counts],
-    bucketEndsMs: produces.map((_, bucket) => {
-      const micros = bucketEndMicros(bucket)
-      return Number.isFinite(micros) ? micros / 1000 : null
-    }),
-  }
+/** Fenced brokers are listed too, so that a dead one stays unknown and does not vanish from the sums. */
+export async function clusterLoadOf({ client, cluster }: Link): Promise<ClusterLoad> {
+  await requireClusterRights(client, [Operation.Describe])
+  const { brokers } = await describeBrokers(client)
+  const atMs = performance.now()
+  const nodes = brokers
+    .toSorted((a, b) => a.brokerId - b.brokerId)
+    .map(async (address) => {
+      const node = address.brokerId
+      const load = await cluster.call(node, requestLoad, { address }).catch(unknownOf)
+      return 'unknown' in load ? { node, load: null, problem: load.unknown } : { node, load, problem: null }
+    })
+  return { atMs, nodes: await Promise.all(nodes) }
+}
+
+async function requestLoad(broker: Client) {
+  const { errorCode, loads } = await broker.request(describeLogDirsApi, { topics: [], onlyLoad: true })
+  throwIfError(errorCode)
+  const load = loads?.[0]
+  return load === undefined
+    ? { unknown: 'it is Apache Kafka or an earlier release, and reports none' }
+    : withBuckets(load)
+}
+
+function withBuckets(load: NodeLoad): Load {
+  const bucketEndsMs = load.produces.map((_, bucket) => {
+    const micros = bucketEndMicros(bucket)
+    return Number.isFinite(micros) ? micros / 1000 : null
+  })
+  return { ...load, bucketEndsMs }
 }

@@ -44,6 +44,8 @@ export interface Status extends ClusterStatus {
 
 /** The node's counters since its start. Two samples give a rate. */
 export interface Load {
+  /** It changes when the node restarts. */
+  readonly startedAtMs: number
   readonly atMs: number
   readonly connections: number
   readonly writtenBytes: number
@@ -53,6 +55,64 @@ export interface Load {
   readonly produces: readonly number[]
   readonly syncs: readonly number[]
   readonly bucketEndsMs: readonly (number | null)[]
+}
+
+export interface ClusterLoad {
+  readonly atMs: number
+  /** Where `load` is null, `problem` says why. */
+  readonly nodes: readonly { readonly node: number; readonly load: Load | null; readonly problem: string | null }[]
+}
+
+export interface BrokerResponse {
+  readonly node: number
+  readonly address: string
+  readonly rack: string | null
+  readonly isFenced: boolean
+  /** It is null if the broker does not respond. */
+  readonly disks: readonly DiskRow[] | null
+  readonly problems: readonly string[]
+}
+
+/** A log directory. Its numbers are null if it has failed. */
+export interface DiskRow {
+  readonly path: string
+  readonly hasFailed: boolean
+  readonly replicas: number | null
+  /** The size of those replicas. */
+  readonly bytes: number | null
+  readonly totalBytes: number | null
+  readonly usableBytes: number | null
+}
+
+export interface UserRow {
+  readonly name: string
+  readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[]
+}
+
+export type AclRow = Readonly<
+  Record<'principal' | 'resourceType' | 'resourceName' | 'patternType' | 'permission' | 'operation' | 'host', string>
+>
+
+export interface QuotaRow {
+  readonly entity: string
+  readonly key: string
+  readonly value: number
+}
+
+export interface TopicResponse {
+  readonly topic: string
+  readonly partitions: number
+  /** The sum of the end offsets less the start offsets, or null if one is unknown. The topic has at most so many records. */
+  readonly offsets: number | null
+  readonly problems: readonly string[]
+}
+
+export interface ResetResponse {
+  readonly partitions: readonly {
+    readonly partition: number
+    readonly currentOffset: number | null
+    readonly newOffset: number
+  }[]
 }
 
 /** One page of a list. */
@@ -92,6 +152,8 @@ export interface ConfigRow {
   readonly value: string | null
   readonly source: string
   readonly isReadOnly: boolean
+  /** The value is a secret, and null. */
+  readonly isSensitive: boolean
 }
 
 export interface GroupRow {

@@ -8,11 +8,12 @@ import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
+import type { DescribeConfigsResult } from '../wire/generated/32-describe-configs.ts'
 import { describeLogDirsApi } from '../wire/generated/35-describe-log-dirs.ts'
 import type { Link } from './broker-link.ts'
 import { pageOf } from './listing.ts'
 import type { Query } from './query.ts'
-import type { ConfigRow, Page, PartitionRow, TopicRow } from './responses.ts'
+import type { ConfigRow, Page, PartitionRow, TopicResponse, TopicRow } from './responses.ts'
 import type { TopicCatalogue } from './topic-catalogue.ts'
 
 /** Sizes are cached for longer, because each broker's control thread must collect them from all shards. */
@@ -95,6 +96,18 @@ export async function describeTopic(client: Client, topic: string): Promise<Meta
   return described
 }
 
+export async function topicOf({ client, cluster }: Link, query: Query): Promise<TopicResponse> {
+  const topic = query.required('topic')
+  const { partitions } = await describeTopic(client, topic)
+  const wanted = partitions.map(({ partitionIndex: partition }) => ({ topic, partition }))
+  // The start offsets come first, so that none has passed its end offset.
+  const begins = await cluster.offsets(wanted, EARLIEST)
+  const ends = await cluster.offsets(wanted, LATEST)
+  const unknown = [begins, ends].map(unknownLines).find((lines) => lines.length > 0)
+  const offsets = ends.reduce((sum, { offset }, row) => sum + offset - begins[row]!.offset, 0)
+  return { topic, partitions: partitions.length, offsets: unknown ? null : offsets, problems: unknown ?? [] }
+}
+
 /** Resolves to a page of the topic's partitions. */
 export async function partitionsOf(link: Link, query: Query): Promise<Page<PartitionRow>> {
   const topic = query.required('topic')
@@ -133,8 +146,12 @@ export async function topicConfigsOf({ client }: Link, query: Query): Promise<Co
     result!.errorCode,
     isDenied ? `this user may not describe the configs of ${topic}` : result!.errorMessage,
   )
-  return withSources(result!).map(({ name, value, source, readOnly, isSensitive }) => {
-    return { name, isReadOnly: readOnly, source, value: isSensitive ? null : value }
+  return configRowsOf(result!)
+}
+
+export function configRowsOf(result: DescribeConfigsResult): ConfigRow[] {
+  return withSources(result).map(({ name, value, source, readOnly, isSensitive }) => {
+    return { name, isReadOnly: readOnly, isSensitive, source, value: isSensitive ? null : value }
   })
 }
 
@@ -155,7 +172,7 @@ async function sizesOf(
   const requested = topic === null ? null : [{ topic, partitions: [...(leaders.get(topic)?.keys() ?? [])] }]
   const sizes = new Map<string, Map<number, number>>()
   const failures = await cluster.eachBroker(async (broker, nodeId) => {
-    const { results } = await broker.request(describeLogDirsApi, { topics: requested })
+    const { results } = await broker.request(describeLogDirsApi, { topics: requested, onlyLoad: false })
     for (const { name, partitions } of results.flatMap(({ topics }) => topics)) {
       const topicLeaders = leaders.get(name)
       if (topicLeaders === undefined) continue

@@ -125,7 +125,7 @@ async function serve(options: HttpOptions, request: IncomingMessage, response: S
     if (path.startsWith(CONSOLE)) return serveConsole(options, options.consolePages, request, response)
     // Only browsers, which accept HTML, are redirected. Other programs get the usual response.
     const isBrowser = method === 'GET' && headers.accept?.includes('text/html')
-    if (isBrowser && (path === '/' || `${path}/` === CONSOLE)) return redirect(response, CONSOLE)
+    if (isBrowser && (path === '/' || `${path}/` === CONSOLE)) return redirect(response, consoleLocation(headers))
   }
   if (method !== 'GET' && method !== 'HEAD') return send(response, 405, 'text/plain', 'GET only\n')
   const mayRead = options.metricsToken === null || hasToken(headers, options.metricsToken)
@@ -178,6 +178,12 @@ async function bodyOf(request: IncomingMessage): Promise<string | null> {
     pieces.push(piece as Buffer)
   }
   return Buffer.concat(pieces).toString()
+}
+
+/** A proxy may serve this port under a sub-path, so the location is relative, unless the proxy names that path. */
+function consoleLocation({ 'x-forwarded-prefix': prefix = '' }: IncomingHttpHeaders): string {
+  const path = /^((?:\/[\w~-][\w.~-]*)+)\/?$/.exec(String(prefix))?.[1]
+  return path === undefined ? CONSOLE.slice(1) : path + CONSOLE
 }
 
 function redirect(response: ServerResponse, location: string): void {

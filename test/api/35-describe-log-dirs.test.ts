@@ -24,7 +24,7 @@ const partition = (partitionIndex: number, partitionSize: number) => {
 }
 
 test.each(versionsOf(describeLogDirs))('every directory with its partitions, v%i', async (version) => {
-  const { results } = await send(version, { topics: null }, context)
+  const { results } = await send(version, { topics: null, onlyLoad: false }, context)
   expect(results.map(({ errorCode, logDir }) => [errorCode, logDir])).toEqual([
     [ErrorCode.None, '/one'],
     [ErrorCode.KafkaStorageError, '/two'],
@@ -42,6 +42,6 @@ test('only the requested partitions are returned; a duplicate topic merges them'
     { topic: 'a', partitions: [5] },
     { topic: 'c', partitions: [0] },
   ]
-  const { results } = await send(5, { topics }, context)
+  const { results } = await send(5, { topics, onlyLoad: false }, context)
   expect(results.map((each) => each.topics)).toEqual([[{ name: 'a', partitions: [partition(3, 5_000_000_000)] }], []])
 })

@@ -166,6 +166,7 @@ export async function controlContext(
     nameVoters: async () => null,
     activeProducers: async (partitions) => partitions.map(() => []),
     describeLogDirs: async () => [],
+    load: () => null,
     serveForwarded: async () => ErrorCode.UnsupportedVersion,
     ...change,
   }

@@ -40,7 +40,7 @@ describe('on loopback', () => {
 
   test('browsers are redirected to a page that may run nothing but its own script', async () => {
     const led = await send(broker.httpPort, '/', { headers: { accept: 'text/html,*/*' } })
-    expect([led.status, led.headers.location]).toEqual([302, '/console/'])
+    expect([led.status, led.headers.location]).toEqual([302, 'console/'])
     const { status, headers, text } = await get('')
     expect(status).toBe(200)
     expect(headers['content-security-policy']).toMatch(/default-src 'none'; script-src 'self';.*frame-ancestors 'none'/)

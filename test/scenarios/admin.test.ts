@@ -82,7 +82,7 @@ inEveryWorld({}, (broker) => {
 async function sizesOf(client: Client, topic: string): Promise<number[]> {
   const version = describeLogDirsApi.maxVersion
   const reader = await client.request(describeLogDirsApi.key, version, (writer) =>
-    writeDescribeLogDirsRequest(writer, version, { topics: null }),
+    writeDescribeLogDirsRequest(writer, version, { topics: null, onlyLoad: false }),
   )
   const { results } = readDescribeLogDirsResponse(reader, version)
   const partitions = results

@@ -28,6 +28,9 @@ interface Locator extends Finder {
 }
 
 export interface Page extends Finder {
+  readonly keyboard: { press(key: string): Promise<void>; type(text: string): Promise<void> }
+  setViewportSize(size: { width: number; height: number }): Promise<void>
+  emulateMedia(options: { colorScheme: string }): Promise<void>
   goto(url: string): Promise<unknown>
   evaluate(expression: string): Promise<unknown>
   waitForResponse(url: RegExp): Promise<unknown>

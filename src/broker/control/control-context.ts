@@ -24,7 +24,7 @@ interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
 }
 
-export interface ControlContextOptions {
+export interface ControlContextOptions extends Pick<ControlContext, 'load'> {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -71,6 +71,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
+    load: options.load,
     describeLogDirs: async () => {
       const sizes = shards === null ? [] : await shards.logSizes()
       const described = await directories.describe(plane.image.topics, sizes.flat())

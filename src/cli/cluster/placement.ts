@@ -94,7 +94,7 @@ export async function findCopied(cluster: Cluster, reassigning: readonly FoundPa
   await cluster.eachBroker(async (broker, id) => {
     const wanted = reassigning.filter(({ replicas, leader }) => leader === id || replicas.includes(id))
     if (wanted.length === 0) return
-    const { results } = await broker.request(describeLogDirsApi, { topics: byTopic(wanted) })
+    const { results } = await broker.request(describeLogDirsApi, { topics: byTopic(wanted), onlyLoad: false })
     for (const { name: topic, partitions } of results.flatMap(({ topics }) => topics)) {
       for (const { partitionIndex: partition, partitionSize } of partitions) {
         sizes.set(keyOf({ topic, partition }, id), Number(partitionSize))

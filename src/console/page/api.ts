@@ -2,7 +2,8 @@
 // tab, until that is closed.
 import type { ErrorResponse } from '../responses.ts'
 
-const KEPT_AS = 'millrace.http.token'
+/** A proxy may serve several consoles under one origin, and none must be sent the token of another. */
+const KEPT_AS = `millrace.http.token ${new URL('.', location.href).pathname}`
 
 /** The request failed, or the broker is unreachable. The message is shown to the user. */
 export class ApiError extends Error {
@@ -50,7 +51,8 @@ async function send<Body>(path: string, options: RequestInit): Promise<Body> {
   const headers: Record<string, string> = token === null ? {} : { authorization: `Bearer ${token}` }
   let response: Response
   try {
-    response = await fetch(path, { ...options, headers, credentials: 'omit' })
+    // The console has no cookies, but a proxy in front of it may need its own.
+    response = await fetch(path, { ...options, headers, credentials: 'same-origin' })
   } catch (error) {
     if (options.signal?.aborted) throw error
     throw new ApiError(0, 'The broker does not respond.')

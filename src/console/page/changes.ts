@@ -1,8 +1,10 @@
 // The dialogs for changes, which need a session or the token. They only collect the values: the broker validates both.
-import type { ConfigRow } from '../responses.ts'
-import { change } from './api.ts'
-import { openDialog } from './dialog.ts'
-import { linkTo } from './dom.ts'
+import type { ConfigRow, ResetResponse } from '../responses.ts'
+import { ApiError, change, type Values } from './api.ts'
+import { type DialogOptions, openDialog } from './dialog.ts'
+import { element, linkTo } from './dom.ts'
+import { count, plural } from './format.ts'
+import { table } from './table.ts'
 
 const countOf = (text: string | undefined) => (text === undefined || text === '' ? null : Number(text))
 
@@ -30,7 +32,7 @@ export function deleteTopic(topic: string): void {
     submitText: 'Delete',
     isDangerous: true,
     async onDone({ typed }) {
-      if (typed !== topic) return
+      if (typed !== topic) throw new ApiError(400, 'That is not the name of the topic.')
       await change('delete-topic', { topic })
       location.hash = linkTo('topics')
     },
@@ -50,20 +52,64 @@ export function alterConfig(topic: string, { name, value, source }: ConfigRow, o
   })
 }
 
-export function resetOffsets(group: string, topics: readonly string[]): void {
+export function resetOffsets(group: string, topics: readonly string[], onDone: () => void): void {
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone
   openDialog({
     title: 'Reset offsets',
-    text: 'This sets the committed offsets of the group, which must have no members.',
+    text: 'The group must have no members. Nothing changes before you have seen the new offsets.',
     fields: [
       { name: 'topic', text: 'Topic', choices: topics },
       { name: 'partition', text: 'Partition (empty: all)', type: 'number' },
-      { name: 'to', text: 'To', choices: ['oldest', 'newest', 'offset'] },
-      { name: 'position', text: 'Offset (only with "offset")', type: 'number' },
+      { name: 'to', text: 'Reset to', choices: ['oldest', 'newest', 'offset', 'time'] },
+      { name: 'offset', text: 'Offset', type: 'number', isRequired: true, isShown: ({ to }) => to === 'offset' },
+      {
+        name: 'time',
+        text: `Time (${zone})`,
+        type: 'datetime-local',
+        isRequired: true,
+        isShown: ({ to }) => to === 'time',
+      },
     ],
-    submitText: 'Reset',
-    isDangerous: true,
-    async onDone({ topic = '', partition, to = '', position }) {
-      await change('reset-offsets', { group, topic, to, partition: countOf(partition), position: countOf(position) })
+    submitText: 'Preview',
+    async onDone({ topic = '', partition, to = '', offset, time = '' }) {
+      const position = to === 'time' ? new Date(time).getTime() : countOf(offset)
+      const values = { group, topic, to, partition: countOf(partition), position }
+      return previewOf(values, await change<ResetResponse>('reset-offsets', { ...values, dryRun: 'yes' }), onDone)
     },
   })
+}
+
+function previewOf(values: Values, { partitions }: ResetResponse, onDone: () => void): DialogOptions {
+  const effectOf = ({ currentOffset, newOffset }: ResetResponse['partitions'][number]) => {
+    if (currentOffset === null) return 'starts here'
+    const distance = count(Math.abs(newOffset - currentOffset))
+    return newOffset === currentOffset
+      ? 'none'
+      : newOffset > currentOffset
+        ? `skips ${distance}`
+        : `rereads ${distance}`
+  }
+  const shown = table(
+    'New offsets',
+    [
+      { title: 'Partition', isNumber: true, cell: ({ partition }) => partition },
+      { title: 'Committed', isNumber: true, cell: ({ currentOffset }) => count(currentOffset) },
+      { title: 'New', isNumber: true, cell: ({ newOffset }) => count(newOffset) },
+      { title: 'Effect', cell: effectOf },
+    ],
+    partitions,
+  )
+  const moving = values.to === 'newest' ? ' Records that arrive until you confirm are skipped too.' : ''
+  return {
+    title: `Reset ${plural(partitions.length, 'partition')} of ${values.topic}?`,
+    text: `Nothing has changed yet.${moving}`,
+    detail: element('div', { class: 'preview', tabindex: '0', role: 'region', 'aria-label': 'New offsets' }, shown),
+    fields: [],
+    submitText: 'Reset',
+    isDangerous: true,
+    async onDone() {
+      await change('reset-offsets', values)
+      onDone()
+    },
+  }
 }

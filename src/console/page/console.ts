@@ -1,12 +1,14 @@
 // The entry of the page: it routes the URL to a view, and shows who is logged in.
 import type { Access, LoginMethods } from '../responses.ts'
 import { ApiError, get, hasToken, isDenied, keepToken } from './api.ts'
+import { showBroker } from './cluster/broker.ts'
+import { showOverview } from './cluster/overview.ts'
+import { showSecurity } from './cluster/security.ts'
 import { openDialog } from './dialog.ts'
 import { element, fill, linkTo } from './dom.ts'
 import { showGroup } from './group.ts'
 import { showGroups } from './groups.ts'
 import { logOut, showLogin, useToken } from './login.ts'
-import { showOverview } from './overview.ts'
 import { showTopic } from './topic.ts'
 import { showTopics } from './topics.ts'
 import type { ViewContext } from './view.ts'
@@ -17,9 +19,11 @@ const VIEWS: Readonly<Record<string, { readonly title: string; readonly show: (c
   topic: { title: 'Topic', show: showTopic },
   groups: { title: 'Groups', show: showGroups },
   group: { title: 'Group', show: showGroup },
+  broker: { title: 'Broker', show: showBroker },
+  security: { title: 'Security', show: showSecurity },
 }
 /** The navigation link that is marked for each detail view. */
-const PARENTS: Readonly<Record<string, string>> = { topic: 'topics', group: 'groups' }
+const PARENTS: Readonly<Record<string, string>> = { topic: 'topics', group: 'groups', broker: '' }
 
 const main = document.querySelector('main')!
 const tokenButton = document.querySelector<HTMLButtonElement>('#token')!
@@ -30,7 +34,7 @@ async function show(): Promise<void> {
   leaving = new AbortController()
   const { signal } = leaving
   const [path = '', query = ''] = location.hash.replace(/^#\/?/, '').split('?')
-  const view = VIEWS[path] ?? VIEWS['']!
+  const view = VIEWS[Object.hasOwn(VIEWS, path) ? path : '']!
   const values = new URLSearchParams(query)
   const name = values.get('name')
   document.title = `${name ?? view.title} – millrace`
@@ -100,8 +104,16 @@ tokenButton.addEventListener('click', () => {
   })
 })
 
-addEventListener('hashchange', () => {
-  show()
+// The fragment of the URL is the view, so the link must not be followed.
+document.querySelector('.skip')!.addEventListener('click', (event) => {
+  event.preventDefault()
   main.focus()
+})
+
+addEventListener('hashchange', () => {
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close()
+  show()
+  main.focus({ preventScroll: true })
+  scrollTo(0, 0)
 })
 show()

@@ -1,4 +1,5 @@
 // Builds DOM elements. All text becomes text nodes, so nothing that comes from a client is ever parsed as HTML.
+import { keepingFocus } from './focus.ts'
 import { visible } from './format.ts'
 
 export type Child = Node | string | number | null
@@ -25,7 +26,7 @@ export function svg(tag: string, attributes: Readonly<Record<string, string | nu
 }
 
 export function fill(parent: Element, ...children: readonly Child[]): void {
-  parent.replaceChildren(...nodesOf(children))
+  keepingFocus(parent, () => parent.replaceChildren(...nodesOf(children)))
 }
 
 /** Returns the URL fragment of a view. */
@@ -37,6 +38,25 @@ export function linkTo(path: string, values: Readonly<Record<string, string>> = 
 /** Lists problems. The list takes no room while it is empty. */
 export function problemList(problems: readonly string[] = []): HTMLElement {
   return element('ul', { class: 'ill' }, ...problems.map((problem) => element('li', {}, problem)))
+}
+
+export function facts(values: Readonly<Record<string, string>>): HTMLElement {
+  const fact = ([name, value]: [string, string]) =>
+    element('div', {}, element('dt', {}, name), element('dd', {}, value))
+  return element('dl', { class: 'facts' }, ...Object.entries(values).map(fact))
+}
+
+/** Links to the tabs of a view. `values` are the view's own. */
+export function tabs(
+  path: string,
+  values: Readonly<Record<string, string>>,
+  titles: Readonly<Record<string, string>>,
+  chosen: string,
+): HTMLElement {
+  const links = Object.entries(titles).map(([tab, title]) =>
+    element('a', { href: linkTo(path, { ...values, tab }), 'aria-current': tab === chosen ? 'page' : null }, title),
+  )
+  return element('nav', { class: 'tabs', 'aria-label': `Tabs of the ${path} view` }, ...links)
 }
 
 export function button(text: string, onClick: () => void, attributes: Attributes = {}): HTMLButtonElement {

@@ -24,7 +24,9 @@ export function showGroup(context: ViewContext): void {
   const offsets = element('section')
   const members = element('section')
   const rebalances = element('section')
-  const reset = button('Reset offsets', () => resetOffsets(name, topicsOf(samples)), { hidden: !access.mayChange })
+  const reset = button('Reset offsets', () => resetOffsets(name, topicsOf(samples), () => pollNow()), {
+    hidden: !access.mayChange,
+  })
   fill(
     main,
     element('p', { class: 'trail' }, element('a', { href: linkTo('groups') }, 'Groups')),
@@ -36,7 +38,7 @@ export function showGroup(context: ViewContext): void {
     members,
     rebalances,
   )
-  keepPolling(context, POLL_MS, async () => {
+  const pollNow = keepPolling(context, POLL_MS, async () => {
     const group = await get<GroupResponse>('group', { group: name }, signal).catch((error) => {
       if (isDenied(error)) for (const part of [state, offsets, members, rebalances]) fill(part)
       else fill(state, element('p', { class: 'ill' }, 'The lag is unknown. The values below are out of date.'))

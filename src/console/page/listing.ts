@@ -22,6 +22,7 @@ export interface Listing {
   readonly element: HTMLElement
   /** Reloads the list from its first row, with the current filters. */
   readonly begin: () => void
+  readonly reload: () => void
 }
 
 export function listing<Row>(options: ListingOptions<Row>): Listing {
@@ -41,6 +42,8 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
       const page = await options.get({ ...query, limit: rowsMax })
       // A newer request has superseded this response.
       if (signal.aborted || mine !== requestCount) return
+      // The last rows of the list have been deleted.
+      if (page.rows.length === 0 && offset > 0) return begin()
       const { by, isDescending } = sorting
       context.remember({
         ...(field.value === '' ? {} : { search: field.value }),
@@ -49,7 +52,6 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
         ...(offset === 0 ? {} : { offset: String(offset) }),
         ...others(),
       })
-      const focused = shown.contains(document.activeElement) ? document.activeElement?.getAttribute('data-sort') : null
       const onSort = (to: Sorting) => {
         sorting = to
         begin()
@@ -60,7 +62,6 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
         table(caption, columns, page.rows, sorting, onSort),
         pager(page, offset, rowsMax, goTo),
       )
-      if (focused) shown.querySelector<HTMLElement>(`[data-sort="${CSS.escape(focused)}"]`)?.focus()
       context.showError(null)
     } catch (error) {
       if (!signal.aborted && mine === requestCount) context.showError(error)
@@ -84,5 +85,5 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
     typing = setTimeout(begin, TYPING_MS)
   })
   load()
-  return { search: field, element: shown, begin }
+  return { search: field, element: shown, begin, reload: load }
 }

@@ -48,6 +48,8 @@ export function showLogin(main: HTMLElement, methods: readonly LoginMethod[], no
       if (!(error instanceof ApiError)) throw error
       fill(problem, error.message)
       submit.disabled = false
+      inputs.at(-1)!.select()
+      inputs.at(-1)!.focus()
     }
   })
   fill(main, form)

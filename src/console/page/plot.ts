@@ -1,9 +1,12 @@
-// A line chart over time, with axes and units. Hovering shows the values of a sample.
+// A line chart over time, with axes and units. Hovering or the arrow keys show the values of a sample.
 import { element, fill, svg } from './dom.ts'
+import { NONE, UNKNOWN } from './format.ts'
 
 export interface Line {
   readonly name: string
   readonly valueAt: (sample: number) => number | null
+  /** Tells a value that is unknown from one that does not exist, such as the latency of no request. */
+  readonly isUnknownAt?: (sample: number) => boolean
 }
 
 export interface PlotOptions {
@@ -22,7 +25,7 @@ const STEPS = [1, 2, 2.5, 5, 10]
 export class Plot {
   readonly element = element('figure', { class: 'plot' })
   readonly #legend = element('figcaption')
-  readonly #drawing = svg('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: 'img' })
+  readonly #drawing = svg('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: 'img', tabindex: 0 })
   #options: PlotOptions | null = null
   /** The sample under the pointer. With null, the last one is shown. */
   #pointed: number | null = null
@@ -31,6 +34,8 @@ export class Plot {
     this.element.append(this.#legend, this.#drawing)
     this.#drawing.addEventListener('pointermove', (event) => this.#point((event as PointerEvent).clientX))
     this.#drawing.addEventListener('pointerleave', () => this.#point(null))
+    this.#drawing.addEventListener('blur', () => this.#point(null))
+    this.#drawing.addEventListener('keydown', ({ key }) => this.#step(key))
   }
 
   draw(options: PlotOptions): void {
@@ -82,9 +87,9 @@ export class Plot {
   #labels(): string[] {
     const { lines, timesMs, format } = this.#options!
     const sample = this.#pointed ?? timesMs.length - 1
-    return lines.map(({ name, valueAt }) => {
+    return lines.map(({ name, valueAt, isUnknownAt }) => {
       const value = sample < 0 ? null : valueAt(sample)
-      return `${name} ${value === null ? '–' : format(value)}`
+      return `${name} ${value !== null ? format(value) : isUnknownAt?.(sample) ? UNKNOWN : NONE}`
     })
   }
 
@@ -92,6 +97,13 @@ export class Plot {
     if (this.#options === null) return
     const { timesMs } = this.#options
     this.#pointed = clientX === null || timesMs.length === 0 ? null : this.#nearest(clientX)
+    this.draw(this.#options)
+  }
+
+  #step(key: string): void {
+    if (this.#options === null || (key !== 'ArrowLeft' && key !== 'ArrowRight')) return
+    const last = this.#options.timesMs.length - 1
+    this.#pointed = Math.max(0, Math.min(last, (this.#pointed ?? last) + (key === 'ArrowLeft' ? -1 : 1)))
     this.draw(this.#options)
   }
 

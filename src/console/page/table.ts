@@ -33,7 +33,7 @@ export function table<Row>(
     const isSorted = sorting?.by === sort
     const state = !isSorted ? null : sorting.isDescending ? 'descending' : 'ascending'
     const isDescending = isSorted ? !sorting.isDescending : column.isNumber === true
-    const by = button(title, () => onSort({ by: sort, isDescending }), { 'data-sort': sort })
+    const by = button(title, () => onSort({ by: sort, isDescending }))
     return element('th', { scope: 'col', class: classOf(column), 'aria-sort': state }, by)
   })
   const lines = rows.map((row) =>

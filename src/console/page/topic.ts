@@ -1,35 +1,44 @@
-// The view of one topic: its messages, partitions, hot keys and configs.
-import type { ConfigRow, HotSpots, Page, PartitionRow } from '../responses.ts'
+// The view of one topic: its messages, partitions, groups, hot keys and configs.
+import type { ConfigRow, HotSpots, Page, PartitionRow, TopicResponse } from '../responses.ts'
 import { get } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
-import { button, element, fill, linkTo, problemList } from './dom.ts'
-import { bytes, count, UNKNOWN } from './format.ts'
+import { showConfigs } from './configs.ts'
+import { button, element, fill, linkTo, problemList, tabs } from './dom.ts'
+import { bytes, count, plural, UNKNOWN } from './format.ts'
+import { showTopicGroups } from './groups.ts'
 import { showMessages } from './records/messages.ts'
 import { pager, table } from './table.ts'
 import type { ViewContext } from './view.ts'
 
 const ROWS = 100
-const TABS = { messages: 'Messages', partitions: 'Partitions', hot: 'Hot keys', configs: 'Configs' } as const
+const TABS = {
+  messages: 'Messages',
+  partitions: 'Partitions',
+  groups: 'Groups',
+  hot: 'Hot keys',
+  configs: 'Configs',
+} as const
 
 export function showTopic(context: ViewContext): void {
   const { main, values, access } = context
   const name = values.get('name') ?? ''
   const chosen = values.get('tab') ?? 'messages'
-  const tabs = Object.entries(TABS).map(([tab, title]) =>
-    element('a', { href: linkTo('topic', { name, tab }), 'aria-current': tab === chosen ? 'page' : null }, title),
-  )
+  const summary = element('p', { class: 'quiet summary' })
   const section = element('section')
   const remove = button('Delete', () => deleteTopic(name), { class: 'danger', hidden: !access.mayChange })
   fill(
     main,
     element('p', { class: 'trail' }, element('a', { href: linkTo('topics') }, 'Topics')),
     element('div', { class: 'title' }, element('h1', {}, name), remove),
-    element('nav', { class: 'tabs', 'aria-label': 'About the topic' }, ...tabs),
+    summary,
+    tabs('topic', { name }, TABS, chosen),
     section,
   )
+  showSummary(context, summary, name)
   if (chosen === 'partitions') showPartitions(context, section, name)
   else if (chosen === 'hot') showHotSpots(context, section, name)
-  else if (chosen === 'configs') showConfigs(context, section, name)
+  else if (chosen === 'configs') showTopicConfigs(context, section, name)
+  else if (chosen === 'groups') showTopicGroups(context, section, name)
   else showMessages(context, section, name)
 }
 
@@ -91,36 +100,20 @@ async function showHotSpots(context: ViewContext, section: HTMLElement, topic: s
   }
 }
 
-async function showConfigs(context: ViewContext, section: HTMLElement, topic: string): Promise<void> {
-  try {
-    const configs = await get<ConfigRow[]>('configs', { topic }, context.signal)
-    const { mayChange } = context.access
-    const again = () => showConfigs(context, section, topic)
-    fill(
-      section,
-      table(
-        'Configs',
-        [
-          { title: 'Config', cell: ({ name }) => name },
-          {
-            title: 'Value',
-            cell: ({ value, source }) => element('span', { class: source === 'topic' ? 'own' : 'quiet' }, value ?? ''),
-          },
-          { title: 'Source', isMinor: true, cell: ({ source }) => source },
-          ...(mayChange
-            ? [
-                {
-                  title: '',
-                  cell: (config: ConfigRow) =>
-                    button('Alter', () => alterConfig(topic, config, again), { 'aria-label': `Alter ${config.name}` }),
-                },
-              ]
-            : []),
-        ],
-        configs,
-      ),
-    )
-  } catch (error) {
-    if (!context.signal.aborted) context.showError(error)
-  }
+function showTopicConfigs(context: ViewContext, section: HTMLElement, topic: string): void {
+  const alter = (config: ConfigRow, onDone: () => void) => alterConfig(topic, config, onDone)
+  const configs = () => get<ConfigRow[]>('configs', { topic }, context.signal)
+  showConfigs(context, section, configs, context.access.mayChange ? alter : null)
+}
+
+/** If the topic cannot be described, its tab says why. */
+async function showSummary({ signal }: ViewContext, line: HTMLElement, topic: string): Promise<void> {
+  const summary = await get<TopicResponse>('topic', { topic }, signal).catch(() => null)
+  if (summary === null) return
+  const { partitions, offsets, problems } = summary
+  const records =
+    offsets === null
+      ? `the record count is ${UNKNOWN}: ${problems[0]}`
+      : `${plural(offsets, 'record')} by offsets: fewer after compaction, or with transactions`
+  fill(line, `${plural(partitions, 'partition')} · ${records}`)
 }

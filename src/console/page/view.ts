@@ -21,11 +21,19 @@ export function filterNote({ access }: ViewContext, what: string): HTMLElement |
     : element('p', { class: 'quiet' }, `Only the ${what} that ${access.user} may describe are shown.`)
 }
 
+/** Draws what is loaded once. A failure is shown above the view. */
+export function loadOnce(context: ViewContext, load: () => Promise<void>): void {
+  load().catch((error) => context.signal.aborted || context.showError(error))
+}
+
 const SECOND_POLL_MS = 1000
 const MS_MAX = 60_000
 
-/** Polls while the tab is visible, with backoff after failures. The second poll comes early, because two samples give a rate. */
-export function keepPolling(context: ViewContext, intervalMs: number, poll: () => Promise<void>): void {
+/**
+ * Polls while the tab is visible, with backoff after failures. The second poll comes early, because two samples give a rate.
+ * Returns a function that polls at once.
+ */
+export function keepPolling(context: ViewContext, intervalMs: number, poll: () => Promise<void>): () => void {
   const { signal } = context
   let timer = 0
   let polls = 0
@@ -50,4 +58,5 @@ export function keepPolling(context: ViewContext, intervalMs: number, poll: () =
   document.addEventListener('visibilitychange', run, { signal })
   signal.addEventListener('abort', () => clearTimeout(timer))
   run()
+  return run
 }

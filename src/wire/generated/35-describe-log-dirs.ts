@@ -2,6 +2,8 @@
 // DescribeLogDirs: the log directories, the space on their disks, and the size of each partition.
 //
 // v2 flexible   v3 top-level error   v4 total and usable bytes   v5 cordoned directories
+//
+// The tags from 10000 on are millrace's own. With `onlyLoad` it returns the broker's traffic counters.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -20,16 +22,27 @@ export const describeLogDirsCodec = /* @__PURE__ */ codecOf(
 
 export interface DescribeLogDirsRequest {
   topics: DescribableLogDirTopic[] | null
+  onlyLoad: boolean
 }
 
 export function readDescribeLogDirsRequest(reader: Reader, version: number): DescribeLogDirsRequest {
   const flexible = version >= 2
   const into: DescribeLogDirsRequest = {
     topics: [],
+    onlyLoad: false,
   }
   const topicsCount = reader.readNullableArrayCount(flexible, 3, 88)
   into.topics = topicsCount < 0 ? null : readItems(reader, version, topicsCount, readDescribableLogDirTopic)
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        into.onlyLoad = reader.readBool()
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -39,7 +52,17 @@ export function writeDescribeLogDirsRequest(writer: Writer, version: number, val
   if (value.topics !== null) {
     for (const item of value.topics) writeDescribableLogDirTopic(writer, version, item)
   }
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.onlyLoad) {
+      const mark = writer.beginTag(10000)
+      writer.writeBool(value.onlyLoad)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export interface DescribableLogDirTopic {
@@ -71,6 +94,7 @@ export interface DescribeLogDirsResponse {
   throttleTimeMs: number
   errorCode: number
   results: DescribeLogDirsResult[]
+  loads: BrokerLoad[] | null
 }
 
 export function readDescribeLogDirsResponse(reader: Reader, version: number): DescribeLogDirsResponse {
@@ -79,11 +103,22 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
     throttleTimeMs: 0,
     errorCode: 0,
     results: [],
+    loads: null,
   }
   into.throttleTimeMs = reader.readInt32()
   if (version >= 3) into.errorCode = reader.readInt16()
   into.results = readItems(reader, version, reader.readArrayCount(flexible, 5, 152), readDescribeLogDirsResult)
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        const loadsCount = reader.readNullableArrayCount(true, 47, 248)
+        into.loads = loadsCount < 0 ? null : readItems(reader, version, loadsCount, readBrokerLoad)
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -100,7 +135,20 @@ export function writeDescribeLogDirsResponse(
   }
   writer.writeArrayCount(value.results.length, flexible)
   for (const item of value.results) writeDescribeLogDirsResult(writer, version, item)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.loads !== null) {
+      const mark = writer.beginTag(10000)
+      writer.writeNullableArrayCount(value.loads === null ? -1 : value.loads.length, true)
+      if (value.loads !== null) {
+        for (const item of value.loads) writeBrokerLoad(writer, version, item)
+      }
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export interface DescribeLogDirsResult {
@@ -210,4 +258,55 @@ function writeDescribeLogDirsPartition(writer: Writer, version: number, value: D
   setInt64(writer.view, at + 12, value.offsetLag)
   writer.view.setInt8(at + 20, value.isFutureKey ? 1 : 0)
   if (flexible) writer.writeUnsignedVarint(0)
+}
+
+export interface BrokerLoad {
+  startedAtMs: number
+  atMs: number
+  connections: number
+  writtenBytes: number
+  writtenRecords: number
+  readBytes: number
+  produces: number[]
+  syncs: number[]
+}
+
+function readBrokerLoad(reader: Reader, _version: number): BrokerLoad {
+  const into: BrokerLoad = {
+    startedAtMs: 0,
+    atMs: 0,
+    connections: 0,
+    writtenBytes: 0,
+    writtenRecords: 0,
+    readBytes: 0,
+    produces: [],
+    syncs: [],
+  }
+  const { view } = reader
+  const at = reader.take(44)
+  into.startedAtMs = view.getFloat64(at)
+  into.atMs = view.getFloat64(at + 8)
+  into.connections = view.getInt32(at + 16)
+  into.writtenBytes = getInt64(view, at + 20)
+  into.writtenRecords = getInt64(view, at + 28)
+  into.readBytes = getInt64(view, at + 36)
+  into.produces = reader.readInt64s(reader.readArrayCount(true, 8, 16))
+  into.syncs = reader.readInt64s(reader.readArrayCount(true, 8, 16))
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeBrokerLoad(writer: Writer, _version: number, value: BrokerLoad): void {
+  const at = writer.reserve(44)
+  writer.view.setFloat64(at, value.startedAtMs)
+  writer.view.setFloat64(at + 8, value.atMs)
+  writer.view.setInt32(at + 16, value.connections)
+  setInt64(writer.view, at + 20, value.writtenBytes)
+  setInt64(writer.view, at + 28, value.writtenRecords)
+  setInt64(writer.view, at + 36, value.readBytes)
+  writer.writeArrayCount(value.produces.length, true)
+  writer.writeInt64s(value.produces)
+  writer.writeArrayCount(value.syncs.length, true)
+  writer.writeInt64s(value.syncs)
+  writer.writeUnsignedVarint(0)
 }

@@ -44,7 +44,7 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
 
 async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
   const [directories, results, elr] = await Promise.all([
-    broker.request(describeLogDirsApi, { topics: [] }),
+    broker.request(describeLogDirsApi, { topics: [], onlyLoad: false }),
     configsOf(broker, [{ broker: `${node}` }], [ROLES, AUTHORIZER, OPEN_LISTENERS]),
     isElrOn(broker),
   ])
