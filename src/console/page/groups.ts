@@ -45,7 +45,7 @@ function groupListing(context: ViewContext, topic: string | null): Listing {
         sort: 'group',
         cell: ({ group }) => element('a', { href: linkTo('group', { name: group }) }, group),
       },
-      { title: 'State', sort: 'state', cell: ({ state }) => state },
+      { title: 'State', sort: 'state', cell: ({ state }) => element('span', { class: 'word' }, state) },
       { title: 'Members', isNumber: true, cell: ({ members }) => count(members, UNKNOWN) },
       ...(topic === null ? [topics] : []),
       { title: 'Consumer lag', isNumber: true, cell: ({ lag, isLagUnknown }) => (isLagUnknown ? UNKNOWN : count(lag)) },
