@@ -127,7 +127,7 @@ const required = defineConfig({
 const PAGE = 'src/console/page'
 const PAGE_FILES = {
   'index.html': ['index.html'],
-  'console.css': ['console.css', 'records/records.css'],
+  'console.css': ['console.css', 'plot.css', 'records/records.css'],
   'icon.svg': ['icon.svg'],
 }
 const page = defineConfig({

@@ -96,7 +96,12 @@ test('a preview of a reset to a time changes nothing, and the reset does what it
 })
 
 test("one node shows another's load, disks and configs, without secrets", async () => {
-  const { nodes } = (await bob('cluster-load')).body as ClusterLoad
+  // On a busy machine, the first login to a node can outlast a view's timeout.
+  const nodes = await retry(async () => {
+    const { nodes } = (await bob('cluster-load')).body as ClusterLoad
+    expect(nodes.map(({ problem }) => problem)).toEqual([null, null, null])
+    return nodes
+  })
   expect(nodes.map(({ node, load }) => load!.writtenRecords >= 10 * node)).toEqual([true, true, true])
   expect(new Set(nodes.map(({ load }) => load!.startedAtMs)).size).toBe(3)
   const { disks } = (await bob('broker?node=3')).body

@@ -17,7 +17,8 @@ import { isUntouched, type Secured, type UserTab } from './secured.ts'
 import { checkSubPath } from './sub-path.ts'
 import { MARKUP } from './world.ts'
 
-export const CLUSTER_SETTINGS = { 'broker.rack': MARKUP, 'millrace.shards': 1, 'broker.session.timeout.ms': 9000 }
+const SUPER_USERS = `User:admin;User:${MARKUP}`
+export const CLUSTER_SETTINGS = { 'super.users': SUPER_USERS, 'millrace.shards': 1, 'broker.session.timeout.ms': 9000 }
 /** The first hundred records of each partition are a second apart from here. */
 const FIRST_MS = Math.floor(Date.now() / 60_000) * 60_000 - 3_600_000
 const SCREENSHOT_MS = 60_000
@@ -45,7 +46,7 @@ export async function checkCluster(secured: Secured, images = false): Promise<vo
       .waitFor()
     check(true, 'overview: node 1 plots the records that node 3 gets')
     await shownAfter
-    await admin.page.setViewportSize({ width: 1100, height: 1000 })
+    await admin.page.setViewportSize({ width: 1100, height: 960 })
     if (images) await admin.page.screenshot({ path: join(ROOT, 'docs/images/console-overview.png') })
   } finally {
     ending.abort()
@@ -118,7 +119,7 @@ async function checkViews(secured: Secured, { page, show }: UserTab): Promise<vo
     acls: ['security?tab=acls', `User:${MARKUP}`],
     quotas: ['security?tab=quotas', `client-id=${MARKUP}`],
     groups: ['topic?name=orders&tab=groups', MARKUP],
-    configs: ['broker?node=2&tab=configs', MARKUP],
+    configs: ['broker?node=2&tab=configs', SUPER_USERS],
     broker: ['broker?node=2', secured.cluster.dataOf(2)],
   } as const
   for (const [name, [path, text]] of Object.entries(views)) {

@@ -85,5 +85,5 @@ export function listing<Row>(options: ListingOptions<Row>): Listing {
     typing = setTimeout(begin, TYPING_MS)
   })
   load()
-  return { search: field, element: shown, begin, reload: load }
+  return { search: field, element: shown, begin, reload: () => void load() }
 }

@@ -99,7 +99,10 @@ function drawNodes(section: HTMLElement, { quorum, brokers, nodes }: Status): vo
       [
         { title: 'Node', cell: ({ node }) => (brokerOf(node) ? linkToBroker(node) : `Controller ${node}`) },
         { title: 'Roles', cell: rolesOf },
-        { title: 'State', cell: ({ state }) => element('span', { class: state === 'serves' ? null : 'ill' }, state) },
+        {
+          title: 'State',
+          cell: ({ state }) => element('span', { class: state === 'serves' ? 'word' : 'word ill' }, state),
+        },
         { title: 'Address', isMinor: true, cell: ({ node }) => brokerOf(node)?.address ?? NONE },
         { title: 'Rack', isMinor: true, cell: ({ node }) => brokerOf(node)?.rack ?? NONE },
         { title: 'Metadata lag', isNumber: true, isMinor: true, cell: ({ behind }) => count(behind, UNKNOWN) },
