@@ -27,7 +27,7 @@ const TERMS: readonly (readonly [page: string, heading: string, ...terms: string
   ['operating', 'Monitoring and alerts', 'Grafana dashboard'],
   ['operating', 'Hanging transactions', 'transaction marker'],
   ['operating', 'Disk failures and corruption', 'corruption'],
-  ['testing', 'Run a broker inside your tests', 'Testcontainers', 'macOS'],
+  ['testing', 'Run a broker or a cluster inside your tests', 'Testcontainers', 'macOS'],
   ['troubleshooting', 'Troubleshooting by symptom', 'troubleshooting'],
   ['troubleshooting', 'Collect a support bundle', 'support bundle'],
 ]
