@@ -26,7 +26,15 @@ const TOKEN = 'a-token-for-this-run'
 const TOPICS = '2,001'
 /** A page load may stall a thread of the broker for this long. */
 const STALL_MS_MAX = 50
-const FIRST_PAGE = ['', 'console.js', 'console.css', 'api/access', 'api/status', 'api/load', 'api/topics?limit=100']
+const FIRST_PAGE = [
+  '',
+  'console.js',
+  'console.css',
+  'api/access',
+  'api/status',
+  'api/cluster-load',
+  'api/topics?limit=100',
+]
 /** The plots in the screenshots cover this much time. */
 const SCREENSHOT_SECONDS = 60
 
@@ -206,7 +214,7 @@ async function checkHiddenTab({ page, show, check }: Tab) {
   await sleep(7000)
   const whileHidden = requests
   await hide(false)
-  await page.waitForResponse(/api\/load/)
+  await page.waitForResponse(/api\/cluster-load/)
   check(whileHidden === 0, `a hidden tab sends ${whileHidden} requests in 7 s, and polls again when it is shown`)
 }
 
