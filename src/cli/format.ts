@@ -12,6 +12,7 @@ interface FormatOptions {
   readonly config?: string
   readonly override: readonly string[]
   readonly standalone?: boolean
+  readonly standaloneIfNew?: boolean
   /** It is false with `--no-initial-controllers`. */
   readonly initialControllers?: string | false
   readonly releaseVersion?: string
@@ -31,6 +32,12 @@ export function addFormatCommand(parent: Command, terminal: Terminal): void {
     )
     .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect, [])
     .option('-s, --standalone', 'start a dynamic quorum with this node as its only voter')
+    .addOption(
+      new Option(
+        '--standalone-if-new',
+        'as --standalone if every other bootstrap server runs and has never had a leader; if one has, join its quorum',
+      ).conflicts(['standalone', 'initialControllers']),
+    )
     .addOption(
       new Option(
         '-I, --initial-controllers <id@host:port:directory,...>',

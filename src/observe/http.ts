@@ -1,4 +1,4 @@
-// The operator's HTTP port: `/metrics` for Prometheus, `/healthz` for liveness probes, and `/console/` for browsers.
+// The operator's HTTP port: `/metrics` for Prometheus, `/livez`, `/healthz` and `/readyz` for probes, and `/console/` for browsers.
 //
 // Thread: control. It never looks at records: requests for the console go to the console's thread.
 import {
@@ -51,6 +51,8 @@ export interface HttpOptions {
   metrics(): Promise<string>
   /** Resolves to one line for each problem, or to none if the node is healthy. */
   health(): Promise<readonly string[]>
+  /** Resolves to one line for each reason why a rolling restart must not go on to the next node. */
+  readiness(): Promise<readonly string[]>
   /** Null if this node has no console. */
   readonly consolePages: Console | null
   onError(error: Error): void
@@ -129,21 +131,24 @@ async function serve(options: HttpOptions, request: IncomingMessage, response: S
   }
   if (method !== 'GET' && method !== 'HEAD') return send(response, 405, 'text/plain', 'GET only\n')
   const mayRead = options.metricsToken === null || hasToken(headers, options.metricsToken)
+  // Problems name directories and partitions, as metrics do.
+  const shown = (problems: readonly string[], summary: string) =>
+    mayRead || problems.length === 0 ? problems : [summary]
   switch (path) {
     case '/metrics':
       if (mayRead) return send(response, 200, PROMETHEUS_CONTENT_TYPE, await options.metrics())
       options.onRefused(request.socket.remoteAddress, 'the token for /metrics is missing or wrong')
       response.setHeader('www-authenticate', 'Bearer')
       return send(response, 401, 'text/plain', 'send millrace.http.metrics.token as a bearer token\n')
-    case '/healthz': {
-      const problems = await options.health()
-      // Problems name directories and partitions, as metrics do.
-      const words = problems.length === 0 ? ['ok'] : mayRead ? problems : ['unhealthy']
-      return send(response, problems.length === 0 ? 200 : 503, 'text/plain', `${words.join('\n')}\n`)
-    }
+    case '/livez':
+      return sendVerdict(response, [])
+    case '/healthz':
+      return sendVerdict(response, shown(await options.health(), 'unhealthy'))
+    case '/readyz':
+      return sendVerdict(response, shown(await options.readiness(), 'not ready'))
     default: {
-      const others = options.consolePages === null ? '/metrics and /healthz' : `/metrics, /healthz and ${CONSOLE}`
-      return send(response, 404, 'text/plain', `${others} are here\n`)
+      const others = options.consolePages === null ? ' and /readyz' : `, /readyz and ${CONSOLE}`
+      return send(response, 404, 'text/plain', `/metrics, /livez, /healthz${others} are here\n`)
     }
   }
 }
@@ -189,6 +194,11 @@ function consoleLocation({ 'x-forwarded-prefix': prefix = '' }: IncomingHttpHead
 function redirect(response: ServerResponse, location: string): void {
   response.writeHead(302, { location, 'cache-control': 'no-store' })
   response.end()
+}
+
+function sendVerdict(response: ServerResponse, problems: readonly string[]): void {
+  if (problems.length === 0) send(response, 200, 'text/plain', 'ok\n')
+  else send(response, 503, 'text/plain', `${problems.join('\n')}\n`)
 }
 
 function send(response: ServerResponse, status: number, type: string, body: string): void {

@@ -75,12 +75,13 @@ test('a renewed certificate is served, and its expiry is shown', async () => {
   expect(await retry(() => metric(expiry))).toBe(Date.parse(new X509Certificate(renewed.cert).validTo) / 1000)
 })
 
-test('/healthz gives its reasons only with the token, and closing the port ends a handshake that hangs', async () => {
+test('the probes give their reasons only with the token, and closing the port ends a handshake that hangs', async () => {
   const refusals: string[] = []
   const port = await HttpPort.open({
     ...{ host: '127.0.0.1', port: 0, tls: authority.issue('web'), metricsToken: METRICS_TOKEN, consolePages: null },
     metrics: async () => '',
     health: async () => ['orders-0 has failed'],
+    readiness: async () => ['this broker is not in the ISR of orders-0'],
     onError: expect.unreachable as () => void,
     onRefused: (_, reason) => refusals.push(reason),
   })
@@ -88,6 +89,9 @@ test('/healthz gives its reasons only with the token, and closing the port ends 
   const health = (token: string) => send(port.port, '/healthz', { ca: authority.issuer.cert, headers: bearer(token) })
   expect(await health('')).toMatchObject({ status: 503, text: 'unhealthy\n' })
   expect(await health(METRICS_TOKEN)).toMatchObject({ status: 503, text: 'orders-0 has failed\n' })
+  const probe = (path: string) => send(port.port, path, { ca: authority.issuer.cert })
+  expect(await probe('/readyz')).toMatchObject({ status: 503, text: 'not ready\n' })
+  expect(await probe('/livez')).toMatchObject({ status: 200, text: 'ok\n' })
   await expect(send(port.port, '/healthz')).rejects.toThrow()
   expect(refusals).toEqual(['this port speaks HTTPS, not HTTP'])
   port.close()

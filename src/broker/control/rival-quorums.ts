@@ -19,7 +19,9 @@ import { isSameReplica, type ReplicaKey } from '../../raft/machine/replicas.ts'
 const TIMEOUT_MS = 1000
 const INTERVAL_MS = 1000
 const CONTROLLERS = { includeClusterAuthorizedOperations: false, endpointType: 2, includeFencedBrokers: false }
-const QUORUM = { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }] }
+export const DESCRIBE_METADATA_QUORUM = {
+  topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }],
+}
 
 export interface RivalQuorumsOptions {
   readonly clock: Clock
@@ -95,7 +97,7 @@ export class RivalQuorums {
     const client = await connect(address, 'millrace', TIMEOUT_MS)
     try {
       if ((await client.request(describeCluster, CONTROLLERS)).clusterId !== clusterId) return null
-      const quorum = (await client.request(describeQuorum, QUORUM)).topics[0]?.partitions[0]
+      const quorum = (await client.request(describeQuorum, DESCRIBE_METADATA_QUORUM)).topics[0]?.partitions[0]
       if (quorum?.errorCode !== ErrorCode.None || quorum.currentVoters.length === 0) return null
       const voters = quorum.currentVoters.map((each) => ({ id: each.replicaId, directoryId: each.replicaDirectoryId }))
       return voters.some((voter) => isSameReplica(voter, self)) ? null : { address, leaderId: quorum.leaderId, voters }

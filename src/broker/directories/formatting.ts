@@ -9,6 +9,7 @@ import {
   TRANSACTION_VERSION,
 } from '../../controller/features.ts'
 import { knownReleases, levelOfRelease } from '../../controller/releases.ts'
+import type { Env } from '../../lib/env.ts'
 import { realEnv } from '../../lib/real-env.ts'
 import { isReserved } from '../../model/directory-ids.ts'
 import { ELR_FEATURE } from '../../model/ids.ts'
@@ -16,12 +17,16 @@ import { isUuid, randomUuid } from '../../model/uuid.ts'
 import { loadNative } from '../../native/load.ts'
 import type { Endpoint, Voter } from '../../raft/machine/replicas.ts'
 import { type FormattedDirectory, type Formatting, formatDirectories } from '../../raft/store/format-directories.ts'
+import { readLogDirectory } from '../../raft/store/log-directory.ts'
+import { locateMetadata } from '../../raft/store/metadata-location.ts'
 import { parseScramCredential } from '../../sasl/scram-credentials.ts'
 import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
+import { isClusterNew } from '../new-cluster.ts'
 
 export interface FormattingOptions {
   readonly clusterId: string
   readonly standalone?: boolean
+  readonly standaloneIfNew?: boolean
   readonly initialControllers?: string | false
   readonly releaseVersion?: string
   readonly feature?: readonly string[]
@@ -41,8 +46,18 @@ export async function formatNode(
 ): Promise<readonly FormattedDirectory[]> {
   const { settings } = loadSettings(sources)
   const env = realEnv()
-  const formatting = formattingOf(options, settings, (count) => env.random.bytes(count))
-  return formatDirectories(env, loadNative().crc32c, formatting)
+  const { standaloneIfNew = false, standalone = standaloneIfNew } = options
+  // The options are validated before any other node is asked.
+  const formatting = formattingOf({ ...options, standalone }, settings, (count) => env.random.bytes(count))
+  const joins = standaloneIfNew && !(await isFirstNode(env, settings))
+  return formatDirectories(env, loadNative().crc32c, joins ? { ...formatting, voters: null } : formatting)
+}
+
+/** A node that has its metadata asks nobody, so that it can restart while the others are down. */
+async function isFirstNode({ disk, clock }: Env, settings: Settings): Promise<boolean> {
+  const path = await locateMetadata(disk, settings['log.dirs'], settings['metadata.log.dir'])
+  if ((await disk.exists(path)) && (await readLogDirectory(disk, path)) !== null) return false
+  return isClusterNew(settings, controllerEndpoint(settings), clock)
 }
 
 function formattingOf(options: FormattingOptions, settings: Settings, random: RandomBytes): Formatting {

@@ -1,4 +1,4 @@
-// Opens the HTTP port with /metrics, /healthz and, on a broker, the console.
+// Opens the HTTP port with /metrics, the probes and, on a broker, the console.
 //
 // Thread: control.
 import { LIMITS } from '../../config/limits.ts'
@@ -23,6 +23,7 @@ import { BrokerMetrics } from './broker-metrics.ts'
 import { consoleNode, consoleRoutes, type Served } from './console-node.ts'
 import { ConsoleThread } from './console-thread.ts'
 import { quorumMetrics } from './quorum-metrics.ts'
+import { unreadiness } from './readiness.ts'
 import { securityMetrics } from './security-metrics.ts'
 
 const SHARD_STATE_TIMEOUT_MS = 2000
@@ -87,6 +88,7 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
       metricsToken: settings['millrace.http.metrics.token'],
       metrics: () => metrics.text(),
       health: () => metrics.problems(),
+      readiness: async () => [...(await metrics.problems()), ...clusterProblems(settings, plane)],
       consolePages: consoleThread,
       onError: (error) => log.error({ err: error }, 'an HTTP request failed'),
       onRefused: (address, reason) =>
@@ -101,4 +103,17 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
   } catch (error) {
     throw cannotListen(listener, error)
   }
+}
+
+function clusterProblems(settings: Settings, { image, isCurrent, quorum }: ControlPlane): string[] {
+  if (settings.cluster === null) return []
+  const roles = settings['process.roles']
+  return unreadiness({
+    nodeId: settings['node.id'],
+    isBroker: roles.includes('broker'),
+    mustVote: roles.includes('controller') && settings['controller.quorum.auto.join.enable'],
+    image,
+    isCurrent,
+    quorum: quorum.describe(),
+  })
 }

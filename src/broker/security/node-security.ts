@@ -55,9 +55,9 @@ export class NodeSecurity {
     this.options = options
     const { settings, env, log, clientLog } = options
     this.certificates = new Certificates(settings, env.clock, log)
-    this.#toControllers = this.#controllerSecurity()
+    this.#toControllers = controllerSecurity(settings, this.certificates)
     this.certificates.onRenewed(() => {
-      this.#toControllers = this.#controllerSecurity()
+      this.#toControllers = controllerSecurity(settings, this.certificates)
     })
     for (const [listener, { sasl }] of Object.entries(settings.security.listeners)) {
       const jwt = sasl?.mechanisms.find(({ name }) => name === 'OAUTHBEARER')?.jwt
@@ -110,10 +110,11 @@ export class NodeSecurity {
     clearInterval(this.#sweeping)
     this.certificates.close()
   }
+}
 
-  #controllerSecurity(): ClientSecurity {
-    const { tls, login } = this.options.settings.security.toControllers
-    const options = this.certificates.current.toControllers
-    return { tls: options && { ...options, checksHostName: tls!.checksHostName }, login }
-  }
+/** Returns the identity with which the node connects to controllers. */
+export function controllerSecurity(settings: Settings, certificates: Certificates): ClientSecurity {
+  const { tls, login } = settings.security.toControllers
+  const options = certificates.current.toControllers
+  return { tls: options && { ...options, checksHostName: tls!.checksHostName }, login }
 }
