@@ -29,6 +29,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['scripts/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
   ['scripts/verify/hosts/cluster.ts', ({ page }) => page === 'docs/cluster.md'],
   ['scripts/verify/hosts/listeners.ts', ({ page }) => page === 'docs/listeners.md'],
+  ['scripts/verify/kubernetes/plays.ts', ({ page }) => page === 'docs/kubernetes.md'],
   ['scripts/verify/hosts/migration.ts', ({ page }) => page === 'docs/migration.md'],
   ['scripts/verify/secure-hosts.ts', ({ page }) => page === 'docs/security.md'],
   ['scripts/verify/secure-rolling.ts', ({ page }) => page === 'docs/securing.md'],

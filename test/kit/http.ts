@@ -1,6 +1,6 @@
-// Sends an HTTP or HTTPS request to loopback. Unlike `fetch`, it lets a test set the Host header and trust an authority.
+// Sends an HTTP or HTTPS request, by default to loopback. Unlike `fetch`, it lets a test set the Host header and trust an authority.
 import { type IncomingHttpHeaders, request as plainRequest } from 'node:http'
-import { request as tlsRequest } from 'node:https'
+import { type RequestOptions as NodeOptions, request as tlsRequest } from 'node:https'
 
 export interface HttpResponse {
   readonly status: number
@@ -8,7 +8,7 @@ export interface HttpResponse {
   readonly text: string
 }
 
-export interface RequestOptions {
+export interface RequestOptions extends Pick<NodeOptions, 'host' | 'servername' | 'rejectUnauthorized' | 'signal'> {
   readonly headers?: Readonly<Record<string, string>>
   /** With a body the request is a POST. */
   readonly body?: string
@@ -23,7 +23,7 @@ export function bearer(token: string): Record<string, string> {
 export function send(
   port: number,
   path: string,
-  { headers = {}, body, ca }: RequestOptions = {},
+  { headers = {}, body, ca, ...rest }: RequestOptions = {},
 ): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const options = {
@@ -33,6 +33,7 @@ export function send(
       method: body === undefined ? 'GET' : 'POST',
       headers,
       agent: false,
+      ...rest,
     }
     const request = ca === undefined ? plainRequest(options) : tlsRequest({ ...options, ca })
     request.on('error', reject).end(body)

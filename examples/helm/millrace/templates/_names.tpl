@@ -1,0 +1,24 @@
+{{- define "millrace.name" -}}
+{{ contains "millrace" .Release.Name | ternary .Release.Name (printf "%s-millrace" .Release.Name) }}
+{{- end }}
+
+{{/* The name of a pod is its own, a dot, and this domain. */}}
+{{- define "millrace.domain" -}}
+{{ include "millrace.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* These 22 characters are 16 bytes in base64. */}}
+{{- define "millrace.clusterId" -}}
+{{ .Values.clusterId | default (printf "%s/%s" .Release.Namespace .Release.Name | sha256sum | trunc 21 | printf "%sA") }}
+{{- end }}
+
+{{- define "millrace.selector" -}}
+app.kubernetes.io/name: millrace
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "millrace.labels" -}}
+{{ include "millrace.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}

@@ -1,0 +1,10 @@
+{{- include "millrace.check" . -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "millrace.name" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "millrace.labels" . | nindent 4 }}
+data:
+  server.properties: |
+    {{- include "millrace.properties" . | trim | nindent 4 }}

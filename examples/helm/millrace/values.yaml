@@ -1,0 +1,83 @@
+# docs/kubernetes.md explains these values.
+
+image:
+  # Required: where you have pushed the image of examples/container/Dockerfile.
+  repository: ''
+  # The default is the chart's appVersion.
+  tag: ''
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Every pod is a broker, and the first `controllers` pods are controllers too. Choose `controllers` once: 1, 3 or 5.
+replicas: 3
+controllers: 3
+
+# The default is derived from the namespace and the name of the release. It cannot change.
+clusterId: ''
+clusterDomain: cluster.local
+
+# Broker settings, such as `num.partitions: 6`.
+settings: {}
+# Further variables of the container, such as KAFKA_MILLRACE_HTTP_TOKEN from a secret.
+env: []
+
+storage:
+  size: 20Gi
+  # The default is the default storage class.
+  className: ''
+
+# The broker sizes itself to the limits.
+resources:
+  requests: { cpu: '1', memory: 2Gi }
+  limits: { memory: 2Gi }
+
+racks:
+  # Spreads the pods over zones, and sets broker.rack to the zone. It needs Kubernetes 1.35.
+  fromZones: false
+
+tls:
+  # A secret with tls.key, tls.crt and ca.crt. With it, all ports use TLS.
+  secret: ''
+  # An entry of that secret with both the key and the certificate, such as tls-combined.pem. Renewing it needs no restart.
+  combinedKey: ''
+
+users:
+  # A secret with a password for each of `names`. With it, clients must log in and ACLs apply.
+  # It needs tls.secret and metrics.tokenSecret.
+  secret: ''
+  names: []
+  superUsers: []
+  # The subject of the certificate in tls.secret, by which the nodes know each other.
+  nodeSubject: CN=millrace-node
+
+external:
+  # NodePort or LoadBalancer creates a service for each pod, and one to bootstrap from.
+  type: ''
+  # The name that a pod advertises. {id} is its node id. With NodePort, the default is the address of the pod's Kubernetes node.
+  host: ''
+  # With NodePort, this is the bootstrap port, and pod N has the port nodePort + 1 + N.
+  nodePort: 30092
+  # The annotations of these services. {id} is the node id, or "bootstrap".
+  annotations: {}
+  # With LoadBalancer, the address ranges that may connect.
+  sourceRanges: []
+  # Allows access from outside without users.secret, so that whoever connects may do everything.
+  allowAnonymous: false
+
+metrics:
+  # A secret whose entry `token` protects /metrics.
+  tokenSecret: ''
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    labels: {}
+
+# An update waits this long after a pod is ready. Until then, DNS caches may have its old address.
+minReadySeconds: 30
+terminationGracePeriodSeconds: 60
+podAnnotations: {}
+priorityClassName: ''
+nodeSelector: {}
+tolerations: []
+# `required` never puts two pods on one Kubernetes node. `preferred` does if it must.
+antiAffinity: required
