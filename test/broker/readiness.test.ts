@@ -3,13 +3,15 @@ import { type ReadinessFacts, unreadiness } from '../../src/broker/http/readines
 import type { BrokerImage } from '../../src/metadata/brokers.ts'
 import type { PartitionImage } from '../../src/metadata/topics.ts'
 
+const NO_OTHERS = { addingReplicas: [], eligibleLeaderReplicas: [], lastKnownElr: [] }
+
 /** Node 1 is ready, except for what is given. */
 function reasons(
   partitions: readonly Partial<PartitionImage>[],
   facts: Partial<ReadinessFacts> = {},
   broker: Partial<BrokerImage> | null = {},
 ): string[] {
-  const filled = partitions.map((each) => ({ leader: 2, replicas: [1, 2, 3], addingReplicas: [], ...each }))
+  const filled = partitions.map((each) => ({ leader: 2, replicas: [1, 2, 3], ...NO_OTHERS, ...each }))
   const image = {
     brokers: { get: () => (broker === null ? undefined : { fenced: false, inControlledShutdown: false, ...broker }) },
     topics: { all: () => [{ name: 'orders', partitions: filled }] },
@@ -24,9 +26,11 @@ test('a broker waits for its own replicas, and not for those of others', () => {
   expect(reasons(Array(7).fill({ isr: [2] }))[0]).toMatch(/orders-4 and 2 more$/)
 })
 
-test('a replica that is being added or has no leader is not waited for, but one that is being removed is', () => {
+test('a replica that is being added or can get no leader is not waited for, but one that is being removed is', () => {
   expect(reasons([{ isr: [2, 3], addingReplicas: [1] }])).toEqual([])
-  expect(reasons([{ isr: [], leader: -1 }])).toEqual([])
+  expect(reasons([{ isr: [], leader: -1, lastKnownElr: [1] }])).toEqual([])
+  expect(reasons([{ isr: [], leader: -1, lastKnownElr: [2] }])).toHaveLength(1)
+  expect(reasons([{ isr: [], leader: -1, eligibleLeaderReplicas: [2] }])).toHaveLength(1)
   expect(reasons([{ isr: [2, 3], removingReplicas: [1] }])).toHaveLength(1)
 })
 

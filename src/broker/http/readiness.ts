@@ -35,14 +35,15 @@ export function unreadiness({ nodeId, isBroker, mustVote, image, isCurrent, quor
 
 /**
  * Two kinds of replicas do not count, because they may stay outside the ISR for ever. One that a reassignment is adding is a spare copy.
- * One without a leader has nothing to fetch from, and its partition loses nothing by a further restart.
+ * One whose partition has no leader, and no other replica that could become it, waits for the operator and not for a node.
  */
 function partitionsOutOfSync({ topics }: ReadinessFacts['image'], nodeId: number): string[] {
   const names: string[] = []
   for (const { name, partitions } of topics.all()) {
-    partitions.forEach(({ leader, replicas, isr, addingReplicas }, index) => {
-      if (leader < 0 || isr.includes(nodeId) || addingReplicas.includes(nodeId)) return
-      if (replicas.includes(nodeId)) names.push(`${name}-${index}`)
+    partitions.forEach(({ leader, replicas, isr, addingReplicas, eligibleLeaderReplicas, lastKnownElr }, index) => {
+      if (!replicas.includes(nodeId) || isr.includes(nodeId) || addingReplicas.includes(nodeId)) return
+      const candidates = [...isr, ...eligibleLeaderReplicas, ...lastKnownElr]
+      if (leader >= 0 || candidates.some((id) => id !== nodeId)) names.push(`${name}-${index}`)
     })
   }
   return names
