@@ -8,7 +8,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['native', 'ring', 'wire', 'compression', 'memory', 'observe'],
   ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
-  ['metadata', 'raft', 'controller', 'coordinator', 'security', 'quota', 'telemetry'],
+  ['metadata', 'raft', 'controller', 'coordinator', 'share', 'security', 'quota', 'telemetry'],
   ['storage'],
   ['api'],
   ['upkeep'],
@@ -31,9 +31,9 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */
-const PURE_FOLDERS = new Set(['metadata', 'raft', 'controller', 'coordinator', 'replication'])
+const PURE_FOLDERS = new Set(['metadata', 'raft', 'controller', 'coordinator', 'replication', 'share'])
 const PURE_MAY_IMPORT =
-  /^src\/(model|config|metadata|raft|controller|coordinator|replication|wire)\/|^src\/lib\/(?!real-)/
+  /^src\/(model|config|metadata|raft|controller|coordinator|replication|share|wire)\/|^src\/lib\/(?!real-)/
 
 export function folderOf(path: string): string {
   const parts = path.split('/')

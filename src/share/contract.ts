@@ -1,0 +1,65 @@
+// What a share partition (share-partition.ts) takes and gives. Times are those of the shard's monotonic clock.
+
+/** These are the numbers in `__share_group_state`. Acquired is never stored. */
+export const DeliveryState = { Available: 0, Acknowledged: 2, Archived: 4 } as const
+
+export const AcknowledgeType = { Gap: 0, Accept: 1, Release: 2, Reject: 3, Renew: 4 } as const
+
+/** A start offset of a write that leaves the stored one as it is. */
+export const UNCHANGED = -1
+
+export interface OffsetRange {
+  readonly firstOffset: number
+  readonly lastOffset: number
+}
+
+export interface AcquiredRecords extends OffsetRange {
+  readonly deliveryCount: number
+}
+
+export interface StateBatch extends AcquiredRecords {
+  readonly deliveryState: number
+}
+
+export interface AcknowledgementBatch extends OffsetRange {
+  /** It has one type for the whole range, or one for each offset. */
+  readonly acknowledgeTypes: readonly number[]
+}
+
+/** An offset at or after the start that no batch covers has not been delivered. */
+export interface StoredState {
+  readonly startOffset: number
+  readonly stateBatches: readonly StateBatch[]
+}
+
+export interface StateWrite extends StoredState {
+  /** The number of settled offsets after the start. */
+  readonly deliveryCompleteCount: number
+}
+
+/** The group's configs, with the broker's settings as their defaults. */
+export interface ShareSettings {
+  readonly lockMs: number
+  readonly deliveryCountLimit: number
+  readonly recordLocksMax: number
+  /** The wait before the second delivery, which doubles for each further one. With 0 there is none. */
+  readonly retryBackoffMs: number
+  readonly retryBackoffMsMax: number
+  readonly isOrderedByKey: boolean
+  /** With 0 no record is delayed. */
+  readonly delayMsMax: number
+  readonly hasDeadLetters: boolean
+}
+
+/** The driver reads these from a batch's records, only for a group with key order or delays. */
+export interface RecordFacts {
+  /** Returns a hash of the record's key, or NaN for a null key and for an offset without a record. */
+  keyOf(offset: number): number
+  /** Returns the time before which the record is not delivered, or 0. */
+  dueMsOf(offset: number): number
+}
+
+export interface DeadLetter extends AcquiredRecords {
+  /** It is false if the record has reached the delivery count limit. */
+  readonly isRejected: boolean
+}

@@ -1,0 +1,14 @@
+// Collects offsets one by one into ranges.
+import type { AcquiredRecords } from './contract.ts'
+
+export interface Range<Kind> extends AcquiredRecords {
+  lastOffset: number
+  readonly kind: Kind
+}
+
+/** An offset extends the last range if it follows it, with the same count and kind. */
+export function addToRanges<Kind>(ranges: Range<Kind>[], offset: number, deliveryCount: number, kind: Kind): void {
+  const last = ranges[ranges.length - 1]
+  if (last?.lastOffset === offset - 1 && last.deliveryCount === deliveryCount && last.kind === kind) last.lastOffset = offset
+  else ranges.push({ firstOffset: offset, lastOffset: offset, deliveryCount, kind })
+}

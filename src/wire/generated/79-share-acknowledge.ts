@@ -1,0 +1,374 @@
+// Generated from schema/79-share-acknowledge.schema by scripts/generate-codecs.mjs: change that.
+// ShareAcknowledge (KIP-932): acknowledges records in a share session.
+
+import { ZERO_UUID } from '../../model/uuid.ts'
+import { TWO_32 } from '../../lib/int64.ts'
+import type { Reader } from '../reader.ts'
+import { type Row, RowStore, Rows } from '../rows.ts'
+import type { Writer } from '../writer.ts'
+
+export const shareAcknowledgeApi = {
+  key: 79,
+  name: 'ShareAcknowledge',
+  minVersion: 1,
+  maxVersion: 2,
+  flexibleFrom: 0,
+} as const
+
+export class ShareAcknowledgeRequest implements Row {
+  groupId: string | null = null
+  memberId: string | null = ''
+  shareSessionEpoch = 0
+  isRenewAck = false
+  readonly topics: Rows<AcknowledgeTopic>
+  private readonly stores = new ShareAcknowledgeRequestStores()
+
+  constructor() {
+    this.topics = new Rows(this.stores.acknowledgeTopic)
+  }
+
+  reset(): void {
+    this.stores.clear()
+    this.groupId = null
+    this.memberId = ''
+    this.shareSessionEpoch = 0
+    this.isRenewAck = false
+    this.topics.clear()
+  }
+}
+
+class ShareAcknowledgeRequestStores {
+  readonly acknowledgeTopic = new RowStore(() => new AcknowledgeTopic(this))
+  readonly acknowledgePartition = new RowStore(() => new AcknowledgePartition(this))
+  readonly acknowledgementBatch = new RowStore(() => new AcknowledgementBatch())
+
+  clear(): void {
+    this.acknowledgeTopic.clear()
+    this.acknowledgePartition.clear()
+    this.acknowledgementBatch.clear()
+  }
+}
+
+export function readShareAcknowledgeRequest(
+  reader: Reader,
+  version: number,
+  into: ShareAcknowledgeRequest,
+): ShareAcknowledgeRequest {
+  into.reset()
+  into.groupId = reader.readNullableString(true)
+  into.memberId = reader.readNullableString(true)
+  into.shareSessionEpoch = reader.readInt32()
+  if (version >= 2) into.isRenewAck = reader.readBool()
+  for (let count = reader.readArrayCount(true, 18, 88); count > 0; count--) {
+    readAcknowledgeTopic(reader, version, into.topics.add())
+  }
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeShareAcknowledgeRequest(writer: Writer, version: number, value: ShareAcknowledgeRequest): void {
+  writer.writeNullableString(value.groupId, true)
+  writer.writeNullableString(value.memberId, true)
+  writer.writeInt32(value.shareSessionEpoch)
+  if (version >= 2) writer.writeBool(value.isRenewAck)
+  writer.writeArrayCount(value.topics.count, true)
+  for (let i = 0; i < value.topics.count; i++) {
+    writeAcknowledgeTopic(writer, version, value.topics.at(i))
+  }
+  writer.writeUnsignedVarint(0)
+}
+
+export class AcknowledgeTopic implements Row {
+  topicId = ZERO_UUID
+  readonly partitions: Rows<AcknowledgePartition>
+
+  constructor(stores: ShareAcknowledgeRequestStores) {
+    this.partitions = new Rows(stores.acknowledgePartition)
+  }
+
+  reset(): void {
+    this.topicId = ZERO_UUID
+    this.partitions.clear()
+  }
+}
+
+function readAcknowledgeTopic(reader: Reader, version: number, into: AcknowledgeTopic): void {
+  into.topicId = reader.readUuid()
+  for (let count = reader.readArrayCount(true, 6, 88); count > 0; count--) {
+    readAcknowledgePartition(reader, version, into.partitions.add())
+  }
+  reader.skipTaggedFields()
+}
+
+function writeAcknowledgeTopic(writer: Writer, version: number, value: AcknowledgeTopic): void {
+  writer.writeUuid(value.topicId)
+  writer.writeArrayCount(value.partitions.count, true)
+  for (let i = 0; i < value.partitions.count; i++) {
+    writeAcknowledgePartition(writer, version, value.partitions.at(i))
+  }
+  writer.writeUnsignedVarint(0)
+}
+
+export class AcknowledgePartition implements Row {
+  partitionIndex = 0
+  readonly acknowledgementBatches: Rows<AcknowledgementBatch>
+
+  constructor(stores: ShareAcknowledgeRequestStores) {
+    this.acknowledgementBatches = new Rows(stores.acknowledgementBatch)
+  }
+
+  reset(): void {
+    this.partitionIndex = 0
+    this.acknowledgementBatches.clear()
+  }
+}
+
+function readAcknowledgePartition(reader: Reader, version: number, into: AcknowledgePartition): void {
+  into.partitionIndex = reader.readInt32()
+  for (let count = reader.readArrayCount(true, 18, 128); count > 0; count--) {
+    readAcknowledgementBatch(reader, version, into.acknowledgementBatches.add())
+  }
+  reader.skipTaggedFields()
+}
+
+function writeAcknowledgePartition(writer: Writer, version: number, value: AcknowledgePartition): void {
+  writer.writeInt32(value.partitionIndex)
+  writer.writeArrayCount(value.acknowledgementBatches.count, true)
+  for (let i = 0; i < value.acknowledgementBatches.count; i++) {
+    writeAcknowledgementBatch(writer, version, value.acknowledgementBatches.at(i))
+  }
+  writer.writeUnsignedVarint(0)
+}
+
+export class AcknowledgementBatch implements Row {
+  firstOffset = 0
+  lastOffset = 0
+  acknowledgeTypes: number[] = []
+
+  reset(): void {
+    this.firstOffset = 0
+    this.lastOffset = 0
+    if (this.acknowledgeTypes.length > 0) this.acknowledgeTypes = []
+  }
+}
+
+function readAcknowledgementBatch(reader: Reader, _version: number, into: AcknowledgementBatch): void {
+  const { view } = reader
+  const at = reader.take(16)
+  into.firstOffset = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+  into.lastOffset = view.getInt32(at + 8) * TWO_32 + view.getUint32(at + 12)
+  into.acknowledgeTypes = reader.readInt8s(reader.readArrayCount(true, 1, 16))
+  reader.skipTaggedFields()
+}
+
+function writeAcknowledgementBatch(writer: Writer, _version: number, value: AcknowledgementBatch): void {
+  const at = writer.reserve(16)
+  writer.view.setInt32(at, Math.min(Math.floor(value.firstOffset / TWO_32), 0x7fffffff))
+  writer.view.setUint32(at + 4, value.firstOffset)
+  writer.view.setInt32(at + 8, Math.min(Math.floor(value.lastOffset / TWO_32), 0x7fffffff))
+  writer.view.setUint32(at + 12, value.lastOffset)
+  writer.writeArrayCount(value.acknowledgeTypes.length, true)
+  writer.writeInt8s(value.acknowledgeTypes)
+  writer.writeUnsignedVarint(0)
+}
+
+export class ShareAcknowledgeResponse implements Row {
+  throttleTimeMs = 0
+  errorCode = 0
+  errorMessage: string | null = null
+  acquisitionLockTimeoutMs = 0
+  readonly responses: Rows<ShareAcknowledgeTopicResponse>
+  readonly nodeEndpoints: Rows<NodeEndpoint>
+  private readonly stores = new ShareAcknowledgeResponseStores()
+
+  constructor() {
+    this.responses = new Rows(this.stores.shareAcknowledgeTopicResponse)
+    this.nodeEndpoints = new Rows(this.stores.nodeEndpoint)
+  }
+
+  reset(): void {
+    this.stores.clear()
+    this.throttleTimeMs = 0
+    this.errorCode = 0
+    this.errorMessage = null
+    this.acquisitionLockTimeoutMs = 0
+    this.responses.clear()
+    this.nodeEndpoints.clear()
+  }
+}
+
+class ShareAcknowledgeResponseStores {
+  readonly shareAcknowledgeTopicResponse = new RowStore(() => new ShareAcknowledgeTopicResponse(this))
+  readonly partitionData = new RowStore(() => new PartitionData())
+  readonly nodeEndpoint = new RowStore(() => new NodeEndpoint())
+
+  clear(): void {
+    this.shareAcknowledgeTopicResponse.clear()
+    this.partitionData.clear()
+    this.nodeEndpoint.clear()
+  }
+}
+
+export function readShareAcknowledgeResponse(
+  reader: Reader,
+  version: number,
+  into: ShareAcknowledgeResponse,
+): ShareAcknowledgeResponse {
+  into.reset()
+  const { view } = reader
+  const at = reader.take(6)
+  into.throttleTimeMs = view.getInt32(at)
+  into.errorCode = view.getInt16(at + 4)
+  into.errorMessage = reader.readNullableString(true)
+  if (version >= 2) into.acquisitionLockTimeoutMs = reader.readInt32()
+  for (let count = reader.readArrayCount(true, 18, 88); count > 0; count--) {
+    readShareAcknowledgeTopicResponse(reader, version, into.responses.add())
+  }
+  for (let count = reader.readArrayCount(true, 11, 72); count > 0; count--) {
+    readNodeEndpoint(reader, version, into.nodeEndpoints.add())
+  }
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeShareAcknowledgeResponse(writer: Writer, version: number, value: ShareAcknowledgeResponse): void {
+  const at = writer.reserve(6)
+  writer.view.setInt32(at, value.throttleTimeMs)
+  writer.view.setInt16(at + 4, value.errorCode)
+  writer.writeNullableString(value.errorMessage, true)
+  if (value.errorCode !== 0) writer.noteError(value.errorCode)
+  if (version >= 2) writer.writeInt32(value.acquisitionLockTimeoutMs)
+  writer.writeArrayCount(value.responses.count, true)
+  for (let i = 0; i < value.responses.count; i++) {
+    writeShareAcknowledgeTopicResponse(writer, version, value.responses.at(i))
+  }
+  writer.writeArrayCount(value.nodeEndpoints.count, true)
+  for (let i = 0; i < value.nodeEndpoints.count; i++) {
+    writeNodeEndpoint(writer, version, value.nodeEndpoints.at(i))
+  }
+  writer.writeUnsignedVarint(0)
+}
+
+export class ShareAcknowledgeTopicResponse implements Row {
+  topicId = ZERO_UUID
+  readonly partitions: Rows<PartitionData>
+
+  constructor(stores: ShareAcknowledgeResponseStores) {
+    this.partitions = new Rows(stores.partitionData)
+  }
+
+  reset(): void {
+    this.topicId = ZERO_UUID
+    this.partitions.clear()
+  }
+}
+
+function readShareAcknowledgeTopicResponse(reader: Reader, version: number, into: ShareAcknowledgeTopicResponse): void {
+  into.topicId = reader.readUuid()
+  for (let count = reader.readArrayCount(true, 17, 112); count > 0; count--) {
+    readPartitionData(reader, version, into.partitions.add())
+  }
+  reader.skipTaggedFields()
+}
+
+function writeShareAcknowledgeTopicResponse(
+  writer: Writer,
+  version: number,
+  value: ShareAcknowledgeTopicResponse,
+): void {
+  writer.writeUuid(value.topicId)
+  writer.writeArrayCount(value.partitions.count, true)
+  for (let i = 0; i < value.partitions.count; i++) {
+    writePartitionData(writer, version, value.partitions.at(i))
+  }
+  writer.writeUnsignedVarint(0)
+}
+
+export class PartitionData implements Row {
+  partitionIndex = 0
+  errorCode = 0
+  errorMessage: string | null = null
+  readonly currentLeader = new LeaderIdAndEpoch()
+
+  reset(): void {
+    this.partitionIndex = 0
+    this.errorCode = 0
+    this.errorMessage = null
+    this.currentLeader.reset()
+  }
+}
+
+function readPartitionData(reader: Reader, version: number, into: PartitionData): void {
+  const { view } = reader
+  const at = reader.take(6)
+  into.partitionIndex = view.getInt32(at)
+  into.errorCode = view.getInt16(at + 4)
+  into.errorMessage = reader.readNullableString(true)
+  readLeaderIdAndEpoch(reader, version, into.currentLeader)
+  reader.skipTaggedFields()
+}
+
+function writePartitionData(writer: Writer, version: number, value: PartitionData): void {
+  const at = writer.reserve(6)
+  writer.view.setInt32(at, value.partitionIndex)
+  writer.view.setInt16(at + 4, value.errorCode)
+  writer.writeNullableString(value.errorMessage, true)
+  writeLeaderIdAndEpoch(writer, version, value.currentLeader)
+  if (value.errorCode !== 0) writer.noteError(value.errorCode)
+  writer.writeUnsignedVarint(0)
+}
+
+export class LeaderIdAndEpoch implements Row {
+  leaderId = 0
+  leaderEpoch = 0
+
+  reset(): void {
+    this.leaderId = 0
+    this.leaderEpoch = 0
+  }
+}
+
+function readLeaderIdAndEpoch(reader: Reader, _version: number, into: LeaderIdAndEpoch): void {
+  const { view } = reader
+  const at = reader.take(8)
+  into.leaderId = view.getInt32(at)
+  into.leaderEpoch = view.getInt32(at + 4)
+  reader.skipTaggedFields()
+}
+
+function writeLeaderIdAndEpoch(writer: Writer, _version: number, value: LeaderIdAndEpoch): void {
+  const at = writer.reserve(8)
+  writer.view.setInt32(at, value.leaderId)
+  writer.view.setInt32(at + 4, value.leaderEpoch)
+  writer.writeUnsignedVarint(0)
+}
+
+export class NodeEndpoint implements Row {
+  nodeId = 0
+  host = ''
+  port = 0
+  rack: string | null = null
+
+  reset(): void {
+    this.nodeId = 0
+    this.host = ''
+    this.port = 0
+    this.rack = null
+  }
+}
+
+function readNodeEndpoint(reader: Reader, _version: number, into: NodeEndpoint): void {
+  into.nodeId = reader.readInt32()
+  into.host = reader.readString(true)
+  into.port = reader.readInt32()
+  into.rack = reader.readNullableString(true)
+  reader.skipTaggedFields()
+}
+
+function writeNodeEndpoint(writer: Writer, _version: number, value: NodeEndpoint): void {
+  writer.writeInt32(value.nodeId)
+  writer.writeString(value.host, true)
+  writer.writeInt32(value.port)
+  writer.writeNullableString(value.rack, true)
+  writer.writeUnsignedVarint(0)
+}

@@ -1,0 +1,217 @@
+// Generated from schema/84-read-share-group-state.schema by scripts/generate-codecs.mjs: change that.
+// ReadShareGroupState (KIP-932): a partition's leader loads a share partition, and fences earlier leaders.
+
+import { ZERO_UUID } from '../../model/uuid.ts'
+import { getInt64, setInt64 } from '../../lib/int64.ts'
+import { codecOf } from '../codec.ts'
+import { type Reader, readItems } from '../reader.ts'
+import type { Writer } from '../writer.ts'
+
+export const readShareGroupStateApi = {
+  key: 84, name: 'ReadShareGroupState', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  write: writeReadShareGroupStateRequest, read: readReadShareGroupStateResponse,
+} as const
+export const readShareGroupStateCodec = /* @__PURE__ */ codecOf(
+  readShareGroupStateApi,
+  readReadShareGroupStateRequest,
+  writeReadShareGroupStateResponse,
+)
+
+export interface ReadShareGroupStateRequest {
+  groupId: string
+  topics: ReadStateData[]
+}
+
+export function readReadShareGroupStateRequest(reader: Reader, version: number): ReadShareGroupStateRequest {
+  const into: ReadShareGroupStateRequest = {
+    groupId: '',
+    topics: [],
+  }
+  into.groupId = reader.readString(true)
+  into.topics = readItems(reader, version, reader.readArrayCount(true, 18, 88), readReadStateData)
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeReadShareGroupStateRequest(
+  writer: Writer,
+  version: number,
+  value: ReadShareGroupStateRequest,
+): void {
+  writer.writeString(value.groupId, true)
+  writer.writeArrayCount(value.topics.length, true)
+  for (const item of value.topics) writeReadStateData(writer, version, item)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface ReadStateData {
+  topicId: string
+  partitions: PartitionData[]
+}
+
+function readReadStateData(reader: Reader, version: number): ReadStateData {
+  const into: ReadStateData = {
+    topicId: ZERO_UUID,
+    partitions: [],
+  }
+  into.topicId = reader.readUuid()
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 9, 56), readPartitionData)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeReadStateData(writer: Writer, version: number, value: ReadStateData): void {
+  writer.writeUuid(value.topicId)
+  writer.writeArrayCount(value.partitions.length, true)
+  for (const item of value.partitions) writePartitionData(writer, version, item)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface PartitionData {
+  partition: number
+  leaderEpoch: number
+}
+
+function readPartitionData(reader: Reader, _version: number): PartitionData {
+  const into: PartitionData = {
+    partition: 0,
+    leaderEpoch: 0,
+  }
+  const { view } = reader
+  const at = reader.take(8)
+  into.partition = view.getInt32(at)
+  into.leaderEpoch = view.getInt32(at + 4)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writePartitionData(writer: Writer, _version: number, value: PartitionData): void {
+  const at = writer.reserve(8)
+  writer.view.setInt32(at, value.partition)
+  writer.view.setInt32(at + 4, value.leaderEpoch)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface ReadShareGroupStateResponse {
+  results: ReadStateResult[]
+}
+
+export function readReadShareGroupStateResponse(reader: Reader, version: number): ReadShareGroupStateResponse {
+  const into: ReadShareGroupStateResponse = {
+    results: [],
+  }
+  into.results = readItems(reader, version, reader.readArrayCount(true, 18, 88), readReadStateResult)
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeReadShareGroupStateResponse(
+  writer: Writer,
+  version: number,
+  value: ReadShareGroupStateResponse,
+): void {
+  writer.writeArrayCount(value.results.length, true)
+  for (const item of value.results) writeReadStateResult(writer, version, item)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface ReadStateResult {
+  topicId: string
+  partitions: PartitionResult[]
+}
+
+function readReadStateResult(reader: Reader, version: number): ReadStateResult {
+  const into: ReadStateResult = {
+    topicId: ZERO_UUID,
+    partitions: [],
+  }
+  into.topicId = reader.readUuid()
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 21, 136), readPartitionResult)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeReadStateResult(writer: Writer, version: number, value: ReadStateResult): void {
+  writer.writeUuid(value.topicId)
+  writer.writeArrayCount(value.partitions.length, true)
+  for (const item of value.partitions) writePartitionResult(writer, version, item)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface PartitionResult {
+  partition: number
+  errorCode: number
+  errorMessage: string | null
+  stateEpoch: number
+  startOffset: number
+  stateBatches: StateBatch[]
+}
+
+function readPartitionResult(reader: Reader, version: number): PartitionResult {
+  const into: PartitionResult = {
+    partition: 0,
+    errorCode: 0,
+    errorMessage: null,
+    stateEpoch: 0,
+    startOffset: 0,
+    stateBatches: [],
+  }
+  const { view } = reader
+  const at = reader.take(6)
+  into.partition = view.getInt32(at)
+  into.errorCode = view.getInt16(at + 4)
+  into.errorMessage = reader.readNullableString(true)
+  const at2 = reader.take(12)
+  into.stateEpoch = view.getInt32(at2)
+  into.startOffset = getInt64(view, at2 + 4)
+  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 104), readStateBatch)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writePartitionResult(writer: Writer, version: number, value: PartitionResult): void {
+  const at = writer.reserve(6)
+  writer.view.setInt32(at, value.partition)
+  writer.view.setInt16(at + 4, value.errorCode)
+  writer.writeNullableString(value.errorMessage, true)
+  const at2 = writer.reserve(12)
+  writer.view.setInt32(at2, value.stateEpoch)
+  setInt64(writer.view, at2 + 4, value.startOffset)
+  writer.writeArrayCount(value.stateBatches.length, true)
+  for (const item of value.stateBatches) writeStateBatch(writer, version, item)
+  if (value.errorCode !== 0) writer.noteError(value.errorCode)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface StateBatch {
+  firstOffset: number
+  lastOffset: number
+  deliveryState: number
+  deliveryCount: number
+}
+
+function readStateBatch(reader: Reader, _version: number): StateBatch {
+  const into: StateBatch = {
+    firstOffset: 0,
+    lastOffset: 0,
+    deliveryState: 0,
+    deliveryCount: 0,
+  }
+  const { view } = reader
+  const at = reader.take(19)
+  into.firstOffset = getInt64(view, at)
+  into.lastOffset = getInt64(view, at + 8)
+  into.deliveryState = view.getInt8(at + 16)
+  into.deliveryCount = view.getInt16(at + 17)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeStateBatch(writer: Writer, _version: number, value: StateBatch): void {
+  const at = writer.reserve(19)
+  setInt64(writer.view, at, value.firstOffset)
+  setInt64(writer.view, at + 8, value.lastOffset)
+  writer.view.setInt8(at + 16, value.deliveryState)
+  writer.view.setInt16(at + 17, value.deliveryCount)
+  writer.writeUnsignedVarint(0)
+}
