@@ -20,7 +20,7 @@ const OWN = [
 ]
 /** A dead or paused node is noticed within about two seconds, and a leader stays where the test has put it. */
 const QUICK = {
-  'controller.quorum.election.timeout.ms': 300,
+  'controller.quorum.election.timeout.ms': 100,
   'controller.quorum.fetch.timeout.ms': 1000,
   'broker.heartbeat.interval.ms': 200,
   'broker.session.timeout.ms': 2000,

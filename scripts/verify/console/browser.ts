@@ -1,6 +1,9 @@
 // Chromium, driven by playwright-core. That package is installed into the cache, so the types of what is used are declared here.
+import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import { shellWord } from '../../../src/lib/shell-word.ts'
+import { cached } from '../../../test/kit/cache.ts'
 import { npmPackages } from '../../clients/lib/node-programs.ts'
 import { requirePrograms } from '../lib/verify.ts'
 
@@ -35,8 +38,6 @@ export interface Page extends Finder {
   evaluate(expression: string): Promise<unknown>
   waitForResponse(url: RegExp): Promise<unknown>
   waitForEvent(event: 'download'): Promise<{ path(): Promise<string> }>
-  setViewportSize(size: { width: number; height: number }): Promise<void>
-  emulateMedia(options: { colorScheme: string }): Promise<void>
   screenshot(options: { path: string }): Promise<unknown>
   close(): Promise<void>
   on(event: 'console', listener: (message: { type(): string; text(): string }) => void): void
@@ -64,5 +65,11 @@ export function startBrowser(): Promise<Browser> {
   const packages = npmPackages(`playwright-core-${VERSION}`, { 'playwright-core': VERSION })
   const { chromium } = createRequire(join(packages, 'package.json'))('playwright-core')
   // Chromium's sandbox does not work as root in a container, and it shows only pages that this script serves.
-  return chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu'] })
+  // An operator's browser does not run on the brokers' cores, so here it gets only what they leave.
+  const nice = join(
+    cached('nice-chromium', () => undefined),
+    'chromium',
+  )
+  writeFileSync(nice, `#!/bin/sh\nexec nice -n 19 ${shellWord(executablePath)} "$@"\n`, { mode: 0o755 })
+  return chromium.launch({ executablePath: nice, args: ['--no-sandbox', '--disable-gpu'] })
 }

@@ -1,6 +1,7 @@
 // Starts fifty clusters one after another, each with a write and a kill. Prints the times of their starts, and what the process holds
 // after the tenth and after the last. Run it with --expose-gc.
 import { readdirSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Cluster } from 'millrace'
 import { Client, produceRecords } from 'millrace/client'
 
@@ -19,6 +20,8 @@ for (let i = 1; i <= count; i++) {
   await cluster.kill(leader)
   await cluster.close()
   if (i !== count && i !== count / 5) continue
+  // Sockets close a moment after their `close`.
+  await sleep(200)
   globalThis.gc()
   const { rss, heapUsed } = process.memoryUsage()
   held.push({

@@ -13,7 +13,7 @@ import type { Uncommitted } from './responses.ts'
 import { fetchBatches, type Source, type StoredBatch } from './stored-batches.ts'
 
 /** A shard's producers wait while it reads and encrypts a response, so responses are small. */
-const FETCHED_BYTES_MAX = 256 << 10
+const FETCHED_BYTES_MAX = 128 << 10
 const FETCHED_BYTES_MIN = 32 << 10
 /** A batch that decompresses to more is skipped. */
 const BATCH_BYTES_MAX = 32 << 20
