@@ -18,6 +18,7 @@ public class GoldenMessages {
     "common.message.%sJsonConverter",
     "common.metadata.%sJsonConverter",
     "coordinator.group.generated.%sJsonConverter",
+    "coordinator.share.generated.%sJsonConverter",
     "coordinator.transaction.generated.%sJsonConverter",
   };
 

@@ -85,6 +85,7 @@ export interface ShardContext extends RequestContext {
   sendAsCaller<Request, Response>(codec: Codec<Request, Response>, request: Request): Promise<Response | null>
   readonly groups: CoordinatorCalls
   readonly transactions: CoordinatorCalls
+  readonly shareCoordinators: CoordinatorCalls
   /** Resolves to an unused producer id, or to -1 if none is available now. Never rejects. */
   takeProducerId(): Promise<number>
 }

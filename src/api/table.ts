@@ -72,6 +72,7 @@ import {
 import { quorumApis } from './quorum.ts'
 import { addRaftVoter, removeRaftVoter } from './raft-voters.ts'
 import { saslAuthenticate, saslHandshake } from './sasl.ts'
+import { shareGroupStateApis } from './share-group-state.ts'
 
 /** Both kinds of listener serve these. */
 const ofSecurity: readonly ColdApi[] = [
@@ -137,6 +138,7 @@ const coldOfBroker: readonly ColdApi[] = [
   describeTransactions,
   listTransactions,
   writeTxnMarkers,
+  ...shareGroupStateApis,
   listConfigResources,
   describeTopicPartitions,
   addRaftVoter,

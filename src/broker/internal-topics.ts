@@ -1,9 +1,9 @@
-// The partition counts, replication factors and configs of the internal topics `__consumer_offsets` and `__transaction_state`.
-// Pure.
+// The partition counts, replication factors and configs of the internal topics `__consumer_offsets`, `__transaction_state` and
+// `__share_group_state`. Pure.
 import type { InternalTopic, InternalTopics } from '../api/define-api.ts'
 import type { ReplicaCount } from '../config/resolve.ts'
 import type { Settings } from '../config/settings.ts'
-import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 
 type ReplicasOf = (key: ReplicaCount) => number
 
@@ -16,6 +16,7 @@ export function internalTopics(settings: Settings, brokerCount: () => number): I
   return {
     get(name) {
       if (name === OFFSETS_TOPIC) return offsetsTopic(settings, replicasOf)
+      if (name === SHARE_STATE_TOPIC) return shareStateTopic(settings, replicasOf)
       return name === TRANSACTIONS_TOPIC ? transactionsTopic(settings, replicasOf) : undefined
     },
   }
@@ -46,6 +47,23 @@ function transactionsTopic(settings: Settings, replicasOf: ReplicasOf): Internal
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'min.insync.replicas', value: `${replicasOf('transaction.state.log.min.isr')}` },
       { name: 'segment.bytes', value: `${settings['transaction.state.log.segment.bytes']}` },
+      ...millraceConfigs(settings),
+    ],
+  }
+}
+
+/** The configs are Apache Kafka's, and `retention.bytes`: only the share coordinator may delete records, whatever the broker's default. */
+function shareStateTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic {
+  return {
+    partitionCount: settings['share.coordinator.state.topic.num.partitions'],
+    replicationFactor: replicasOf('share.coordinator.state.topic.replication.factor'),
+    configs: [
+      { name: 'cleanup.policy', value: 'delete' },
+      { name: 'compression.type', value: 'producer' },
+      { name: 'segment.bytes', value: `${settings['share.coordinator.state.topic.segment.bytes']}` },
+      { name: 'min.insync.replicas', value: `${replicasOf('share.coordinator.state.topic.min.isr')}` },
+      { name: 'retention.ms', value: '-1' },
+      { name: 'retention.bytes', value: '-1' },
       ...millraceConfigs(settings),
     ],
   }

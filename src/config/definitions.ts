@@ -336,6 +336,30 @@ const KAFKA_DEFINITIONS = {
   'transaction.state.log.segment.bytes': {
     documentation: 'The segment size of `__transaction_state`.',
   },
+  'share.coordinator.state.topic.num.partitions': {
+    documentation: 'The number of partitions of `__share_group_state`. Do not change it once the topic exists.',
+  },
+  'share.coordinator.state.topic.replication.factor': {
+    documentation:
+      'The replication factor of `__share_group_state`. The topic is not created until the cluster has this many brokers. If not set, a single node uses 1.',
+  },
+  'share.coordinator.state.topic.min.isr': {
+    documentation: 'The `min.insync.replicas` of `__share_group_state`. If not set, a single node uses 1.',
+  },
+  'share.coordinator.state.topic.segment.bytes': { documentation: 'The segment size of `__share_group_state`.' },
+  'share.coordinator.state.topic.prune.interval.ms': {
+    documentation: 'How often a share coordinator deletes the records that snapshots have replaced.',
+  },
+  'share.coordinator.cold.partition.snapshot.interval.ms': {
+    documentation: 'How often a share coordinator stores all its share partitions anew, if any has changed.',
+  },
+  'share.coordinator.snapshot.update.records.per.snapshot': {
+    documentation: 'The number of updates of a share partition between two of its snapshots.',
+  },
+  'share.coordinator.load.buffer.size': {
+    documentation: 'The read size with which a share coordinator loads `__share_group_state`.',
+  },
+  'share.coordinator.write.timeout.ms': { documentation: 'How long a share coordinator waits for the ISR.' },
   'config.providers': {
     documentation:
       'The names of the providers that resolve variables in settings. `config.providers.<name>.class` is the `FileConfigProvider`, `DirectoryConfigProvider` or `EnvVarConfigProvider` of Kafka.',

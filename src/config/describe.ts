@@ -7,6 +7,7 @@ import type { SettingName } from './definitions.ts'
 import { DEFINITIONS } from './definitions.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { replicationRates } from './replication-rates.ts'
+import { REPLICA_COUNTS } from './resolve.ts'
 import type { Settings } from './settings.ts'
 import { topicConfigs } from './topic-configs.ts'
 import type { KeyFacts, ValueType } from './values.ts'
@@ -28,9 +29,7 @@ const RESOLVED: ReadonlySet<string> = new Set<SettingName>([
   'millrace.arena.bytes',
   'millrace.journal.bytes',
   'millrace.journal.bytes.max',
-  'offsets.topic.replication.factor',
-  'transaction.state.log.replication.factor',
-  'transaction.state.log.min.isr',
+  ...REPLICA_COUNTS,
 ])
 
 /** These settings of Kafka only give topics a default. */

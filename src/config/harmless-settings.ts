@@ -67,7 +67,7 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: 'The feature `group.version` decides whether the consumer protocol is served.',
   },
   {
-    names: ['group.share.*', 'share.*'],
+    names: ['group.share.*', 'share.fetch.*'],
     reason: 'They apply to group types that millrace does not support. The state of such groups is kept.',
   },
   {
@@ -86,6 +86,9 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'group.coordinator.background.threads',
       'group.coordinator.cached.buffer.max.bytes',
       'group.coordinator.threads',
+      'share.coordinator.append.linger.ms',
+      'share.coordinator.cached.buffer.max.bytes',
+      'share.coordinator.threads',
       'queued.max.*',
       'delete.records.purgatory.*',
       'fetch.purgatory.*',
@@ -134,7 +137,12 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'They schedule the snapshots and the retention of the metadata log. No part of it is deleted before a snapshot covers it.',
   },
   {
-    names: ['compression.lz4.level', 'offsets.topic.compression.codec', 'log.preallocate'],
+    names: [
+      'compression.lz4.level',
+      'offsets.topic.compression.codec',
+      'share.coordinator.state.topic.compression.codec',
+      'log.preallocate',
+    ],
     reason: 'They change the disk space that records take, and not the records.',
   },
   {

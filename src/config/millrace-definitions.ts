@@ -191,6 +191,13 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'The maximum memory per shard for transactional ids, about 250 MB per million. New ids are rejected at seven eighths of it.',
   },
+  'millrace.shard.share.state.bytes.max': {
+    type: 'LONG',
+    default: '268435456',
+    min: 1_048_576,
+    documentation:
+      'The maximum memory per shard for the states that share coordinators store. New share partitions are rejected at seven eighths of it.',
+  },
   'millrace.shard.index.bytes.max': {
     type: 'LONG',
     default: '134217728',

@@ -67,14 +67,7 @@ export function resolveSettings(
       ? resolveInterBrokerName(listeners, cluster === null, report)
       : values['security.inter.broker.protocol'],
     'controller.listener.names': listeners.controllerNames,
-    'offsets.topic.replication.factor': replicasOf('offsets.topic.replication.factor', values, cluster, report),
-    'transaction.state.log.replication.factor': replicasOf(
-      'transaction.state.log.replication.factor',
-      values,
-      cluster,
-      report,
-    ),
-    'transaction.state.log.min.isr': replicasOf('transaction.state.log.min.isr', values, cluster, report),
+    ...resolveReplicaCounts(values, cluster, report),
     'log.dirs': resolveDirectories(values, report),
     'metadata.log.dir': resolveMetadataDirectory(values, report),
     'log.roll.ms': resolveRollMs(values, report),
@@ -102,14 +95,20 @@ function resolveNodeId(values: Values, report: Report): number {
   return alias
 }
 
-export type ReplicaCount =
-  | 'offsets.topic.replication.factor'
-  | 'transaction.state.log.replication.factor'
-  | 'transaction.state.log.min.isr'
+export const REPLICA_COUNTS = [
+  'offsets.topic.replication.factor',
+  'transaction.state.log.replication.factor',
+  'transaction.state.log.min.isr',
+  'share.coordinator.state.topic.replication.factor',
+  'share.coordinator.state.topic.min.isr',
+] as const
 
-/** Kafka's default assumes a cluster, so a single node defaults to 1. */
-function replicasOf(key: ReplicaCount, values: Values, cluster: ClusterSettings | null, report: Report): number {
-  return cluster === null && !report.isGiven(key) ? 1 : values[key]
+export type ReplicaCount = (typeof REPLICA_COUNTS)[number]
+
+/** Kafka's defaults assume a cluster, so a single node defaults to 1. */
+function resolveReplicaCounts(values: Values, cluster: ClusterSettings | null, report: Report) {
+  const counts = REPLICA_COUNTS.map((key) => [key, cluster === null && !report.isGiven(key) ? 1 : values[key]])
+  return Object.fromEntries(counts) as Record<ReplicaCount, number>
 }
 
 /** Unless it is set, the journal grows to fit `message.max.bytes`, since settings written for Kafka name no journal. */

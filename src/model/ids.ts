@@ -23,6 +23,8 @@ export const METADATA_PARTITION = 0
 export const OFFSETS_TOPIC = '__consumer_offsets'
 /** Each partition of this topic is the log of one transaction coordinator. */
 export const TRANSACTIONS_TOPIC = '__transaction_state'
+/** Each partition of this topic is the log of one share coordinator. */
+export const SHARE_STATE_TOPIC = '__share_group_state'
 
 /** The feature that enables eligible leader replicas (KIP-966). */
 export const ELR_FEATURE = 'eligible.leader.replicas.version'

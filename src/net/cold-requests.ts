@@ -11,7 +11,7 @@ import type { Settings } from '../config/settings.ts'
 import { supportedFeatures } from '../controller/features.ts'
 import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
-import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 import type { Shard } from '../shard/shard.ts'
 import type { Peer } from '../telemetry/client-telemetry.ts'
 import { requestBody, responseOf } from '../wire/bodies.ts'
@@ -107,6 +107,7 @@ export class ShardRequests implements ColdRequests {
       takeProducerId: () => this.#shard.takeProducerId(),
       groups: this.#shard.coordinatorRequests.callsOf(OFFSETS_TOPIC, caller, apiVersion, call),
       transactions: this.#shard.coordinatorRequests.callsOf(TRANSACTIONS_TOPIC, caller, apiVersion, call),
+      shareCoordinators: this.#shard.coordinatorRequests.callsOf(SHARE_STATE_TOPIC, caller, apiVersion, call),
     }
   }
 }

@@ -60,6 +60,8 @@ export interface ShardOptions extends UpkeepSetup {
   alterIsr?: (changes: readonly IsrChange[]) => void
   /** Takes a producer id from the control thread's pool, or resolves to -1 if none is available now. Never rejects. */
   takeProducerId?: () => Promise<number>
+  /** Resolves once the topic is in the image, or could not be created. Never rejects. If omitted, none is created. */
+  createInternalTopic?: (name: string) => Promise<unknown>
   /** Schedules a tick of a thread, which may be this one. */
   wake: (thread: number) => void
   /** Called when the broker cannot go on. */

@@ -15,6 +15,7 @@ import { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { Pieces } from '../memory/pieces.ts'
 import { SliceTables } from '../memory/slices.ts'
 import { MetadataImage } from '../metadata/image.ts'
+import { SHARE_STATE_TOPIC } from '../model/ids.ts'
 import { randomUuid } from '../model/uuid.ts'
 import { Counters, TotalCounters } from '../observe/counters.ts'
 import { Histograms, TickClock } from '../observe/histograms.ts'
@@ -31,6 +32,7 @@ import { CoordinatorRequests } from './coordinators/coordinator-requests.ts'
 import { Coordinators } from './coordinators/coordinators.ts'
 import type { GroupCoordinator } from './coordinators/group-coordinator.ts'
 import { GroupCoordinators } from './coordinators/group-coordinators.ts'
+import { ShareCoordinators } from './coordinators/share-coordinators.ts'
 import { ShardChannels } from './cross-shard/shard-channels.ts'
 import { CommitWaits } from './fetch/commit-waits.ts'
 import { CrossShardFetches } from './fetch/cross-shard-fetches.ts'
@@ -40,6 +42,7 @@ import { Queries } from './fetch/queries.ts'
 import { RecordDeletions } from './fetch/record-deletions.ts'
 import { BrokerRequests } from './inter-broker/broker-requests.ts'
 import { LocalBroker } from './inter-broker/local-broker.ts'
+import { ShareStates } from './inter-broker/share-state.ts'
 import { LocalLogs } from './local-logs.ts'
 import { MetadataWaits } from './metadata-waits.ts'
 import { MovingPartition } from './moving-partition.ts'
@@ -61,6 +64,8 @@ import { Transactions } from './transactions/transactions.ts'
 
 /** How long a transaction marker waits for the ISR: the default of request.timeout.ms. The coordinator retries after that. */
 const MARKER_TIMEOUT_MS = 30_000
+/** A connection to another broker's share coordinators stays open this long for the next write. */
+const SHARE_IDLE_MS_MAX = 60_000
 
 export abstract class ShardParts {
   readonly options: ShardOptions
@@ -91,6 +96,7 @@ export abstract class ShardParts {
   /** Requests for the coordinators of groups and transactions. */
   readonly coordinatorRequests: CoordinatorRequests
   readonly transactions: Transactions
+  readonly shareStates: ShareStates
   protected readonly coordinators: Coordinators
   readonly metadataWaits: MetadataWaits
   readonly shownBrokers: ShownBrokers
@@ -147,11 +153,19 @@ export abstract class ShardParts {
       },
     }
 
-    const brokerRequests = new BrokerRequests({
+    const toBrokers = {
       ...common,
       local: () => localBroker,
       listenerName: settings['inter.broker.listener.name'],
       links,
+    }
+    const brokerRequests = new BrokerRequests(toBrokers)
+    const toShareCoordinators = new BrokerRequests({ ...toBrokers, idleMsMax: SHARE_IDLE_MS_MAX })
+    this.shareStates = new ShareStates({
+      ...common,
+      brokerRequests: toShareCoordinators,
+      coordinators: (topic, apiVersion) => this.coordinatorRequests.internalCalls(topic, apiVersion),
+      createInternalTopic: options.createInternalTopic ?? (async () => undefined),
     })
     this.logs = new LocalLogs({
       ...common,
@@ -247,7 +261,10 @@ export abstract class ShardParts {
     })
 
     const { crc32c } = native
-    const commitMs = settings['offsets.commit.timeout.ms']
+    const commitMsOf = ({ topic }: PartitionRoute) =>
+      settings[
+        topic.image.name === SHARE_STATE_TOPIC ? 'share.coordinator.write.timeout.ms' : 'offsets.commit.timeout.ms'
+      ]
     const trustedMs = () => upkeep.trustedMs()
     const builder = new RecordBatchBuilder(crc32c)
     const producer = new InternalProducer({ ...common, builder, produces: this.produces, brokerRequests })
@@ -269,14 +286,14 @@ export abstract class ShardParts {
     })
     this.coordinators = new Coordinators({
       ...common,
-      kinds: [groups, this.transactions.coordinators],
+      kinds: [groups, this.transactions.coordinators, new ShareCoordinators({ ...common, deletions: this.deletions })],
       crc32c,
       scan: new BatchScan(drainer, files, holds, fileChanges),
       pieces: new Pieces(arena),
       appendInternal: (caller, resultIndex, route, offset, length, transaction) =>
-        this.produces.appendInternal(caller, resultIndex, route, offset, length, commitMs, transaction),
+        this.produces.appendInternal(caller, resultIndex, route, offset, length, commitMsOf(route), transaction),
       awaitCommitted: (caller, resultIndex, route) =>
-        this.produces.awaitCommitted(caller, resultIndex, route, commitMs),
+        this.produces.awaitCommitted(caller, resultIndex, route, commitMsOf(route)),
     })
     this.coordinatorRequests = new CoordinatorRequests({
       ...common,
@@ -326,6 +343,8 @@ export abstract class ShardParts {
       ...(this.followers === null ? [] : [this.followers]),
       transactions,
       brokerRequests,
+      toShareCoordinators,
+      this.shareStates,
       lowWatermarkWaits,
       this.fetches,
       this.isrChanges,

@@ -405,6 +405,20 @@ describe('FindCoordinator', () => {
     expect(first).toMatchObject({ errorCode: None, nodeId: 1, host: 'host1', port: 9092 })
   })
 
+  test('a share partition is found by its key, from version 6 on', async () => {
+    const states = [topicRecord('__share_group_state', 10), partitionRecord(10, 0)]
+    const context = shardContext(imageOf(brokerRecord(1), ...states))
+    const id = '4t1XwX0ZTsO2Mh-96hV2oA'
+    const coordinatorKeys = [`a:b:${id}:3`, `a:${id}`, ` :${id}:3`, 'a:orders:3']
+    const errorsIn = async (version: number) =>
+      (await call(version, { key: '', keyType: 2, coordinatorKeys }, context)).coordinators.map(
+        (each) => each.errorCode,
+      )
+    const invalid = ErrorCode.InvalidRequest
+    expect(await errorsIn(6)).toEqual([None, invalid, invalid, invalid])
+    expect(await errorsIn(5)).toEqual([invalid, invalid, invalid, invalid])
+  })
+
   test('creates the internal topic, and returns a retriable error if that fails', async () => {
     const made: string[] = []
     const createInternalTopic = async (name: string) => {

@@ -231,6 +231,16 @@ const cases: Record<number, [request: object, checks: string[], response: object
     { results: [denied(CLUSTER)] },
   ],
   68: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  ...Object.fromEntries(
+    [83, 84, 85, 86, 87].map((key) => [
+      key,
+      [
+        { groupId: 'team', topics: [{ partitions: [{ partition: 3 }] }] },
+        ['ClusterAction Cluster kafka-cluster'],
+        { results: [{ partitions: [{ partition: 3, ...denied(CLUSTER) }] }] },
+      ],
+    ]),
+  ),
   88: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
   89: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
   69: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],

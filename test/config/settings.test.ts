@@ -62,8 +62,7 @@ test('the server.properties that Kafka 4 ships starts, with one line for the key
   expect(settings['log.dirs']).toEqual(['/tmp/kraft-combined-logs'])
   expect(warnings.map((line) => line.replace(`${file}:`, 'line '))).toEqual([
     'settings of Kafka that have no effect here: num.network.threads, num.io.threads, socket.send.buffer.bytes, ' +
-      'socket.receive.buffer.bytes, num.recovery.threads.per.data.dir, share.coordinator.state.topic.replication.factor, ' +
-      'share.coordinator.state.topic.min.isr',
+      'socket.receive.buffer.bytes, num.recovery.threads.per.data.dir',
     'PLAINTEXT://:9092 is open beyond this machine, without encryption or authentication',
     'CONTROLLER://:9093 is open beyond this machine, without encryption or authentication',
   ])

@@ -13,6 +13,8 @@ export const QUICK_SETTINGS: NodeSettings = {
   'broker.session.timeout.ms': 3000,
   'offsets.topic.num.partitions': 3,
   'offsets.topic.replication.factor': 1,
+  'share.coordinator.state.topic.replication.factor': 1,
+  'share.coordinator.state.topic.min.isr': 1,
 }
 
 /** Segments roll and journals wrap within seconds, so that a fault meets a checkpoint, a new segment or a request between shards. */

@@ -24,7 +24,7 @@ const LAYERS: readonly (readonly string[])[] = [
 const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   log: ['producers', 'segment', 'read'],
   raft: ['machine', 'messages', 'store'],
-  coordinator: ['groups', 'transactions'],
+  coordinator: ['groups', 'transactions', 'share'],
   storage: ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
   shard: ['cross-shard', 'inter-broker', 'produce', 'replica', 'fetch', 'coordinators', 'transactions', 'reports'],
   broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'http'],

@@ -26,6 +26,7 @@ import { LimitedLog } from '../../observe/limited-log.ts'
 import { createLog } from '../../observe/log.ts'
 import { unpackMetadata } from '../../raft/packed-metadata.ts'
 import { BackgroundPool } from '../../shard/background-pool.ts'
+import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { Shard } from '../../shard/shard.ts'
 import { consumerGroupHeartbeatApi } from '../../wire/generated/68-consumer-group-heartbeat.ts'
@@ -148,6 +149,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     trustedTimeMs: data.trustedTimeMs,
     onTimeTrusted: control.notify.onTimeTrusted,
     takeProducerId: control.call.takeProducerId,
+    createInternalTopic: (name) => control.call.createTopics([name], INTERNAL_CALLER),
     onDisk: control.notify.onDisk,
     alterIsr: control.notify.alterIsr,
     arenas,

@@ -168,6 +168,8 @@ function settingsOf(options: TryOptions, directory: string, secured: readonly No
     `offsets.topic.replication.factor=${replicas}`,
     `transaction.state.log.replication.factor=${replicas}`,
     `transaction.state.log.min.isr=${minInSync}`,
+    `share.coordinator.state.topic.replication.factor=${replicas}`,
+    `share.coordinator.state.topic.min.isr=${minInSync}`,
     'millrace.log.level=error',
     ...(secured === null ? [] : [...ownSettings(secured[id - 1]!), ...securitySettings(secured[id - 1]!)]).map((pair) =>
       pair.join('='),

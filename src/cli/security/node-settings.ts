@@ -87,6 +87,8 @@ export function serverProperties(node: NodePlan, nodes: readonly NodePlan[]): st
     ['offsets.topic.replication.factor', `${replicas}`],
     ['transaction.state.log.replication.factor', `${replicas}`],
     ['transaction.state.log.min.isr', `${minInSync}`],
+    ['share.coordinator.state.topic.replication.factor', `${replicas}`],
+    ['share.coordinator.state.topic.min.isr', `${minInSync}`],
     '',
     '# CLIENTS takes SCRAM logins. INTERNAL and CONTROLLER take certificates of the authority.',
     ...securitySettings(node),

@@ -21,7 +21,7 @@ const DECOMPRESSED_BYTES_MAX = 100 << 20
 
 /** Key and value are valid only during the call. */
 export interface RecordReader {
-  replay(key: Uint8Array, value: Uint8Array | null): void
+  replay(key: Uint8Array, value: Uint8Array | null, offset: number): void
   /** Replays a record that takes effect when the producer's transaction commits. */
   replayPending(key: Uint8Array, value: Uint8Array | null, producerId: number): void
   /** The producer's transaction ends, if it has one. */
@@ -76,7 +76,7 @@ export class LogRecords {
       const { valueOffset, valueLength } = cursor
       const value = valueLength < 0 ? null : bytes.subarray(valueOffset, valueOffset + valueLength)
       if (isTransactional) this.#reader.replayPending(key, value, batchProducerId(view, at))
-      else this.#reader.replay(key, value)
+      else this.#reader.replay(key, value, baseOffset + cursor.offsetDelta)
     }
   }
 }

@@ -1,10 +1,17 @@
-// Routes requests to the group or transaction coordinator on this shard or another, and routes the responses back.
+// Routes requests to a coordinator on this shard or another, and routes the responses back.
 //
 // Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the client's version. The
 // response lends its bytes too. These messages take no credits, because some wait for minutes. Each request gets exactly one response
 // message, even if it is cancelled.
 import type { ColdCall } from '../../api/cold-call.ts'
 import type { CoordinatorCalls, CoordinatorResult } from '../../api/coordinator-calls.ts'
+import {
+  deleteState,
+  initializeState,
+  readState,
+  readStateSummary,
+  writeState,
+} from '../../coordinator/share/state-apis.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { Pieces } from '../../memory/pieces.ts'
 import type { Caller } from '../../model/caller.ts'
@@ -69,6 +76,7 @@ const codecs: ReadonlyMap<number, AnyCodec> = new Map(
     endTxnCodec,
     describeTransactionsCodec,
     listTransactionsCodec,
+    ...[initializeState, readState, writeState, deleteState, readStateSummary].map(({ codec }) => codec),
   ].map((codec) => [codec.key, codec]),
 )
 

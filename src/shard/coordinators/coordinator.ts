@@ -1,4 +1,4 @@
-// Drives the machine of one partition of __consumer_offsets or __transaction_state: gives it events, and carries out its effects in order.
+// Drives the machine of one partition of an internal topic: gives it events, and carries out its effects in order.
 //
 // Owner: the shard that owns the partition.
 // States: loading → ready, or failed if the log cannot be read → closed, when another node leads the partition or it is deleted.
@@ -98,8 +98,8 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     return this.#error === ErrorCode.None
   }
 
-  replay(key: Uint8Array, value: Uint8Array | null): void {
-    this.#machine.replay(key, value)
+  replay(key: Uint8Array, value: Uint8Array | null, offset: number): void {
+    this.#machine.replay(key, value, offset)
   }
 
   /** Only groups have records that belong to transactions. */

@@ -1,5 +1,5 @@
-// Creates, loads and closes this shard's coordinators as the metadata changes. There is one for each partition of __consumer_offsets and
-// __transaction_state that this shard owns and this node leads.
+// Creates, loads and closes this shard's coordinators as the metadata changes. There is one for each partition of __consumer_offsets,
+// __transaction_state and __share_group_state that this shard owns and this node leads.
 //
 // Owner: the shard. A new coordinator first replays its partition in slices. Meanwhile requests get COORDINATOR_LOAD_IN_PROGRESS.
 

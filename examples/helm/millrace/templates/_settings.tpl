@@ -57,6 +57,8 @@ millrace.security.required: true
 {{- $_ := set $all "offsets.topic.replication.factor" $copies }}
 {{- $_ := set $all "transaction.state.log.replication.factor" $copies }}
 {{- $_ := set $all "transaction.state.log.min.isr" $inSync }}
+{{- $_ := set $all "share.coordinator.state.topic.replication.factor" $copies }}
+{{- $_ := set $all "share.coordinator.state.topic.min.isr" $inSync }}
 {{- /* A pod waits for the others instead of crashing, which would delay its next start. */}}
 {{- $_ := set $all "initial.broker.registration.timeout.ms" 3600000 }}
 {{- range list .Values.settings $own }}

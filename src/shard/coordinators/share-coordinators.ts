@@ -1,0 +1,79 @@
+// Creates the share coordinators of a shard, and drives their machines: to `Coordinator` they add the pruning of the log.
+//
+// Owner: the shard that owns the partition of __share_group_state.
+import type { Settings } from '../../config/settings.ts'
+import type { CoordinatorEvent } from '../../coordinator/contract.ts'
+import { CoordinatorMemory } from '../../coordinator/memory.ts'
+import type { ShareStateEffects } from '../../coordinator/share/contract.ts'
+import { ShareStateMachine } from '../../coordinator/share/share-state-machine.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { SHARE_STATE_TOPIC } from '../../model/ids.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
+import type { RecordDeletions } from '../fetch/record-deletions.ts'
+import { Coordinator, type CoordinatorHost } from './coordinator.ts'
+import type { CoordinatorKind } from './coordinators.ts'
+
+export interface ShareCoordinatorsOptions {
+  image: MetadataImage
+  settings: Settings
+  deletions: Pick<RecordDeletions, 'deleteBefore'>
+}
+
+export class ShareCoordinators implements CoordinatorKind {
+  readonly topic = SHARE_STATE_TOPIC
+  readonly served = 'share partitions'
+  readonly hasEpoch = false
+  readonly loadBytesMax: number
+  readonly #options: ShareCoordinatorsOptions
+  readonly #memory: CoordinatorMemory
+
+  constructor(options: ShareCoordinatorsOptions) {
+    this.#options = options
+    this.loadBytesMax = options.settings['share.coordinator.load.buffer.size']
+    this.#memory = new CoordinatorMemory(options.settings['millrace.shard.share.state.bytes.max'])
+  }
+
+  create(route: PartitionRoute, host: CoordinatorHost): ShareCoordinator {
+    const { image, settings, deletions } = this.#options
+    const machine = new ShareStateMachine({
+      settings: {
+        updatesPerSnapshot: settings['share.coordinator.snapshot.update.records.per.snapshot'],
+        snapshotIntervalMs: settings['share.coordinator.cold.partition.snapshot.interval.ms'],
+        pruneIntervalMs: settings['share.coordinator.state.topic.prune.interval.ms'],
+        get batchBytesMax() {
+          const config = route.log?.config
+          return config ? Math.min(config.maxMessageBytes, config.segmentBytes) : settings['message.max.bytes']
+        },
+      },
+      memory: this.#memory.part(),
+      partitionCountOf: (topicId) => image.topics.byId(topicId)?.partitions.length ?? 0,
+      logEndOffset: () => route.log?.endOffset ?? 0,
+    })
+    return new ShareCoordinator(route, host, machine, deletions)
+  }
+
+  onRemoved(): void {}
+}
+
+class ShareCoordinator extends Coordinator<CoordinatorEvent, ShareStateEffects> implements ShareStateEffects {
+  readonly #deletions: ShareCoordinatorsOptions['deletions']
+
+  constructor(
+    route: PartitionRoute,
+    host: CoordinatorHost,
+    machine: ShareStateMachine,
+    deletions: ShareCoordinatorsOptions['deletions'],
+  ) {
+    super(route, host, machine)
+    this.#deletions = deletions
+  }
+
+  protected override get effects(): ShareStateEffects {
+    return this
+  }
+
+  /** Nothing waits for the followers, which learn the log start offset from their fetches. The next round repeats a failed deletion. */
+  prune(offset: number): void {
+    if (offset > this.route.log!.logStartOffset) void this.#deletions.deleteBefore(this.route, offset, 0)
+  }
+}
