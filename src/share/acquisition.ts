@@ -30,7 +30,9 @@ export class Acquisition {
     this.#records = records
     this.#holder = holder
     this.#isExact = isExact
-    this.#leftCount = canWait(records) ? Math.min(recordsMax, settings.recordLocksMax - window.counts[State.Acquired]!) : recordsMax
+    this.#leftCount = canWait(records)
+      ? Math.min(recordsMax, settings.recordLocksMax - window.counts[State.Acquired]!)
+      : recordsMax
   }
 
   get acquired(): AcquiredRecords[] {
@@ -56,13 +58,14 @@ export class Acquisition {
     const before = this.count
     this.skipTo(firstOffset)
     // The facts are read once, so the whole batch enters with them.
-    if (facts !== null && hasRoom(records)) while (window.end <= lastOffset) records.enter(facts)
+    if (facts !== null && hasRoom(records))
+      while (window.end <= lastOffset && window.pageCount < PAGES_MAX) records.enter(facts)
     let isCut = this.#isExact
     let isThrottled = false
     for (let offset = Math.max(firstOffset, this.#from, window.start); offset <= lastOffset; offset++) {
       if (isCut && this.#leftCount <= 0) break
       if (offset === window.end) {
-        const fits = hasRoom(records) || (!isCut && this.count > before)
+        const fits = hasRoom(records) || (!isCut && this.count > before && window.pageCount < PAGES_MAX)
         if (!fits || isThrottled || this.needsFacts(batch)) break
         records.enter(null)
       }
@@ -70,7 +73,8 @@ export class Acquisition {
       const page = window.pageOf(offset)!
       const at = offset - page.firstOffset
       const deliveryCount = page.deliveryCounts[at]!
-      const share = deliveryCount < 2 ? Number.POSITIVE_INFINITY : shareAfter(deliveryCount, settings.deliveryCountLimit, batch)
+      const share =
+        deliveryCount < 2 ? Number.POSITIVE_INFINITY : shareAfter(deliveryCount, settings.deliveryCountLimit, batch)
       if (share !== Number.POSITIVE_INFINITY && (!isThrottled || share === 1)) {
         ;[isCut, isThrottled] = [true, true]
         this.#leftCount = this.count > 0 ? 0 : Math.min(this.#leftCount, share)
@@ -89,26 +93,38 @@ export class Acquisition {
     return this.count - before
   }
 
-  /** Archives what could be acquired before this offset: a hole that compaction has left, or an aborted batch. That needs no write. */
+  /** Archives from what `next` has asked for up to this offset: a hole that compaction has left, or an aborted batch. That needs no write. */
   skipTo(end: number): void {
     const records = this.#records
     const { window } = records
-    for (let offset = window.firstAvailable(this.#from); offset >= 0 && offset < end; offset = window.firstAvailable(offset)) {
+    for (
+      let offset = firstAcquirable(records, this.#from);
+      offset >= 0 && offset < end;
+      offset = window.firstAvailable(offset, null)
+    ) {
       const page = window.pageOf(offset)!
       records.settle(page, offset - page.firstOffset)
+      records.addSkipped(offset, offset)
       window.advanceStart()
     }
-    if (end > window.end) records.skipTo(end)
+    if (end > window.end) {
+      records.addSkipped(window.end, end - 1)
+      records.skipTo(end)
+    }
     this.#from = Math.max(this.#from, end)
   }
 }
 
 /** Returns the lowest offset from this one on that a fetch may acquire, or -1. The log may not have it yet. */
 export function nextWanted(records: Records, from: number): number {
-  const { window } = records
-  for (let offset = window.firstAvailable(from); offset >= 0; offset = window.firstAvailable(offset + 1))
-    if (isAcquirable(records, offset)) return offset
-  return hasRoom(records) && from <= window.end ? window.end : -1
+  const { window, settings } = records
+  if (canWait(records) && window.counts[State.Acquired]! >= settings.recordLocksMax) return -1
+  const offset = firstAcquirable(records, from)
+  return offset < 0 && hasRoom(records) && from <= window.end ? window.end : offset
+}
+
+function firstAcquirable(records: Records, from: number): number {
+  return records.window.firstAvailable(from, isFragmented(records) ? (offset) => isAcquirable(records, offset) : null)
 }
 
 /** With backoff, delays or key order, the window counts acquired records. Otherwise the waiting ones would stop the rest. */
@@ -118,7 +134,8 @@ function canWait({ settings }: Records): boolean {
 
 function hasRoom(records: Records): boolean {
   const { window, settings } = records
-  if (canWait(records)) return window.pageCount < PAGES_MAX && !isFragmented(records)
+  // After a load, the records between the stored ranges must enter however many those are.
+  if (canWait(records)) return window.pageCount < PAGES_MAX && (records.aheadCount > 0 || !isFragmented(records))
   return window.end - window.start < settings.recordLocksMax
 }
 

@@ -7,6 +7,8 @@ export const AcknowledgeType = { Gap: 0, Accept: 1, Release: 2, Reject: 3, Renew
 
 /** A start offset of a write that leaves the stored one as it is. */
 export const UNCHANGED = -1
+/** The count of a write that does not know which start offset is stored. */
+export const UNKNOWN = -1
 
 export interface OffsetRange {
   readonly firstOffset: number
@@ -58,6 +60,9 @@ export interface RecordFacts {
   /** Returns the time before which the record is not delivered, or 0. */
   dueMsOf(offset: number): number
 }
+
+/** A topic takes dead letters only with this config. */
+export const DEAD_LETTERS_ENABLE = 'errors.deadletterqueue.group.enable'
 
 export interface DeadLetter extends AcquiredRecords {
   /** It is false if the record has reached the delivery count limit. */

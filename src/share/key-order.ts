@@ -16,7 +16,10 @@ export class KeyOrder {
 
   /** Adds a record that has just entered. Returns whether an earlier one blocks it. */
   add(page: Page, at: number, key: number): boolean {
-    page.chains ??= { keys: new Float64Array(PAGE_OFFSETS).fill(Number.NaN), successors: new Float64Array(PAGE_OFFSETS) }
+    page.chains ??= {
+      keys: new Float64Array(PAGE_OFFSETS).fill(Number.NaN),
+      successors: new Float64Array(PAGE_OFFSETS),
+    }
     page.chains.keys[at] = key
     page.chains.successors[at] = NONE
     const last = this.#lastOf.get(key)

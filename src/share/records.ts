@@ -2,7 +2,15 @@
 //
 // After a load the window is empty, and the stored ranges lie ahead of its end. They apply as the records enter again, so a stored state of any
 // width costs only its ranges, and keys and delays are read anew.
-import { type DeadLetter, DeliveryState, type RecordFacts, type ShareSettings, type StateBatch, type StoredState } from './contract.ts'
+import {
+  type DeadLetter,
+  DeliveryState,
+  type OffsetRange,
+  type RecordFacts,
+  type ShareSettings,
+  type StateBatch,
+  type StoredState,
+} from './contract.ts'
 import { KeyOrder } from './key-order.ts'
 import { addToRanges, type Range } from './ranges.ts'
 import { type Page, State, Window } from './window.ts'
@@ -19,6 +27,8 @@ export class Records {
   readonly #ahead: StateBatch[]
   /** The kind of a range says whether it was rejected. */
   #dying: Range<boolean>[] = []
+  /** The offsets that were settled without a write, since the last one. */
+  readonly #skipped: { firstOffset: number; lastOffset: number }[] = []
 
   constructor({ startOffset, stateBatches }: StoredState, settings: ShareSettings) {
     this.window = new Window(startOffset)
@@ -34,6 +44,11 @@ export class Records {
     for (const { firstOffset, lastOffset, deliveryState } of this.#ahead)
       if (deliveryState !== DeliveryState.Available) count += lastOffset + 1 - Math.max(firstOffset, this.window.end)
     return count
+  }
+
+  /** Neither the window nor the stored state has an offset from this one on. */
+  get knownEnd(): number {
+    return Math.max(this.window.end, (this.#ahead[0]?.lastOffset ?? -1) + 1)
   }
 
   get aheadCount(): number {
@@ -66,6 +81,17 @@ export class Records {
       this.#ahead.pop()
     }
     if (end > this.window.end) this.window.skipTo(end)
+  }
+
+  /** Notes offsets that are gone from the log, or aborted. */
+  addSkipped(firstOffset: number, lastOffset: number): void {
+    const last = this.#skipped.at(-1)
+    if (last?.lastOffset === firstOffset - 1) last.lastOffset = lastOffset
+    else this.#skipped.push({ firstOffset, lastOffset })
+  }
+
+  takeSkipped(): OffsetRange[] {
+    return this.#skipped.splice(0)
   }
 
   /** A delivered record comes back. */
@@ -107,6 +133,8 @@ export class Records {
 
   #backoffEndMs(deliveryCount: number): number {
     const { retryBackoffMs, retryBackoffMsMax } = this.settings
-    return retryBackoffMs === 0 ? 0 : this.nowMs + Math.min(retryBackoffMsMax, retryBackoffMs * 2 ** (deliveryCount - 1))
+    return retryBackoffMs === 0
+      ? 0
+      : this.nowMs + Math.min(retryBackoffMsMax, retryBackoffMs * 2 ** (deliveryCount - 1))
   }
 }

@@ -1,11 +1,13 @@
 // One group's state on one partition (KIP-932): who holds which record, and which are settled. Pure.
 //
-// The driver calls `begin` before anything else that it does at one time. Afterwards it takes the write and the dead letters, sets its timer to
-// `deadlineMs`, and retries its waiting fetches if `nextOffset` is below the readable end of the log.
+// The driver calls `begin` before anything else that it does at one time. Afterwards it takes the write and the dead
+// letters, sets its timer to `deadlineMs`, and retries its waiting fetches if `nextOffset` is below the log's readable end.
 //
-// Invariants: a record has one holder at most. An acknowledgement is confirmed only once its write is committed, and until then nobody can
-//             acquire its records. One write is in flight, and later changes are merged behind it. The start passes no open record.
+// Invariants: a record has one holder at most. An acknowledgement is confirmed only once its write is committed, and until
+//             then nobody can acquire its records. A record that is in the log is settled only once that is committed.
+//             The start passes no open record.
 import { ErrorCode } from '../model/error-codes.ts'
+import { errorOfAcknowledgements } from './acknowledgements.ts'
 import { Acquisition, nextWanted } from './acquisition.ts'
 import {
   type AcknowledgementBatch,
@@ -16,43 +18,26 @@ import {
   type ShareSettings,
   type StateWrite,
   type StoredState,
-  UNCHANGED,
 } from './contract.ts'
-import { addToRanges, type Range } from './ranges.ts'
 import { Records } from './records.ts'
+import { type Outcome, STORED, StateWrites } from './state-writes.ts'
 import { PAGE_OFFSETS, type Page, State } from './window.ts'
 
-/** A rejected record with a dead-letter topic is stored as available until that topic has it. */
-type Outcome = 'accepted' | 'archived' | 'released' | 'rejected'
-
-const STORED: Readonly<Record<Outcome, number>> = {
-  accepted: DeliveryState.Acknowledged,
-  archived: DeliveryState.Archived,
-  released: DeliveryState.Available,
-  rejected: DeliveryState.Available,
-}
-/** A record without a holder keeps its outcome even if the write fails. */
 const NOBODY = 0
-
-interface Write {
-  readonly ranges: Range<Outcome>[]
-  readonly waiting: ((error: number) => void)[]
-}
+/** Beyond this many, the numbers of members are forgotten whenever none holds a record. */
+const IDLE_HOLDERS_MAX = 256
 
 export class SharePartition {
   readonly #records: Records
   /** Each member that may hold records has a number. */
   readonly #holders = new Map<string, number>()
   #lastHolder = NOBODY
-  #next: Write = { ranges: [], waiting: [] }
-  #inFlight: Write | null = null
-  /** A write that has failed may be stored all the same, and has then dropped the ranges before its start. So no later write has a lower one. */
-  #sentStart: number
+  readonly #writes: StateWrites
 
   /** The state's start offset must be resolved, and stored. */
   constructor(state: StoredState, settings: ShareSettings) {
     this.#records = new Records(state, settings)
-    this.#sentStart = state.startOffset
+    this.#writes = new StateWrites(this.#records, state.startOffset)
   }
 
   get startOffset(): number {
@@ -66,7 +51,7 @@ export class SharePartition {
 
   /** `begin` is due then. */
   get deadlineMs(): number {
-    return this.#records.window.deadlineMs
+    return Math.min(this.#records.window.deadlineMs, this.#writes.pauseEndMs)
   }
 
   get acquiredCount(): number {
@@ -85,7 +70,7 @@ export class SharePartition {
 
   /** Dropping the partition now would lose nothing that a load does not bring back. */
   get isIdle(): boolean {
-    return this.#inFlight === null && this.#next.ranges.length === 0 && this.acquiredCount + this.#records.window.counts[State.Dying]! === 0
+    return this.#writes.isEmpty && this.acquiredCount + this.#records.window.counts[State.Dying]! === 0
   }
 
   /** Ends the locks and the waits that are due. */
@@ -94,6 +79,7 @@ export class SharePartition {
     records.nowMs = nowMs
     records.settings = settings
     if (nowMs < this.deadlineMs) return
+    if (nowMs >= this.#writes.pauseEndMs) this.#writes.pauseEndMs = Number.POSITIVE_INFINITY
     records.window.forEachDue(nowMs, (page, at) => {
       if (page.states[at] === State.Waiting) records.window.set(page, at, State.Available)
       else this.#takeAway(page, at)
@@ -101,8 +87,10 @@ export class SharePartition {
   }
 
   acquire(memberId: string, recordsMax: number, isExact: boolean): Acquisition {
-    // Members that have never closed a session would pile up.
-    if (this.acquiredCount === 0 && this.#inFlight === null && this.#next.ranges.length === 0 && this.#holders.size > PAGE_OFFSETS) this.#holders.clear()
+    if (this.#holders.size > IDLE_HOLDERS_MAX && this.isIdle) {
+      this.#holders.clear()
+      this.#lastHolder = NOBODY
+    }
     if (!this.#holders.has(memberId)) this.#holders.set(memberId, ++this.#lastHolder)
     return new Acquisition(this.#records, this.#holders.get(memberId)!, recordsMax, isExact)
   }
@@ -110,7 +98,7 @@ export class SharePartition {
   /** Takes all the batches or none. `done` gets the error, which may be at once. */
   acknowledge(memberId: string, batches: readonly AcknowledgementBatch[], done: (error: number) => void): void {
     const { window, settings, nowMs } = this.#records
-    const error = this.#validate(this.#holders.get(memberId), batches)
+    const error = errorOfAcknowledgements(this.#records, this.#holders.get(memberId), batches)
     if (error !== ErrorCode.None) {
       done(error)
       return
@@ -126,7 +114,7 @@ export class SharePartition {
         else this.#change(page, at, this.#outcomeOf(type, page.deliveryCounts[at]!))
       }
     }
-    if (hasChanged) this.#next.waiting.push(done)
+    if (hasChanged) this.#writes.whenWritten(done)
     else done(ErrorCode.None)
   }
 
@@ -150,6 +138,7 @@ export class SharePartition {
     const { window } = records
     if (logStartOffset <= window.start) return
     for (const page of window.pages()) {
+      if (page.firstOffset >= logStartOffset) break
       for (let at = 0; at < PAGE_OFFSETS && page.firstOffset + at < logStartOffset; at++)
         if (page.states[at] !== State.Settled) records.settle(page, at)
     }
@@ -173,35 +162,26 @@ export class SharePartition {
 
   /** Returns null while a write is in flight, and if nothing has changed. `onWritten` must follow. */
   takeWrite(): StateWrite | null {
-    const { window } = this.#records
-    const { ranges } = this.#next
-    if (this.#inFlight !== null || (ranges.length === 0 && window.start <= this.#sentStart)) return null
-    this.#inFlight = this.#next
-    this.#next = { ranges: [], waiting: [] }
-    const start = window.firstOpen(State.Settling)
-    const startOffset = start < this.#sentStart ? UNCHANGED : start
-    this.#sentStart = Math.max(start, this.#sentStart)
-    const stateBatches = ranges
-      .filter(({ lastOffset }) => lastOffset >= this.#sentStart)
-      .map(({ firstOffset, lastOffset, deliveryCount, kind }) => ({ firstOffset: Math.max(firstOffset, this.#sentStart), lastOffset, deliveryCount, deliveryState: STORED[kind] }))
-      .sort((a, b) => a.firstOffset - b.firstOffset)
-    const openCount = window.openCount - window.counts[State.Settling]!
-    return { startOffset, stateBatches, deliveryCompleteCount: window.end - start - openCount + this.#records.settledAheadCount }
+    return this.#writes.take()
   }
 
-  /** After a failure an acknowledged record goes back to its holder, or is free if its lock has ended meanwhile. */
+  /**
+   * After a failure an acknowledged record goes back to its holder, or is released if its lock has ended meanwhile. One
+   * without a holder is free all the same, or is archived by a later write.
+   */
   onWritten(error: number): void {
     const records = this.#records
     const { window } = records
-    const { ranges, waiting } = this.#inFlight!
-    this.#inFlight = null
+    const hasFailed = error !== ErrorCode.None
+    const { ranges, waiting } = this.#writes.finish(!hasFailed)
     for (const { firstOffset, lastOffset, kind } of ranges) {
       for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
         const page = window.pageOf(offset)!
         const at = offset - page.firstOffset
-        if (error !== ErrorCode.None && page.holders[at] !== NOBODY) this.#restore(page, at)
+        if (hasFailed && page.holders[at] !== NOBODY) this.#restore(page, at)
         else if (kind === 'released') records.giveBack(page, at)
         else if (kind === 'rejected') records.bury(page, at, true)
+        else if (hasFailed) this.#change(page, at, kind)
         else records.settle(page, at)
       }
     }
@@ -209,37 +189,17 @@ export class SharePartition {
     for (const done of waiting) done(error)
   }
 
-  #validate(holder: number | undefined, batches: readonly AcknowledgementBatch[]): number {
-    const { window } = this.#records
-    let before = -1
-    for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
-      const hasTypes = types.length === 1 || types.length === lastOffset - firstOffset + 1
-      const areKnown = types.every((type) => type >= AcknowledgeType.Gap && type <= AcknowledgeType.Renew)
-      if (firstOffset <= before || lastOffset < firstOffset || !hasTypes || !areKnown) return ErrorCode.InvalidRequest
-      before = lastOffset
-    }
-    for (const { firstOffset, lastOffset } of batches) {
-      // After a load nothing is acquired, though the member may have had these records from another leader.
-      if (lastOffset >= window.end) return window.start === window.end ? ErrorCode.InvalidRecordState : ErrorCode.InvalidRequest
-      for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
-        const page = window.pageOf(offset)
-        if (page === undefined || page.states[offset - page.firstOffset] !== State.Acquired || page.holders[offset - page.firstOffset] !== holder)
-          return ErrorCode.InvalidRecordState
-      }
-    }
-    return ErrorCode.None
-  }
-
   #outcomeOf(type: number, deliveryCount: number): Outcome {
     const { hasDeadLetters, deliveryCountLimit } = this.#records.settings
     if (type === AcknowledgeType.Accept) return 'accepted'
-    if (type === AcknowledgeType.Release) return deliveryCount < deliveryCountLimit || hasDeadLetters ? 'released' : 'archived'
+    if (type === AcknowledgeType.Release)
+      return deliveryCount < deliveryCountLimit || hasDeadLetters ? 'released' : 'archived'
     return type === AcknowledgeType.Reject && hasDeadLetters ? 'rejected' : 'archived'
   }
 
   #change(page: Page, at: number, outcome: Outcome): void {
     this.#records.window.set(page, at, STORED[outcome] === DeliveryState.Available ? State.Returning : State.Settling)
-    addToRanges(this.#next.ranges, page.firstOffset + at, page.deliveryCounts[at]!, outcome)
+    this.#writes.add(page.firstOffset + at, page.deliveryCounts[at]!, outcome)
   }
 
   #takeAway(page: Page, at: number): void {

@@ -74,7 +74,8 @@ export class Window {
   /** Returns undefined if every offset near this one is settled. An open offset always has a page. */
   pageOf(offset: number): Page | undefined {
     const recent = this.#recent
-    if (recent !== undefined && offset >= recent.firstOffset && offset < recent.firstOffset + PAGE_OFFSETS) return recent
+    if (recent !== undefined && offset >= recent.firstOffset && offset < recent.firstOffset + PAGE_OFFSETS)
+      return recent
     this.#recent = this.#pages.get(Math.floor(offset / PAGE_OFFSETS))
     return this.#recent
   }
@@ -129,17 +130,20 @@ export class Window {
   /** Returns the first open offset that does not have this state, or the end. */
   firstOpen(except: State): number {
     for (const { states, firstOffset } of this.#pages.values()) {
-      for (let at = 0; at < PAGE_OFFSETS; at++) if (states[at] !== State.Settled && states[at] !== except) return firstOffset + at
+      for (let at = 0; at < PAGE_OFFSETS; at++)
+        if (states[at] !== State.Settled && states[at] !== except) return firstOffset + at
     }
     return this.end
   }
 
-  /** Returns the first available offset from this one on, or -1. */
-  firstAvailable(from: number): number {
+  /** Returns the first available offset from this one on that passes the test, or -1. */
+  firstAvailable(from: number, isWanted: ((offset: number) => boolean) | null): number {
     if (this.counts[State.Available] === 0) return -1
     for (const { states, firstOffset, availableCount } of this.#pages.values()) {
-      const at = availableCount === 0 || firstOffset + PAGE_OFFSETS <= from ? -1 : states.indexOf(State.Available, Math.max(0, from - firstOffset))
-      if (at >= 0) return firstOffset + at
+      if (availableCount === 0) continue
+      for (let at = Math.max(0, from - firstOffset); at < PAGE_OFFSETS; at++) {
+        if (states[at] === State.Available && (isWanted === null || isWanted(firstOffset + at))) return firstOffset + at
+      }
     }
     return -1
   }

@@ -1,0 +1,108 @@
+// Collects the changes of a share partition's records, and turns them into writes of its state. Pure.
+//
+// Invariants: one write is in flight, and later changes are merged behind it. A write that has failed may be stored all the same, and has
+//             then dropped the ranges before its start offset. So no later write has a lower one.
+import { DeliveryState, type OffsetRange, type StateBatch, type StateWrite, UNCHANGED, UNKNOWN } from './contract.ts'
+import { addToRanges, type Range } from './ranges.ts'
+import type { Records } from './records.ts'
+import { State } from './window.ts'
+
+/** A rejected record with a dead-letter topic is stored as available until that topic has it. */
+export type Outcome = 'accepted' | 'archived' | 'released' | 'rejected'
+
+export const STORED: Readonly<Record<Outcome, number>> = {
+  accepted: DeliveryState.Acknowledged,
+  archived: DeliveryState.Archived,
+  released: DeliveryState.Available,
+  rejected: DeliveryState.Available,
+}
+
+/** After a failed write, the next one waits this long unless a member waits for it. */
+const PAUSE_MS = 500
+/**
+ * Beyond this width of the window, every settled offset is stored as archived with the highest count. The coordinator then merges a run of
+ * them into one range, however many records pass one that waits.
+ */
+const EXACT_OFFSETS_MAX = 4000
+const SETTLED = { deliveryCount: 0x7fff, deliveryState: DeliveryState.Archived }
+
+export interface Changes {
+  readonly ranges: Range<Outcome>[]
+  readonly waiting: ((error: number) => void)[]
+}
+
+export class StateWrites {
+  /** It is Infinity unless a write has just failed. */
+  pauseEndMs = Number.POSITIVE_INFINITY
+  readonly #records: Records
+  #next: Changes = { ranges: [], waiting: [] }
+  #inFlight: (Changes & { readonly startOffset: number }) | null = null
+  #sentStart: number
+  #committedStart: number
+
+  constructor(records: Records, startOffset: number) {
+    this.#records = records
+    this.#sentStart = startOffset
+    this.#committedStart = startOffset
+  }
+
+  get isEmpty(): boolean {
+    return this.#inFlight === null && this.#next.ranges.length === 0
+  }
+
+  add(offset: number, deliveryCount: number, outcome: Outcome): void {
+    addToRanges(this.#next.ranges, offset, deliveryCount, outcome)
+  }
+
+  /** `done` gets the error of the write that has the changes so far. */
+  whenWritten(done: (error: number) => void): void {
+    this.#next.waiting.push(done)
+  }
+
+  take(): StateWrite | null {
+    if (!this.#isDue()) return null
+    const { window, settledAheadCount } = this.#records
+    const start = window.firstOpen(State.Settling)
+    const isBehind = start < this.#sentStart
+    const startOffset = isBehind ? UNCHANGED : start
+    const stateBatches = this.#batchesFrom(isBehind ? this.#committedStart : start)
+    this.#inFlight = { ...this.#next, startOffset }
+    this.#next = { ranges: [], waiting: [] }
+    this.#sentStart = Math.max(start, this.#sentStart)
+    const settledCount = window.end - start - window.openCount + window.counts[State.Settling]! + settledAheadCount
+    return { startOffset, stateBatches, deliveryCompleteCount: isBehind ? UNKNOWN : settledCount }
+  }
+
+  /** Returns the changes of the write that was in flight. */
+  finish(isCommitted: boolean): Changes {
+    const write = this.#inFlight!
+    this.#inFlight = null
+    if (isCommitted) this.#committedStart = Math.max(this.#committedStart, write.startOffset)
+    this.pauseEndMs = isCommitted ? Number.POSITIVE_INFINITY : this.#records.nowMs + PAUSE_MS
+    return write
+  }
+
+  #isDue(): boolean {
+    const { ranges, waiting } = this.#next
+    const { start } = this.#records.window
+    if (this.#inFlight !== null) return false
+    if (this.pauseEndMs !== Number.POSITIVE_INFINITY) return waiting.length > 0
+    return ranges.length > 0 || (start > this.#committedStart && start >= this.#sentStart)
+  }
+
+  #batchesFrom(start: number): StateBatch[] {
+    const isWide = this.#records.window.end - start > EXACT_OFFSETS_MAX
+    const skipped = this.#records.takeSkipped()
+    const batches: StateBatch[] = []
+    const add = ({ firstOffset, lastOffset }: OffsetRange, state: Omit<StateBatch, keyof OffsetRange>) => {
+      if (lastOffset >= start) batches.push({ firstOffset: Math.max(firstOffset, start), lastOffset, ...state })
+    }
+    for (const range of this.#next.ranges) {
+      const deliveryState = STORED[range.kind]
+      const isMerged = isWide && deliveryState !== DeliveryState.Available
+      add(range, isMerged ? SETTLED : { deliveryCount: range.deliveryCount, deliveryState })
+    }
+    if (isWide) for (const range of skipped) add(range, SETTLED)
+    return batches.sort((a, b) => a.firstOffset - b.firstOffset)
+  }
+}
