@@ -62,6 +62,8 @@ export interface ShardOptions extends UpkeepSetup {
   takeProducerId?: () => Promise<number>
   /** Resolves once the topic is in the image, or could not be created. Never rejects. If omitted, none is created. */
   createInternalTopic?: (name: string) => Promise<unknown>
+  /** Creates a topic that takes dead letters, and resolves to the error. If omitted, none is created. */
+  createDeadLetterTopic?: (name: string) => Promise<number>
   /** Schedules a tick of a thread, which may be this one. */
   wake: (thread: number) => void
   /** Called when the broker cannot go on. */

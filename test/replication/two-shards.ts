@@ -87,6 +87,7 @@ export class TwoShards {
             handleRequest: unused,
             createTopics: unused,
             takeProducerId: unused,
+            createDeadLetterTopic: unused,
             cleanLog: unused,
           },
           ...{ onApplied: ignore, onTimeTrusted: ignore, onDisk: ignore, onDirectoryLost: ignore },

@@ -26,7 +26,17 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   raft: ['machine', 'messages', 'store'],
   coordinator: ['groups', 'transactions', 'share'],
   storage: ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
-  shard: ['cross-shard', 'inter-broker', 'produce', 'replica', 'fetch', 'coordinators', 'transactions', 'reports'],
+  shard: [
+    'cross-shard',
+    'inter-broker',
+    'produce',
+    'replica',
+    'fetch',
+    'coordinators',
+    'transactions',
+    'share',
+    'reports',
+  ],
   broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'http'],
 }
 

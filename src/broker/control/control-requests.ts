@@ -2,6 +2,7 @@
 // In a cluster, a broker forwards those that only the active controller can serve.
 //
 // Owner: the control thread. It never sees a record batch.
+
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
 import { summarizeChange } from '../../api/change-summaries.ts'
 import type { ColdApi } from '../../api/define-api.ts'
@@ -19,6 +20,7 @@ import type { ErrorCounts } from '../../observe/error-counts.ts'
 import type { LimitedLog } from '../../observe/limited-log.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
 import { shown } from '../../security/audit-log.ts'
+import { DEAD_LETTERS_ENABLE } from '../../share/contract.ts'
 import { DecodeError } from '../../wire/errors.ts'
 import { describeQuorumApi } from '../../wire/generated/55-describe-quorum.ts'
 import { Reader } from '../../wire/reader.ts'
@@ -92,6 +94,15 @@ export class ControlRequests {
       }
     }
     return errors
+  }
+
+  /** The broker creates it in its own name, with the defaults of new topics. Resolves to the error. */
+  async createDeadLetterTopic(name: string): Promise<number> {
+    const { shared, forwarding } = this.#options
+    const configs = [{ name: DEAD_LETTERS_ENABLE, value: 'true' }]
+    if (forwarding !== null) return forwarding.createOwnTopic(name, configs)
+    const internalTopics = new Map([[name, { partitionCount: -1, replicationFactor: -1, configs }]])
+    return (await autoCreateTopics({ ...shared, internalTopics }, [name])).get(name) ?? ErrorCode.None
   }
 
   async #bodyOf(apis: ApiTable, request: BareRequest): Promise<Uint8Array> {

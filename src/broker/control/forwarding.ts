@@ -93,6 +93,18 @@ export class Forwarding {
     return errors
   }
 
+  /** Creates a topic in this node's name. Resolves to the error, which is none if the topic exists. */
+  async createOwnTopic(name: string, configs: { name: string; value: string }[]): Promise<number> {
+    const request = { topics: [{ ...this.#newTopic(name), configs }], timeoutMs: CREATION_MS_MAX, validateOnly: false }
+    try {
+      const { errorCode } = await this.#options.channel.request(createTopicsAtController, request)
+      return errorCode === ErrorCode.TopicAlreadyExists ? ErrorCode.None : errorCode
+    } catch (error) {
+      if (error instanceof NoControllerError) return ErrorCode.NotController
+      throw error
+    }
+  }
+
   async #forwardCreation(request: CreateTopicsRequest, caller: Caller): Promise<CreateTopicsResponse> {
     return responseOf(createTopicsCodec, await this.forward({ ...requestBody(createTopicsCodec, request), caller }))
   }

@@ -279,6 +279,7 @@ export class BrokerShards {
         handleRequest: (request) => whenApplied(requests.serve(brokerApis, request)),
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
+        createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
         verifyJwt: security.verifyJwt,
         storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),
         storeCleanOffsets: (changes) => directory.cleanOffsets!.store(changes).catch(onDirectoryLost),

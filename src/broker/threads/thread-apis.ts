@@ -109,6 +109,7 @@ export interface ShardApi {
 export interface ControlApi extends ControlThreadRequests {
   /** Resolves to -1 if no producer id is available now. */
   takeProducerId(): Promise<number>
+  createDeadLetterTopic(name: string): Promise<number>
   verifyJwt(listenerName: string, token: string): Promise<JwtVerdict>
   /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
   storeLogStarts(changes: readonly OffsetChange[]): Promise<void>

@@ -1,0 +1,110 @@
+// Builds the records of a dead-letter topic, with the headers and messages of Apache Kafka 4.4 (KIP-1191). Owner: the shard.
+import type { DeadLetter } from '../../share/contract.ts'
+import { BATCH_HEADER_BYTES, batchLastOffset } from '../../wire/record-batch.ts'
+import type { RecordToAppend } from '../../wire/record-batch-builder.ts'
+import { encodeText } from '../../wire/text.ts'
+import { forEachRecord, viewOf } from './batch-records.ts'
+
+/** The lengths and deltas of a record, and the lengths of a header, take no more. */
+const RECORD_OVERHEAD_BYTES = 32
+const HEADER_OVERHEAD_BYTES = 4
+const RECORDS_MAX = 2000
+
+export interface Origin {
+  readonly groupId: string
+  readonly topic: string
+  readonly partition: number
+  /**
+   * Resolves to the log's first batch that ends at or after this offset, in memory that stays valid, or to null if the
+   * offset is gone. After a rejection it is called again.
+   */
+  readBatch(offset: number): Promise<Uint8Array | null>
+}
+
+type Copy = Pick<RecordToAppend, 'key' | 'value'>
+
+export interface DeadLetterBatch {
+  /** They stand for the first offsets of the letters. There is at least one. */
+  readonly records: RecordToAppend[]
+  /** An offset whose key and value were left out, because they do not fit into a batch. */
+  oversizedOffset: number | null
+}
+
+/** A record that the log no longer has, or that cannot be read, gets its headers alone. */
+export async function deadLetterBatch(
+  origin: Origin,
+  letters: readonly DeadLetter[],
+  { copiesRecords, bytesMax, timestampMs }: { copiesRecords: boolean; bytesMax: number; timestampMs: number },
+): Promise<DeadLetterBatch> {
+  const batch: DeadLetterBatch = { records: [], oversizedOffset: null }
+  const copies = copiesRecords ? new Copies(origin, letters.slice(0, RECORDS_MAX)) : null
+  let bytes = BATCH_HEADER_BYTES
+  for (const letter of letters.slice(0, RECORDS_MAX)) {
+    for (let offset = letter.firstOffset; offset <= letter.lastOffset; offset++) {
+      const bare = { timestampMs, headers: headersOf(origin, letter, offset) }
+      const whole = copies === null ? bare : { ...bare, ...(await copies.of(offset)) }
+      const record = whole !== bare && BATCH_HEADER_BYTES + bytesOf(whole) > bytesMax ? bare : whole
+      bytes += bytesOf(record)
+      if (batch.records.length === RECORDS_MAX || (batch.records.length > 0 && bytes > bytesMax)) return batch
+      if (record !== whole) batch.oversizedOffset = offset
+      batch.records.push(record)
+    }
+  }
+  return batch
+}
+
+/** Keeps the keys and values of the letters that lie in the batch which it has read last. */
+class Copies {
+  readonly #origin: Origin
+  readonly #letters: readonly DeadLetter[]
+  readonly #copies = new Map<number, Copy>()
+  #firstOffset = 0
+  #lastOffset = -1
+
+  constructor(origin: Origin, letters: readonly DeadLetter[]) {
+    this.#origin = origin
+    this.#letters = letters.toSorted((a, b) => a.firstOffset - b.firstOffset)
+  }
+
+  async of(offset: number): Promise<Copy | undefined> {
+    if (offset < this.#firstOffset || offset > this.#lastOffset) await this.#read(offset)
+    return this.#copies.get(offset)
+  }
+
+  async #read(from: number): Promise<void> {
+    const batch = await this.#origin.readBatch(from)
+    const letters = this.#letters
+    this.#copies.clear()
+    this.#firstOffset = from
+    this.#lastOffset = batch === null ? from : batchLastOffset(viewOf(batch), 0)
+    if (batch === null) return
+    let at = 0
+    forEachRecord(batch, (offset, { keyOffset, keyLength, valueOffset, valueLength }, bytes) => {
+      while (at < letters.length && letters[at]!.lastOffset < offset) at++
+      if (offset < from || offset > this.#lastOffset || offset < (letters[at]?.firstOffset ?? offset + 1)) return
+      if (this.#copies.size === RECORDS_MAX) this.#lastOffset = offset - 1
+      else
+        this.#copies.set(offset, {
+          key: partOf(bytes, keyOffset, keyLength),
+          value: partOf(bytes, valueOffset, valueLength),
+        })
+    })
+  }
+}
+
+/** It is a copy, so that a small record does not keep its whole batch in memory. */
+function partOf(bytes: Uint8Array, offset: number, length: number): Uint8Array | null {
+  return length < 0 ? null : new Uint8Array(bytes.subarray(offset, offset + length))
+}
+
+function headersOf({ topic, partition, groupId }: Origin, { deliveryCount, isRejected }: DeadLetter, offset: number) {
+  const message = isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'
+  const texts = { topic, partition, offset, group: groupId, 'delivery.count': deliveryCount, message }
+  return Object.entries(texts).map(([name, text]) => ({ key: `__dlq.errors.${name}`, value: encodeText(`${text}`) }))
+}
+
+function bytesOf({ key, value, headers = [] }: RecordToAppend): number {
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) bytes += HEADER_OVERHEAD_BYTES + header.key.length + header.value!.length
+  return bytes
+}

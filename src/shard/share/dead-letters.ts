@@ -1,0 +1,147 @@
+// Appends rejected records, and those at the delivery count limit, to their group's dead-letter topic (KIP-1191). It
+// retries for as long as it takes, so a record may arrive twice. Meanwhile the record stays open, and the log says why.
+//
+// Owner: the shard. Each share partition has one append in flight.
+
+import type { TopicSettings } from '../../config/topic-configs.ts'
+import type { Clock } from '../../lib/env.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { LimitedLog } from '../../observe/limited-log.ts'
+import type { Log } from '../../observe/log.ts'
+import { DEAD_LETTERS_ENABLE, type DeadLetter, type OffsetRange } from '../../share/contract.ts'
+import type { Routes } from '../../storage/routes.ts'
+import type { InternalProducer } from '../produce/internal-producer.ts'
+import { deadLetterBatch, type Origin } from './dead-letter-records.ts'
+
+const PREFIX = 'errors.deadletterqueue.topic.name.prefix'
+const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable'
+const RETRY_MS_MIN = 50
+const RETRY_MS_MAX = 2000
+/** A change of the topic's leader is over sooner, and is worth no warning. */
+const QUIET_MS = 1000
+
+/** One share partition. It must be the same object in every call. */
+export interface DeadLetterSource extends Origin {
+  /** Returns the group's current configs. With null it has no dead-letter topic any more, and its letters count as appended. */
+  target(): { readonly topic: string; readonly copiesRecords: boolean } | null
+  /** Once the share partition is dropped, its letters are forgotten. */
+  isDropped(): boolean
+  /** It is called outside a tick. */
+  onAppended(ranges: readonly OffsetRange[]): void
+}
+
+export interface DeadLettersOptions {
+  settings: Readonly<{ [PREFIX]: string; [AUTO_CREATE]: boolean; 'millrace.log.client.lines.max': number }>
+  image: { readonly configs: Pick<MetadataImage['configs'], 'ofTopic'> }
+  routes: Pick<Routes, 'topicByName'>
+  settingsOf: (topic: string) => Pick<TopicSettings, 'maxMessageBytes'>
+  producer: Pick<InternalProducer, 'produce'>
+  /** Creates the topic with `errors.deadletterqueue.group.enable`, and resolves to the error. */
+  createDeadLetterTopic: ((name: string) => Promise<number>) | undefined
+  clock: Clock
+  log: Log
+}
+
+export class DeadLetters {
+  readonly #options: DeadLettersOptions
+  readonly #log: LimitedLog
+  readonly #queues = new Map<DeadLetterSource, DeadLetter[]>()
+
+  constructor(options: DeadLettersOptions) {
+    const { settings, log, clock } = options
+    this.#options = options
+    this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
+  }
+
+  append(source: DeadLetterSource, letters: readonly DeadLetter[]): void {
+    const queue = this.#queues.get(source)
+    if (queue !== undefined) for (const letter of letters) queue.push(letter)
+    else if (letters.length > 0) void this.#drain(source, [...letters])
+  }
+
+  async #drain(source: DeadLetterSource, queue: DeadLetter[]): Promise<void> {
+    this.#queues.set(source, queue)
+    for (let retryMs = RETRY_MS_MIN; queue.length > 0 && !source.isDropped(); ) {
+      const result = await this.#attempt(source, queue).catch((error: Error) => error.message)
+      if (source.isDropped()) break
+      if (typeof result === 'number') {
+        retryMs = RETRY_MS_MIN
+        source.onAppended(takeFirst(queue, result))
+        continue
+      }
+      if (retryMs >= QUIET_MS)
+        this.#warn(
+          'dead letters',
+          source,
+          `records stay open, because their dead letters cannot be appended: ${result}`,
+        )
+      await this.#options.clock.sleep(retryMs)
+      retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)
+    }
+    this.#queues.delete(source)
+  }
+
+  /** Resolves to the number of offsets that are done, or to the problem. */
+  async #attempt(source: DeadLetterSource, queue: readonly DeadLetter[]): Promise<number | string> {
+    const { settings, image, routes, settingsOf, producer, clock } = this.#options
+    const target = source.target()
+    if (target === null)
+      return queue.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
+    const { topic, copiesRecords } = target
+    if (topic.startsWith('__')) return 'the name of a dead-letter topic must not begin with two underscores'
+    if (!topic.startsWith(settings[PREFIX]))
+      return `the topic's name does not begin with ${PREFIX}, which is ${settings[PREFIX]}`
+    if (routes.topicByName(topic) === undefined) return this.#create(topic)
+    const takesDeadLetters = image.configs.ofTopic(topic)?.get(DEAD_LETTERS_ENABLE)?.trim().toLowerCase() === 'true'
+    if (!takesDeadLetters) return `the topic does not have ${DEAD_LETTERS_ENABLE}=true`
+    const rules = { copiesRecords, bytesMax: settingsOf(topic).maxMessageBytes, timestampMs: clock.wallMs() }
+    const { records, oversizedOffset } = await deadLetterBatch(source, queue, rules)
+    const partitions = routes.topicByName(topic)?.partitions ?? []
+    if (partitions.length === 0) return 'the topic does not exist'
+    const error = await producer.produce(partitions[source.partition % partitions.length]!, records)
+    if (error !== ErrorCode.None) return errorName(error)
+    if (oversizedOffset !== null) {
+      const message = `the dead letter of offset ${oversizedOffset} has no key and value, because they exceed the max.message.bytes of its topic`
+      this.#warn('oversized dead letter', source, message)
+    }
+    return records.length
+  }
+
+  /** Resolves to what keeps the present attempt from succeeding. */
+  async #create(topic: string): Promise<string> {
+    const { settings, createDeadLetterTopic } = this.#options
+    if (!settings[AUTO_CREATE] || createDeadLetterTopic === undefined)
+      return `the topic does not exist, and ${AUTO_CREATE} is false`
+    const error = await createDeadLetterTopic(topic)
+    return error === ErrorCode.None
+      ? 'the topic is being created'
+      : `the topic could not be created: ${errorName(error)}`
+  }
+
+  #warn(kind: string, source: DeadLetterSource, message: string): void {
+    const { groupId: group, topic, partition } = source
+    this.#log.writeSeldom(
+      kind,
+      'warn',
+      () => ({ group, topic, partition, deadLetterTopic: source.target()?.topic }),
+      message,
+    )
+  }
+}
+
+/** Removes this many offsets from the front of the queue, and returns them. */
+function takeFirst(queue: DeadLetter[], count: number): OffsetRange[] {
+  const taken: OffsetRange[] = []
+  let wholeCount = 0
+  for (let left = count; left > 0; ) {
+    const letter = queue[wholeCount]!
+    const lastOffset = Math.min(letter.lastOffset, letter.firstOffset + left - 1)
+    taken.push({ firstOffset: letter.firstOffset, lastOffset })
+    left -= lastOffset - letter.firstOffset + 1
+    if (lastOffset < letter.lastOffset) queue[wholeCount] = { ...letter, firstOffset: lastOffset + 1 }
+    else wholeCount++
+  }
+  queue.splice(0, wholeCount)
+  return taken
+}
