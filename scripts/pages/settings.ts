@@ -1,5 +1,6 @@
 // The tables of docs/settings.md, from the definitions in src/config/.
 import { DEFINITIONS, type Definition } from '../../src/config/definitions.ts'
+import { GROUP_CONFIGS } from '../../src/config/groups/group-configs.ts'
 import { HARMLESS_SETTINGS } from '../../src/config/harmless-settings.ts'
 import { PROTECTIVE_SETTINGS } from '../../src/config/protective-settings.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
@@ -22,6 +23,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Segments', /^log\.(segment|index|roll|message)\./],
   ['Retention', /^log\.(retention|cleanup|initial)\.|^millrace\.retention\./],
   ['Compaction', /^log\.cleaner\./],
+  ['Share groups', /(^|\.)share\.|^errors\.deadletterqueue\./],
   ['Consumer groups', /^(group|offsets?)\.|\.group\./],
   ['Transactions', /transaction/],
   ['Connections and requests', /connection|request|fetch|output/],
@@ -49,6 +51,13 @@ export function settingsTables(): Record<string, string> {
         synonyms.map((synonym) => code(synonym.name)).join(', '),
         documentation,
       ]),
+    ),
+    'group configs': table(
+      ['Config', 'Default', 'Broker setting', 'Description'],
+      Array.from(GROUP_CONFIGS, ([name, config]) => {
+        const { default: value, documentation } = DEFINITIONS.get(config.setting ?? '') ?? config
+        return [code(name), code(value), code(config.setting ?? null), documentation!]
+      }),
     ),
     'rejected settings': table(
       ['Setting', 'Why it prevents startup'],

@@ -3,7 +3,7 @@
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
 import { withoutListener } from '../config/given.ts'
-import { GROUP_CONFIGS, groupConfigOf } from '../config/group-configs.ts'
+import { GROUP_CONFIGS, groupConfigsOf } from '../config/groups/group-configs.ts'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { SUBSCRIPTION_CONFIGS } from '../config/metric-subscriptions.ts'
 import { replicationRates } from '../config/replication-rates.ts'
@@ -135,15 +135,16 @@ function describeGroup(
 ): DescribeConfigsResourceResult[] {
   const stored = context.image.configs.of(RESOURCE_GROUP, groupId)
   const settings = groupSettingsOf(context)
-  return GROUP_CONFIGS.map((name) => {
-    const inherited = brokerConfigs.get(`group.${name}`)!
-    const value = `${groupConfigOf(name, stored, (setting) => settings[setting]!)}`
+  const configOf = groupConfigsOf(stored, (setting) => settings[setting]!)
+  return Array.from(GROUP_CONFIGS, ([name, config]) => {
+    const inherited = brokerConfigs.get(config.setting ?? '')
+    const value = `${configOf(name)}`
     const own = stored?.has(name) ? [{ name, value, source: ConfigSource.group }] : []
-    const source = inherited.isDefault ? ConfigSource.default : sourceOf(inherited)
-    const synonyms = [...own, { name: inherited.name, value: inherited.value, source }]
+    const source = inherited === undefined || inherited.isDefault ? ConfigSource.default : sourceOf(inherited)
+    const synonyms = [...own, { name: inherited?.name ?? name, value: inherited?.value ?? config.default, source }]
     return {
       ...{ name, value, readOnly: false, configSource: synonyms[0]!.source, isSensitive: false, synonyms },
-      ...{ configType: typeNumbers.INT, documentation: inherited.documentation },
+      ...{ configType: typeNumbers[config.type], documentation: config.documentation ?? inherited!.documentation },
     }
   })
 }

@@ -1,4 +1,5 @@
 // This broker's configs, as DescribeConfigs and topic defaults see them.
+import { isGroupSetting } from '../config/groups/group-configs.ts'
 import type { ValueType } from '../config/values.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
@@ -37,10 +38,10 @@ export function effectiveConfigs({ brokerConfigs, image, nodeId }: ConfigSources
   )
 }
 
-/** Returns the numbers among the `group.*` settings, by name. */
-export function groupSettingsOf({ brokerConfigs }: Pick<ConfigSources, 'brokerConfigs'>): Record<string, number> {
-  const numbers = brokerConfigs.filter(({ name, type }) => name.startsWith('group.') && type === 'INT')
-  return Object.fromEntries(numbers.map(({ name, value }) => [name, Number(value)]))
+/** Returns the settings that group configs depend on, by name. */
+export function groupSettingsOf({ brokerConfigs }: Pick<ConfigSources, 'brokerConfigs'>): Record<string, string> {
+  const settings = brokerConfigs.filter(({ name }) => isGroupSetting(name))
+  return Object.fromEntries(settings.map(({ name, value }) => [name, value ?? '']))
 }
 
 /** The node's keystores and truststores, as AlterConfigs sees them. */

@@ -1,6 +1,7 @@
 // Defines the settings that millrace acts on: Kafka's by Kafka's names, and its own, which begin with `millrace.`.
 //
 // Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours differs.
+import { OWN_SHARE_DEFINITIONS, SHARE_DEFINITIONS } from './groups/share-definitions.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
 import { OWN_SECURITY_DEFINITIONS, QUOTA_DEFINITIONS, SECURITY_DEFINITIONS } from './security/definitions.ts'
@@ -290,6 +291,7 @@ const KAFKA_DEFINITIONS = {
     documentation: 'How long an empty streams group waits for more members before it assigns tasks.',
   },
   'group.streams.max.size': { documentation: 'The maximum number of members in a streams group.' },
+  ...SHARE_DEFINITIONS,
   'offset.metadata.max.bytes': { documentation: 'The maximum size of the metadata of a committed offset.' },
   'offsets.retention.minutes': { documentation: 'How long the committed offsets of an empty group are retained.' },
   'offsets.retention.check.interval.ms': {
@@ -368,7 +370,7 @@ const KAFKA_DEFINITIONS = {
   ...QUOTA_DEFINITIONS,
 } as const satisfies Readonly<Partial<Record<keyof typeof KAFKA_KEYS, { default?: string; documentation: string }>>>
 
-const OWN_DEFINITIONS = { ...MILLRACE_DEFINITIONS, ...OWN_SECURITY_DEFINITIONS }
+const OWN_DEFINITIONS = { ...MILLRACE_DEFINITIONS, ...OWN_SHARE_DEFINITIONS, ...OWN_SECURITY_DEFINITIONS }
 
 type KafkaName = keyof typeof KAFKA_DEFINITIONS
 type OwnName = keyof typeof OWN_DEFINITIONS

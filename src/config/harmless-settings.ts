@@ -63,12 +63,12 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: 'They apply to tiered storage, and tiered storage prevents startup.',
   },
   {
-    names: ['group.coordinator.rebalance.protocols'],
-    reason: 'The feature `group.version` decides whether the consumer protocol is served.',
+    names: ['group.share.assignors', 'group.share.persister.class.name'],
+    reason: 'They name Java classes. Share groups have the assignor `simple`, and their state is always stored.',
   },
   {
-    names: ['group.share.*', 'share.fetch.*'],
-    reason: 'They apply to group types that millrace does not support. The state of such groups is kept.',
+    names: ['group.coordinator.rebalance.protocols'],
+    reason: 'The feature `group.version` decides whether the consumer protocol is served.',
   },
   {
     names: ['replication.quota.window.*', 'alter.log.dirs.replication.quota.window.*'],
@@ -92,6 +92,7 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'queued.max.*',
       'delete.records.purgatory.*',
       'fetch.purgatory.*',
+      'share.fetch.purgatory.*',
       'producer.purgatory.*',
       'socket.listen.backlog.size',
       'socket.receive.buffer.bytes',

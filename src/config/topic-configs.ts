@@ -95,6 +95,12 @@ const definitions: readonly TopicConfig[] = [
     'log.cleaner.delete.retention.ms',
   )('How long a compacted topic retains tombstones, so that consumers can see them.'),
   define(
+    'errors.deadletterqueue.group.enable',
+    'BOOLEAN',
+    'false',
+    null,
+  )('Whether share groups may use the topic for their dead letters.'),
+  define(
     'file.delete.delay.ms',
     'LONG',
     '60000',

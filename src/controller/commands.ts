@@ -175,8 +175,8 @@ export interface Commands {
   'alter-group-configs': {
     command: {
       readonly groups: readonly ConfigChanges[]
-      /** The controller's `group.*` settings, which have the defaults and the bounds. */
-      readonly settings: Readonly<Record<string, number>>
+      /** The controller's settings of groups, which have the defaults and the bounds. */
+      readonly settings: Readonly<Record<string, string>>
       readonly isWhole: boolean
       readonly validateOnly: boolean
     }

@@ -43,6 +43,7 @@ test('every config of a topic is read, rejected, or harmless', () => {
     'follower.replication.throttled.replicas': 'The replica fetchers read it.',
     'leader.replication.throttled.replicas': 'The leader reads it.',
     'unclean.leader.election.enable': 'The controller reads it.',
+    'errors.deadletterqueue.group.enable': 'The writer of dead letters reads it.',
     'remote.storage.enable': 'It is refused if it is true.',
     'local.retention.bytes': 'It applies only with remote.storage.enable.',
     'local.retention.ms': 'It applies only with remote.storage.enable.',

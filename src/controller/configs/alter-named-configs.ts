@@ -1,6 +1,6 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for resources that exist only by their configs: groups, and subscriptions to the
 // metrics of clients. Pure.
-import { validateGroupConfig, validateGroupConfigs } from '../../config/group-configs.ts'
+import { validateGroupConfig, validateGroupConfigs } from '../../config/groups/group-configs.ts'
 import { SUBSCRIPTION_CONFIGS, subscriptionOf } from '../../config/metric-subscriptions.ts'
 import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'

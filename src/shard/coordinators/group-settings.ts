@@ -1,10 +1,12 @@
-// Gives group machines the broker's settings, and each group's own configs as the metadata has them now.
-import { type GroupConfigName, groupConfigOf } from '../../config/group-configs.ts'
+// Gives group machines and share partitions the broker's settings, and each group's own configs as the metadata has them now.
+import { type GroupConfigOf, groupConfigsOf } from '../../config/groups/group-configs.ts'
+import { type OffsetReset, offsetResetOf } from '../../config/groups/offset-reset.ts'
 import type { Settings } from '../../config/settings.ts'
 import { ASSIGNORS } from '../../coordinator/groups/consumer/assignors.ts'
 import type { GroupSettings } from '../../coordinator/groups/contract.ts'
-import { RESOURCE_GROUP } from '../../metadata/configs.ts'
+import { RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import type { ShareSettings } from '../../share/contract.ts'
 
 /** Kafka also takes the class names of its own assignors. */
 const BUILT_IN_CLASS = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(\w+)Assignor$/
@@ -22,16 +24,6 @@ export function groupSettings(settings: Settings, image: MetadataImage): GroupSe
     allowsUpgrade: policy === 'BIDIRECTIONAL' || policy === 'UPGRADE',
     allowsDowngrade: policy === 'BIDIRECTIONAL' || policy === 'DOWNGRADE',
   }
-  /** Most groups have no configs, and share one result. */
-  const perGroup = <Result>(resultOf: (configOf: (name: GroupConfigName) => number) => Result) => {
-    const withConfigs = (stored?: ReadonlyMap<string, string>) =>
-      resultOf((name) => groupConfigOf(name, stored, (setting) => settings[setting as keyof Settings] as number))
-    const defaults = withConfigs()
-    return (groupId: string) => {
-      const stored = image.configs.of(RESOURCE_GROUP, groupId)
-      return stored === undefined ? defaults : withConfigs(stored)
-    }
-  }
   return {
     groupMinSessionTimeoutMs: settings['group.min.session.timeout.ms'],
     groupMaxSessionTimeoutMs: settings['group.max.session.timeout.ms'],
@@ -41,13 +33,13 @@ export function groupSettings(settings: Settings, image: MetadataImage): GroupSe
     offsetMetadataMaxBytes: settings['offset.metadata.max.bytes'],
     offsetsRetentionMs: settings['offsets.retention.minutes'] * 60_000,
     offsetsRetentionCheckIntervalMs: settings['offsets.retention.check.interval.ms'],
-    consumerGroup: perGroup((configOf) => ({
+    consumerGroup: perGroup(settings, image, (configOf) => ({
       ...common,
       sessionTimeoutMs: configOf('consumer.session.timeout.ms'),
       heartbeatIntervalMs: configOf('consumer.heartbeat.interval.ms'),
       assignmentIntervalMs: configOf('consumer.assignment.interval.ms'),
     })),
-    streamsGroup: perGroup((configOf) => ({
+    streamsGroup: perGroup(settings, image, (configOf) => ({
       sessionTimeoutMs: configOf('streams.session.timeout.ms'),
       heartbeatIntervalMs: configOf('streams.heartbeat.interval.ms'),
       assignmentIntervalMs: configOf('streams.assignment.interval.ms'),
@@ -55,5 +47,50 @@ export function groupSettings(settings: Settings, image: MetadataImage): GroupSe
       initialRebalanceDelayMs: configOf('streams.initial.rebalance.delay.ms'),
       maxSize: settings['group.streams.max.size'],
     })),
+  }
+}
+
+export interface ShareGroupConfigs extends ShareSettings {
+  readonly autoOffsetReset: OffsetReset
+  readonly isReadCommitted: boolean
+  readonly allowsRenew: boolean
+  readonly deadLetters: { readonly topic: string; readonly copiesRecords: boolean } | null
+}
+
+/** Returns a function that is cheap enough to call for each request. */
+export function shareSettingsOf(settings: Settings, image: MetadataImage): (groupId: string) => ShareGroupConfigs {
+  return perGroup(settings, image, (configOf) => {
+    const topic = configOf('errors.deadletterqueue.topic.name')
+    const copiesRecords = configOf('errors.deadletterqueue.copy.record.enable')
+    return {
+      lockMs: configOf('share.record.lock.duration.ms'),
+      deliveryCountLimit: configOf('share.delivery.count.limit'),
+      recordLocksMax: configOf('share.partition.max.record.locks'),
+      retryBackoffMs: configOf('millrace.share.retry.backoff.ms'),
+      retryBackoffMsMax: configOf('millrace.share.retry.backoff.max.ms'),
+      isOrderedByKey: configOf('millrace.share.ordering') === 'key',
+      delayMsMax: configOf('millrace.share.delay.max.ms'),
+      hasDeadLetters: topic !== '',
+      // Apache Kafka may have stored a duration in a rarer form. Starting too early skips no record.
+      autoOffsetReset: offsetResetOf(configOf('share.auto.offset.reset')) ?? 'earliest',
+      isReadCommitted: configOf('share.isolation.level') === 'read_committed',
+      allowsRenew: configOf('share.renew.acknowledge.enable'),
+      deadLetters: topic === '' ? null : { topic, copiesRecords },
+    }
+  })
+}
+
+/** Most groups have no configs, and share one result. The results of the others last until the metadata changes. */
+function perGroup<Result>(settings: Settings, image: MetadataImage, resultOf: (configOf: GroupConfigOf) => Result) {
+  const withConfigs = (stored?: ResourceConfigs) =>
+    resultOf(groupConfigsOf(stored, (setting) => `${settings[setting as keyof Settings]}`))
+  const defaults = withConfigs()
+  const results = new WeakMap<ResourceConfigs, { readonly version: number; readonly result: Result }>()
+  return (groupId: string): Result => {
+    const stored = image.configs.of(RESOURCE_GROUP, groupId)
+    if (stored === undefined) return defaults
+    if (results.get(stored)?.version !== image.version)
+      results.set(stored, { version: image.version, result: withConfigs(stored) })
+    return results.get(stored)!.result
   }
 }

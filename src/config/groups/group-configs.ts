@@ -1,0 +1,143 @@
+// The configs of a group. Most override a setting of the broker. They need no group, and outlive it. Pure.
+import { type KeyFacts, parseValue, type Value, type ValueOf } from '../values.ts'
+import { offsetResetOf } from './offset-reset.ts'
+import { OWN_SHARE_DEFINITIONS } from './share-definitions.ts'
+
+/** Returns the text of a broker's setting. */
+type SettingOf = (name: string) => string
+
+interface GroupConfig extends KeyFacts {
+  /** The broker's setting that gives the default and the documentation. */
+  readonly setting?: string
+  readonly documentation?: string
+  /** The broker's settings that bound the value. */
+  readonly minSetting?: string
+  readonly maxSetting?: string
+  /** Returns the problem of a well-typed value, as the end of a sentence, or null. */
+  readonly rule?: (text: string, settingOf: SettingOf) => string | null
+}
+
+const PREFIX_SETTING = 'errors.deadletterqueue.topic.name.prefix'
+
+const count = (name: string) => ({ type: 'INT', default: null, min: 0, setting: `group.${name}` }) as const
+
+function bounded<Name extends string>(...names: Name[]) {
+  const boundOf = (name: Name, side: string) => `group.${name.replace('.', `.${side}.`)}`
+  return Object.fromEntries(
+    names.map((name) => [name, { ...count(name), minSetting: boundOf(name, 'min'), maxSetting: boundOf(name, 'max') }]),
+  ) as Record<Name, GroupConfig & { type: 'INT' }>
+}
+
+const own = <Name extends keyof typeof OWN_SHARE_DEFINITIONS>(name: Name) => ({
+  ...OWN_SHARE_DEFINITIONS[name],
+  setting: name,
+})
+
+const DEFINITIONS = {
+  ...bounded('consumer.session.timeout.ms', 'consumer.heartbeat.interval.ms', 'consumer.assignment.interval.ms'),
+  ...bounded('streams.session.timeout.ms', 'streams.heartbeat.interval.ms', 'streams.assignment.interval.ms'),
+  'streams.num.standby.replicas': {
+    ...count('streams.num.standby.replicas'),
+    maxSetting: 'group.streams.max.standby.replicas',
+  },
+  'streams.initial.rebalance.delay.ms': count('streams.initial.rebalance.delay.ms'),
+  ...bounded('share.session.timeout.ms', 'share.heartbeat.interval.ms', 'share.assignment.interval.ms'),
+  ...bounded('share.record.lock.duration.ms', 'share.delivery.count.limit', 'share.partition.max.record.locks'),
+  'share.auto.offset.reset': {
+    type: 'STRING',
+    default: 'latest',
+    rule: (text) =>
+      offsetResetOf(text) === null
+        ? 'is none of earliest, latest and by_duration:<duration>, such as by_duration:PT1H'
+        : null,
+    documentation:
+      'Where a share group begins in a partition: `earliest`, `latest`, or `by_duration:PT1H` for an hour ago.',
+  },
+  'share.isolation.level': {
+    type: 'STRING',
+    default: 'read_uncommitted',
+    values: ['read_committed', 'read_uncommitted'],
+    documentation: 'With `read_committed`, a share group gets no records of open or aborted transactions.',
+  },
+  'share.renew.acknowledge.enable': {
+    type: 'BOOLEAN',
+    default: 'true',
+    documentation: 'Whether the members of a share group may renew their locks.',
+  },
+  'millrace.share.ordering': own('millrace.share.ordering'),
+  'millrace.share.delay.max.ms': own('millrace.share.delay.max.ms'),
+  'millrace.share.retry.backoff.ms': own('millrace.share.retry.backoff.ms'),
+  'millrace.share.retry.backoff.max.ms': own('millrace.share.retry.backoff.max.ms'),
+  'errors.deadletterqueue.topic.name': {
+    type: 'STRING',
+    default: '',
+    rule: deadLetterTopicProblem,
+    documentation: 'The topic for the records that a share group rejects, or that reach its delivery count limit.',
+  },
+  'errors.deadletterqueue.copy.record.enable': {
+    type: 'BOOLEAN',
+    default: 'false',
+    documentation: 'Whether a dead letter has the key and the value of its record, beside the headers that name it.',
+  },
+} as const satisfies Record<string, GroupConfig>
+
+export type GroupConfigName = keyof typeof DEFINITIONS
+export type GroupConfigOf = <Name extends GroupConfigName>(name: Name) => ValueOf<(typeof DEFINITIONS)[Name]>
+
+export const GROUP_CONFIGS = new Map(Object.entries(DEFINITIONS)) as ReadonlyMap<GroupConfigName, GroupConfig>
+
+/** Returns whether group configs depend on this setting of the broker. */
+export function isGroupSetting(name: string): boolean {
+  return name.startsWith('group.') || name in OWN_SHARE_DEFINITIONS
+}
+
+/** A stored number is clamped, since the broker's bounds may have changed after it was set. */
+export function groupConfigsOf(stored: ReadonlyMap<string, string> | undefined, settingOf: SettingOf): GroupConfigOf {
+  const configOf = (name: GroupConfigName): Value => {
+    const config = GROUP_CONFIGS.get(name)!
+    const { setting, minSetting, maxSetting } = config
+    const parsed = stored?.has(name) ? parseValue(stored.get(name)!, config) : undefined
+    if (parsed === undefined || 'problem' in parsed)
+      return (parseValue(setting ? settingOf(setting) : config.default!, config) as { value: Value }).value
+    if (typeof parsed.value !== 'number') return parsed.value
+    const value = Math.max(minSetting ? Number(settingOf(minSetting)) : 0, parsed.value)
+    return maxSetting ? Math.min(Number(settingOf(maxSetting)), value) : value
+  }
+  return configOf as GroupConfigOf
+}
+
+/** Returns why a group cannot have this value, or null. */
+export function validateGroupConfig(name: string, text: string, settingOf: SettingOf): string | null {
+  const config = GROUP_CONFIGS.get(name as GroupConfigName)
+  if (config === undefined) return `Unknown group config name: ${name}`
+  const { minSetting, maxSetting, rule } = config
+  const parsed = parseValue(text, config)
+  const problem = 'problem' in parsed ? parsed.problem : rule?.(text.trim(), settingOf)
+  if (problem) return `Invalid value ${text} for configuration ${name}: it ${problem}`
+  if (minSetting && Number(text) < Number(settingOf(minSetting)))
+    return `${name} must be at least ${minSetting}, which is ${settingOf(minSetting)}`
+  return maxSetting && Number(text) > Number(settingOf(maxSetting))
+    ? `${name} must be at most ${maxSetting}, which is ${settingOf(maxSetting)}`
+    : null
+}
+
+/** Returns why a group cannot have these configs together, or null. */
+export function validateGroupConfigs(configs: ReadonlyMap<string, string>, settingOf: SettingOf): string | null {
+  const configOf = groupConfigsOf(configs, settingOf)
+  for (const kind of ['consumer', 'streams', 'share'] as const) {
+    const [session, heartbeat] = [`${kind}.session.timeout.ms`, `${kind}.heartbeat.interval.ms`] as const
+    if (configOf(session) <= configOf(heartbeat)) return `${session} must be greater than ${heartbeat}`
+  }
+  const [first, longest] = ['millrace.share.retry.backoff.ms', 'millrace.share.retry.backoff.max.ms'] as const
+  return (configs.has(first) || configs.has(longest)) && configOf(first) > configOf(longest)
+    ? `${first} must be at most ${longest}, which is ${configOf(longest)}`
+    : null
+}
+
+/** The broker writes dead letters with its own rights, so the operator decides which names are open to groups. */
+function deadLetterTopicProblem(name: string, settingOf: SettingOf): string | null {
+  if (name === '') return null
+  if (!/^(?!__|\.\.?$)[\w.-]{1,249}$/.test(name)) return 'is not a valid name of an ordinary topic'
+  const prefix = settingOf(PREFIX_SETTING)
+  return name.startsWith(prefix) ? null : `must begin with ${PREFIX_SETTING}, which is ${prefix}`
+}
