@@ -8,6 +8,7 @@ const KINDS = [
   { name: 'a quorum', seeds: 20_000, smallSeeds: 40, flags: [] },
   { name: 'replicated partitions', seeds: 20_000, smallSeeds: 40, flags: ['--replication'] },
   { name: 'transactions', seeds: 10_000, smallSeeds: 20, flags: ['--transactions'] },
+  { name: 'share groups', seeds: 20_000, smallSeeds: 40, flags: ['--share'] },
   { name: 'whole nodes', seeds: 400, smallSeeds: 1, flags: ['--nodes'] },
   { name: 'whole brokers', seeds: 100, smallSeeds: 1, flags: ['--cluster'] },
 ]

@@ -1,10 +1,11 @@
-// Plays histories under faults, on every core, of a quorum, of replicated partitions or of transactions:
+// Plays histories under faults, on every core, of a quorum, of replicated partitions, of transactions or of share groups:
 //
 //   npm run sim -- --seeds 100000                  this many, from seed 1 on
 //   npm run sim -- --seed 4711                     that one again, exactly
 //   npm run sim -- --seed 4711 --seeds 100         this many, from that one on
 //   npm run sim -- --replication --seeds 1000      brokers that replicate partitions: the classes that decide, without disks
 //   npm run sim -- --transactions --seeds 1000     coordinators, partitions and clients: the classes that decide, without disks
+//   npm run sim -- --share --seeds 1000            share partitions, their coordinator and their workers
 //   npm run sim -- --nodes --seeds 1000            whole nodes: with their disks, and with what they send encoded
 //   npm run sim -- --cluster --seeds 1000          whole brokers: partitions that are replicated, and clients
 //
@@ -16,6 +17,7 @@ import { playOnEveryCore, serveSeeds } from './every-core.ts'
 import { World } from './quorum/world.ts'
 import { World as WorldOfNodes } from './quorum-nodes/world.ts'
 import { World as WorldOfReplicas } from './replication/world.ts'
+import { World as WorldOfShares } from './share-groups/world.ts'
 import { World as WorldOfTransactions } from './transactions/world.ts'
 
 /** A history without disks takes milliseconds, so a child gets this many at a time. */
@@ -37,10 +39,12 @@ const { values } = parseArgs({
     cluster: { type: 'boolean', default: false },
     replication: { type: 'boolean', default: false },
     transactions: { type: 'boolean', default: false },
+    share: { type: 'boolean', default: false },
     workers: { type: 'string' },
   },
 })
-const Quick = values.transactions ? WorldOfTransactions : values.replication ? WorldOfReplicas : World
+const Coordinated = values.share ? WorldOfShares : values.transactions ? WorldOfTransactions : null
+const Quick = Coordinated ?? (values.replication ? WorldOfReplicas : World)
 const Played = values.cluster ? WorldOfBrokers : values.nodes ? WorldOfNodes : Quick
 const seedsAtOnce = Played === Quick ? SEEDS_AT_ONCE : 1
 const firstSeed = Number(values.seed ?? 1)

@@ -10,3 +10,23 @@ export function replaceMethod<Name extends string>(
   Object.defineProperty(prototype, name, { ...changed, configurable: true } as PropertyDescriptor)
   return () => void Object.defineProperty(prototype, name, original)
 }
+
+// biome-ignore lint/suspicious/noExplicitAny: a bug reaches into whatever its method is given
+type Any = any
+
+/** Wraps a method. `bug` gets the original, bound to its object, then the object and the arguments. */
+export const around = (prototype: object, name: string, bug: (original: Any, self: Any, ...given: Any[]) => unknown) =>
+  replaceMethod(
+    prototype,
+    name,
+    (original: Any) =>
+      function (this: unknown, ...given: unknown[]) {
+        return bug(original.bind(this), this, ...given)
+      },
+  )
+
+export const together =
+  (...removals: (() => void)[]) =>
+  () => {
+    for (const remove of removals) remove()
+  }

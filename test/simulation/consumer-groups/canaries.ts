@@ -17,7 +17,7 @@ import { ModernMembership } from '../../../src/coordinator/groups/modern/members
 import { each, has, NO_PARTITIONS, type Partitions } from '../../../src/coordinator/groups/modern/partitions.ts'
 import { StreamsGroup } from '../../../src/coordinator/groups/streams/group.ts'
 import { readStreamsRecord } from '../../../src/coordinator/groups/streams/records.ts'
-import { replaceMethod } from '../replace-method.ts'
+import { around, replaceMethod, together } from '../replace-method.ts'
 
 const nothing = () => () => undefined
 const writing = (change: (records: readonly CoordinatorRecord[]) => readonly CoordinatorRecord[]) =>
@@ -80,26 +80,6 @@ export const CANARIES: Record<string, () => () => void> = {
         },
     ),
 }
-
-// biome-ignore lint/suspicious/noExplicitAny: a bug reaches into whatever its method is given
-type Any = any
-
-/** Wraps a method. `bug` gets the original, bound to its object, then the object and the arguments. */
-const around = (prototype: object, name: string, bug: (original: Any, self: Any, ...given: Any[]) => unknown) =>
-  replaceMethod(
-    prototype,
-    name,
-    (original: Any) =>
-      function (this: unknown, ...given: unknown[]) {
-        return bug(original.bind(this), this, ...given)
-      },
-  )
-
-const together =
-  (...removals: (() => void)[]) =>
-  () => {
-    for (const remove of removals) remove()
-  }
 
 /** The classic group that a downgrade makes does not rebalance if `isAffected` holds for the edit before it. */
 function downgradingQuietly(isAffected: (edit: Edit) => boolean): () => void {

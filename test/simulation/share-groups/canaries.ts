@@ -1,0 +1,151 @@
+// The simulation must find each of these bugs, and by the harm that it does.
+import { PartitionStates } from '../../../src/coordinator/share/partition-states.ts'
+import { ErrorCode } from '../../../src/model/error-codes.ts'
+import { Acquisition } from '../../../src/share/acquisition.ts'
+import { type StateWrite, UNCHANGED } from '../../../src/share/contract.ts'
+import { KeyOrder } from '../../../src/share/key-order.ts'
+import { Records } from '../../../src/share/records.ts'
+import { SharePartition } from '../../../src/share/share-partition.ts'
+import { StateWrites } from '../../../src/share/state-writes.ts'
+import { PAGE_OFFSETS, type Page, State, Window } from '../../../src/share/window.ts'
+import { around, together } from '../replace-method.ts'
+import { recordsOf } from './recount.ts'
+
+/** `install` returns the function that removes the bug. */
+type Canary = readonly [harm: RegExp, install: () => () => void]
+
+function placesOf(partition: SharePartition, ...states: number[]): [Page, number][] {
+  const places = Array.from({ length: PAGE_OFFSETS }, (_, at) => at)
+  return [...recordsOf(partition).window.pages()].flatMap((page) =>
+    places.filter((at) => states.includes(page.states[at]!)).map((at): [Page, number] => [page, at]),
+  )
+}
+
+export const CANARIES: Record<string, Canary> = {
+  'a write that leaves the start alone omits its ranges': [
+    /start passes|confirmed accept|out of order/,
+    () =>
+      around(StateWrites.prototype, 'take', (original) => {
+        const write: StateWrite | null = original()
+        return write?.startOffset === UNCHANGED
+          ? { ...write, stateBatches: write.stateBatches.filter(({ deliveryState }) => deliveryState === 0) }
+          : write
+      }),
+  ],
+  'a record without a holder is settled although its write has failed': [
+    /start passes|out of order/,
+    () =>
+      around(SharePartition.prototype, 'onWritten', (original, partition, error) => {
+        const places = placesOf(partition, State.Settling, State.Returning)
+        original(places.length > 0 && places.every(([page, at]) => page.holders[at] === 0) ? ErrorCode.None : error)
+      }),
+  ],
+  'a rejected record is archived before its topic has it': [
+    /without a dead letter/,
+    () =>
+      around(SharePartition.prototype, 'takeDeadLetters', (original, partition) => {
+        for (const letter of original()) partition.onDeadLettered(letter)
+        return []
+      }),
+  ],
+  'a record overtakes the one before it with its key': [
+    /out of order/,
+    () => around(KeyOrder.prototype, 'add', () => false),
+  ],
+  'a record that its key has blocked forgets its delay': [
+    /is early/,
+    () =>
+      around(Window.prototype, 'set', (original, _, page, at, state) => {
+        if (state === State.Blocked) page.timesMs[at] = 0
+        original(page, at, state)
+      }),
+  ],
+}
+
+/** Apache Kafka has had these bugs. Each is rebuilt here from its description. */
+export const KAFKA_CANARIES: Record<string, Canary> = {
+  'KAFKA-17796: a read does not store its leader epoch': [
+    /confirmed accept|wrong delivery count|out of order/,
+    () =>
+      around(PartitionStates.prototype, 'update', (original, _, state, update) => {
+        if (update.leaderEpoch === state.leaderEpoch) return original(state, update)
+        state.highestLeaderEpoch = update.leaderEpoch
+        return ErrorCode.None
+      }),
+  ],
+  'KAFKA-18084: a released record is acquired while its write is in flight': [
+    /two holders/,
+    () =>
+      around(SharePartition.prototype, 'acquire', (original, partition, ...given) => {
+        for (const [page, at] of placesOf(partition, State.Returning))
+          if (page.holders[at] !== 0) recordsOf(partition).window.set(page, at, State.Available)
+        return original(...given)
+      }),
+  ],
+  'KAFKA-18494: the holes of a loaded state count as delivered': [
+    /start passes|stored as settled|out of order/,
+    () =>
+      around(Records.prototype, 'enter', (original, records: Records, facts) => {
+        const { window, aheadCount } = records
+        const offset = window.end
+        original(facts)
+        const page = window.pageOf(offset)!
+        const at = offset - page.firstOffset
+        if (aheadCount === 0 || page.states[at] !== State.Available || page.deliveryCounts[at]! > 0) return
+        records.settle(page, at)
+        window.advanceStart()
+      }),
+  ],
+  'KAFKA-19436: the start passes records whose write may still fail': [
+    /start passes/,
+    () =>
+      around(Window.prototype, 'advanceStart', (_, window) => {
+        window.start = window.firstOpen(State.Settling)
+      }),
+  ],
+  'KAFKA-19476: a lock that ends during a failing write never ends': [
+    /never settled|taken wrongly/,
+    () =>
+      around(SharePartition.prototype, 'onWritten', (original, partition, error) => {
+        for (const [page, at] of error === ErrorCode.None ? [] : placesOf(partition, State.Settling, State.Returning))
+          if (page.timesMs[at]! <= recordsOf(partition).nowMs) page.timesMs[at] = Number.POSITIVE_INFINITY
+        original(error)
+      }),
+  ],
+  'KAFKA-19859: an acknowledgement before the log start offset moves the start back': [
+    /start moves back/,
+    () =>
+      around(SharePartition.prototype, 'acknowledge', (original, partition, member, batches, done) => {
+        const { window } = recordsOf(partition)
+        original(member, batches, done)
+        window.start = Math.min(window.start, batches.at(-1).lastOffset + 1)
+      }),
+  ],
+  'KAFKA-19954: a batch that begins before the start is acquired from its beginning': [
+    /confirmed accept|wrong delivery count|not to be delivered|after its reject/,
+    () => {
+      let window: Window
+      return together(
+        around(SharePartition.prototype, 'acquire', (original, partition, ...given) => {
+          window = recordsOf(partition).window
+          return original(...given)
+        }),
+        around(Acquisition.prototype, 'take', (original, _, batch, facts) => {
+          if (window.openCount === 0 && batch.firstOffset < window.start) window.skipTo(batch.firstOffset)
+          return original(batch, facts)
+        }),
+      )
+    },
+  ],
+  'KAFKA-19972: the deliveries of a session that ends do not count': [
+    /wrong delivery count/,
+    () =>
+      around(SharePartition.prototype, 'releaseAll', (original, partition, member) => {
+        const acquired = placesOf(partition, State.Acquired)
+        original(member)
+        for (const [page, at] of acquired)
+          if (page.states[at] === State.Returning && --page.deliveryCounts[at]! === 0)
+            recordsOf(partition).deliveredCount--
+      }),
+  ],
+}
