@@ -76,3 +76,10 @@ export class Rows<T extends Row> {
     this.count = 0
   }
 }
+
+/** Returns the rows in a new array. They are valid until their message is reset. */
+export function listOf<T>(rows: { readonly count: number; at(i: number): T }): T[] {
+  const list: T[] = []
+  for (let i = 0; i < rows.count; i++) list.push(rows.at(i))
+  return list
+}

@@ -1,5 +1,8 @@
 // Generated from schema/79-share-acknowledge.schema by scripts/generate-codecs.mjs: change that.
 // ShareAcknowledge (KIP-932): acknowledges records in a share session.
+//
+// The tags from 10000 on are millrace's own. With `onlyCounts` it needs no session, and describes the group's records
+// on the partitions that this broker leads. A count of -1 is unknown.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -21,6 +24,7 @@ export class ShareAcknowledgeRequest implements Row {
   shareSessionEpoch = 0
   isRenewAck = false
   readonly topics: Rows<AcknowledgeTopic>
+  onlyCounts = false
   private readonly stores = new ShareAcknowledgeRequestStores()
 
   constructor() {
@@ -34,6 +38,7 @@ export class ShareAcknowledgeRequest implements Row {
     this.shareSessionEpoch = 0
     this.isRenewAck = false
     this.topics.clear()
+    this.onlyCounts = false
   }
 }
 
@@ -62,7 +67,14 @@ export function readShareAcknowledgeRequest(
   for (let count = reader.readArrayCount(true, 18, 88); count > 0; count--) {
     readAcknowledgeTopic(reader, version, into.topics.add())
   }
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.onlyCounts = reader.readBool()
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -75,7 +87,15 @@ export function writeShareAcknowledgeRequest(writer: Writer, version: number, va
   for (let i = 0; i < value.topics.count; i++) {
     writeAcknowledgeTopic(writer, version, value.topics.at(i))
   }
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.onlyCounts) {
+    const mark = writer.beginTag(10000)
+    writer.writeBool(value.onlyCounts)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export class AcknowledgeTopic implements Row {
@@ -265,7 +285,7 @@ export class ShareAcknowledgeTopicResponse implements Row {
 
 function readShareAcknowledgeTopicResponse(reader: Reader, version: number, into: ShareAcknowledgeTopicResponse): void {
   into.topicId = reader.readUuid()
-  for (let count = reader.readArrayCount(true, 17, 112); count > 0; count--) {
+  for (let count = reader.readArrayCount(true, 17, 176); count > 0; count--) {
     readPartitionData(reader, version, into.partitions.add())
   }
   reader.skipTaggedFields()
@@ -289,12 +309,20 @@ export class PartitionData implements Row {
   errorCode = 0
   errorMessage: string | null = null
   readonly currentLeader = new LeaderIdAndEpoch()
+  inFlightCount = -1
+  waitingCount = -1
+  redeliveryCount = -1
+  deadLetterCount = -1
 
   reset(): void {
     this.partitionIndex = 0
     this.errorCode = 0
     this.errorMessage = null
     this.currentLeader.reset()
+    this.inFlightCount = -1
+    this.waitingCount = -1
+    this.redeliveryCount = -1
+    this.deadLetterCount = -1
   }
 }
 
@@ -305,7 +333,22 @@ function readPartitionData(reader: Reader, version: number, into: PartitionData)
   into.errorCode = view.getInt16(at + 4)
   into.errorMessage = reader.readNullableString(true)
   readLeaderIdAndEpoch(reader, version, into.currentLeader)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.inFlightCount = reader.readInt32()
+    } else if (tag === 10001) {
+      into.waitingCount = reader.readInt32()
+    } else if (tag === 10002) {
+      const at = reader.take(8)
+      into.redeliveryCount = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+    } else if (tag === 10003) {
+      const at = reader.take(8)
+      into.deadLetterCount = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
 }
 
 function writePartitionData(writer: Writer, version: number, value: PartitionData): void {
@@ -315,7 +358,37 @@ function writePartitionData(writer: Writer, version: number, value: PartitionDat
   writer.writeNullableString(value.errorMessage, true)
   writeLeaderIdAndEpoch(writer, version, value.currentLeader)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.inFlightCount !== -1) {
+    const mark = writer.beginTag(10000)
+    writer.writeInt32(value.inFlightCount)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.waitingCount !== -1) {
+    const mark = writer.beginTag(10001)
+    writer.writeInt32(value.waitingCount)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.redeliveryCount !== -1) {
+    const mark = writer.beginTag(10002)
+    const at = writer.reserve(8)
+    writer.view.setInt32(at, Math.min(Math.floor(value.redeliveryCount / TWO_32), 0x7fffffff))
+    writer.view.setUint32(at + 4, value.redeliveryCount)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.deadLetterCount !== -1) {
+    const mark = writer.beginTag(10003)
+    const at = writer.reserve(8)
+    writer.view.setInt32(at, Math.min(Math.floor(value.deadLetterCount / TWO_32), 0x7fffffff))
+    writer.view.setUint32(at + 4, value.deadLetterCount)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export class LeaderIdAndEpoch implements Row {
