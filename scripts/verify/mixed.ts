@@ -9,7 +9,6 @@
 //
 // It needs kcat, a JDK, and Maven once.
 import { startCluster } from '../../test/kit/cluster.ts'
-import { MIXED_CLUSTER_FEATURES } from '../../test/kit/kafka-process.ts'
 import { runParts } from './lib/parts.ts'
 import { type Report, verify } from './lib/verify.ts'
 import { kills } from './mixed/kills.ts'
@@ -39,7 +38,6 @@ await verify('mixed', { controllers: { type: 'string' }, only: { type: 'string' 
       settings: SETTINGS,
       isKafka: (id) => id === KAFKA || (id === CONTROLLER && controller === 'kafka'),
       rolesOf: (id) => (id === CONTROLLER ? 'controller' : 'broker'),
-      formatting: MIXED_CLUSTER_FEATURES,
     })
     const names = flags.only ?? (flags.small ? 'transactions' : Object.keys(PARTS).join())
     for (const name of names.split(',')) await PARTS[name as keyof typeof PARTS](cluster, report, flags.small)

@@ -2,7 +2,7 @@
 //
 // First, millrace must know every setting that Kafka has. Then a Kafka node gets a `metadata.log.dir`, an ACL and a KIP-848 consumer group.
 // millrace must refuse to start without the authorizer and change no file, serve with it, and preserve all three for Kafka.
-// Last, a broker tries to join a Kafka controller that has share groups enabled.
+// Last, a broker joins a Kafka controller that has all its default features.
 //
 //   npm run verify -- protections [--small]     needs a JDK, and Maven once
 
@@ -118,20 +118,8 @@ await verify('protections', {}, async ({ small }, { directory, check }) => {
     }
     await formatMillrace({ ...broker.settings, 'log.dirs': broker.directory })
 
-    const [, advice] = /kafka-features\.sh (downgrade[\w .=-]+)/.exec(await startError(broker)) ?? []
-    check(advice !== undefined, `a cluster with Kafka's default features is rejected: ${advice}`)
-    await tool('FeatureCommand', `--bootstrap-controller 127.0.0.1:${controllerPort} ${advice}`)
-    const running = await startBroker(broker)
-    const upgrade = tool(
-      'FeatureCommand',
-      `--bootstrap-controller 127.0.0.1:${controllerPort} upgrade --feature share.version=1`,
-    )
-    const upgradeError = await upgrade.catch((error) => error.message)
-    check(
-      /Broker 2 does not support this feature/.test(upgradeError),
-      'after that command it joins, and the features stay off',
-    )
-    await running.stop()
+    const error = await startError(broker)
+    check(error === '', `a broker joins a cluster with Kafka's default features ${error}`)
   }
 })
 

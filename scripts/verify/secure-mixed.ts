@@ -12,7 +12,6 @@ import { AUTHORIZER_SETTINGS, loginSettings, saslSettings, TestAuthority } from 
 import { Client, fetch, produce } from '../../test/kit/client.ts'
 import { startCluster } from '../../test/kit/cluster.ts'
 import { runKafka } from '../../test/kit/kafka.ts'
-import { MIXED_CLUSTER_FEATURES } from '../../test/kit/kafka-process.ts'
 import { aclOf, createAcls, logIn, setQuotas, setScramPassword } from '../../test/kit/security.ts'
 import { propertiesOf } from '../../test/kit/settings.ts'
 import { retry } from '../../test/kit/until.ts'
@@ -42,7 +41,7 @@ async function under(controller: 'kafka' | 'millrace', { directory, check }: Rep
     isKafka: (id) => id === KAFKA || (id === CONTROLLER && controller === 'kafka'),
     rolesOf: (id) => (id === CONTROLLER ? 'controller' : 'broker'),
     launch: () => ({ shards: 2 }),
-    formatting: [...MIXED_CLUSTER_FEATURES, '--add-scram', `${mechanism}=[name=admin,password=admin-secret]`],
+    formatting: ['--add-scram', `${mechanism}=[name=admin,password=admin-secret]`],
     client: { tls, sasl: loginOf('admin') },
     settings: {
       ...{ ...AUTHORIZER_SETTINGS, ...authority.storeSettings('node'), ...saslSettings('CONTROLLER') },

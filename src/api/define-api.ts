@@ -8,6 +8,7 @@
 import type { ApiError, CommandOf, CommandType, ResultOf } from '../controller/commands.ts'
 import type { SupportedFeature } from '../controller/features.ts'
 import type { ProducerIdPool } from '../controller/producer-id-pool.ts'
+import type { SharePartitionKey } from '../coordinator/share/state-apis.ts'
 import type { FetchIsolation } from '../log/read/commit-limit.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Operation } from '../model/acl.ts'
@@ -26,6 +27,7 @@ import type { PartitionRoute, Routes } from '../storage/routes.ts'
 import type { ClientTelemetry, Peer } from '../telemetry/client-telemetry.ts'
 import type { Codec, Unthrottled } from '../wire/codec.ts'
 import type { LossForecast } from '../wire/generated/69-consumer-group-describe.ts'
+import type { PartitionResult as ShareSummary } from '../wire/generated/87-read-share-group-state-summary.ts'
 import type { Api } from '../wire/generated/apis.ts'
 import type { BrokerConfig, StoreCheck } from './broker-config.ts'
 import type { CoordinatorCalls } from './coordinator-calls.ts'
@@ -78,6 +80,10 @@ export interface ShardContext extends RequestContext {
   createInternalTopic(name: string): Promise<void>
   /** Resolves to the forecast for each committed offset, in order. Never rejects. */
   lagsAt(positions: readonly (LossForecast & { group: string })[]): Promise<readonly { secondsToLoss: number }[]>
+  /** Asks the leaders for the high watermarks, and resolves to them in order. Never rejects. */
+  endOffsets(partitions: readonly PartitionName[]): Promise<readonly ({ offset: number } | { unknown: string })[]>
+  /** Reads the start of a share partition from its share coordinator. Never rejects. */
+  shareSummary(key: SharePartitionKey): Promise<ShareSummary>
   readonly telemetry: Pick<ClientTelemetry, 'subscription' | 'push'>
   /** Returns what a telemetry subscription can select the connection by. */
   peer(): Peer

@@ -1,12 +1,14 @@
 // Calls a group coordinator, if the request's caller is authorized.
 
 import type { ApiError } from '../controller/commands.ts'
-import type { Operation } from '../model/acl.ts'
+import { SHARE_FEATURE } from '../controller/features.ts'
+import { offsetsFailure } from '../coordinator/groups/share/offset-changes.ts'
+import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Codec } from '../wire/codec.ts'
 import type { CoordinatorResult } from './coordinator-calls.ts'
 import type { ShardContext } from './define-api.ts'
-import { isGroupAllowed } from './permissions.ts'
+import { divide, groupDenied, isGroupAllowed, isTopicAllowed } from './permissions.ts'
 
 /** The caller needs `operation` on the group. */
 export async function callGroupCoordinator<Request, Response>(
@@ -29,4 +31,36 @@ export function validateFeature({ image }: ShardContext, feature: string): ApiEr
     code: ErrorCode.UnsupportedVersion,
     message: `The cluster has not enabled this kind of group: millrace feature set ${feature}=1`,
   }
+}
+
+/** Returns the error unless the cluster has the feature and the caller has `operation` on the group. */
+export function validateGroupCall(
+  context: ShardContext,
+  feature: string,
+  operation: Operation,
+  groupId: string,
+): ApiError | null {
+  return validateFeature(context, feature) ?? (isGroupAllowed(context, operation, groupId) ? null : groupDenied)
+}
+
+export const emptyGroupId: ApiError = { code: ErrorCode.InvalidGroupId, message: 'The group id is empty.' }
+
+/** The caller needs `operation` on the share group, and READ on each topic. `deniedOf` makes the result of any other topic. */
+export async function changeShareOffsets<Topic extends { topicName: string }, Result>(
+  context: ShardContext,
+  operation: Operation,
+  codec: Codec<
+    { groupId: string; topics: Topic[] },
+    { throttleTimeMs: number; errorCode: number; errorMessage: string | null; responses: Result[] }
+  >,
+  { groupId, topics }: { groupId: string; topics: Topic[] },
+  deniedOf: (topic: Topic) => NoInfer<Result>,
+) {
+  const rejected =
+    validateGroupCall(context, SHARE_FEATURE, operation, groupId) ?? (groupId === '' ? emptyGroupId : null)
+  if (rejected !== null) return offsetsFailure(rejected)
+  const { allowed, denied } = divide(topics, ({ topicName }) => isTopicAllowed(context, Operation.Read, topicName))
+  const { response, error } = await context.groups.send(codec, groupId, { groupId, topics: allowed })
+  if (response?.errorCode !== ErrorCode.None) return response ?? offsetsFailure({ code: error!, message: null })
+  return { ...response, responses: [...denied.map(deniedOf), ...response.responses] }
 }

@@ -59,8 +59,13 @@ import { pushTelemetry } from './72-push-telemetry.ts'
 import { assignReplicasToDirs } from './73-assign-replicas-to-dirs.ts'
 import { listConfigResources } from './74-list-config-resources.ts'
 import { describeTopicPartitions } from './75-describe-topic-partitions.ts'
+import { shareGroupHeartbeat } from './76-share-group-heartbeat.ts'
+import { shareGroupDescribe } from './77-share-group-describe.ts'
 import { streamsGroupHeartbeat } from './88-streams-group-heartbeat.ts'
 import { streamsGroupDescribe } from './89-streams-group-describe.ts'
+import { describeShareGroupOffsets } from './90-describe-share-group-offsets.ts'
+import { alterShareGroupOffsets } from './91-alter-share-group-offsets.ts'
+import { deleteShareGroupOffsets } from './92-delete-share-group-offsets.ts'
 import { createAcls, deleteAcls, describeAcls } from './acls.ts'
 import type { AdvertisedApi, ColdApi, QuorumApi } from './define-api.ts'
 import {
@@ -122,6 +127,9 @@ const coldOfBroker: readonly ColdApi[] = [
   consumerGroupDescribe,
   streamsGroupHeartbeat,
   streamsGroupDescribe,
+  describeShareGroupOffsets,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
   getTelemetrySubscriptions,
   pushTelemetry,
   electLeaders,
@@ -141,6 +149,8 @@ const coldOfBroker: readonly ColdApi[] = [
   ...shareGroupStateApis,
   listConfigResources,
   describeTopicPartitions,
+  shareGroupHeartbeat,
+  shareGroupDescribe,
   addRaftVoter,
   removeRaftVoter,
 ]

@@ -1,6 +1,6 @@
 // Builds the contents of BrokerRegistration and ControllerRegistration requests.
 import type { Settings } from '../config/settings.ts'
-import { GROUP_FEATURES, registeredFeatures } from '../controller/features.ts'
+import { registeredFeatures } from '../controller/features.ts'
 import { NO_EPOCH } from '../model/ids.ts'
 import type { LastRun } from '../storage/recovery/last-run.ts'
 import type { BrokerRegistrationRequest } from '../wire/generated/62-broker-registration.ts'
@@ -20,7 +20,7 @@ export function registrationOf(
     ...run,
     brokerId: settings['node.id'],
     listeners: registeredListeners(settings, listeners),
-    features: featureRanges().filter(({ name }) => !GROUP_FEATURES.includes(name)),
+    features: featureRanges(),
     rack: settings['broker.rack'],
   }
 }

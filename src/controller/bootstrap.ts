@@ -5,9 +5,8 @@ import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { CommandOf } from './commands.ts'
 import { commonInSyncMin, isElrEnabled } from './eligible-replicas.ts'
 import {
-  GROUP_FEATURE,
+  GROUP_FEATURES,
   METADATA_VERSION,
-  STREAMS_FEATURE,
   TRANSACTION_FEATURE,
   TRANSACTION_VERSION,
   VERSION_FEATURE,
@@ -61,8 +60,7 @@ function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): 
   if (isUnformatted) {
     records.push({ type: 'FeatureLevelRecord', name: VERSION_FEATURE, featureLevel: METADATA_VERSION })
     records.push({ type: 'FeatureLevelRecord', name: TRANSACTION_FEATURE, featureLevel: TRANSACTION_VERSION })
-    for (const name of [GROUP_FEATURE, STREAMS_FEATURE])
-      records.push({ type: 'FeatureLevelRecord', name, featureLevel: 1 })
+    for (const name of GROUP_FEATURES) records.push({ type: 'FeatureLevelRecord', name, featureLevel: 1 })
   }
   records.push(...given)
   const isCluster = (state.settings.cluster ?? null) !== null

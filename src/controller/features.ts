@@ -1,6 +1,5 @@
 // Lists the features and the levels that millrace supports (KIP-584). Pure.
 import { ELR_FEATURE } from '../model/ids.ts'
-import type { BrokerFeature } from '../wire/generated/metadata-records.ts'
 
 export interface SupportedFeature {
   readonly name: string
@@ -22,42 +21,24 @@ export const TRANSACTION_VERSION = 2
 export const GROUP_FEATURE = 'group.version'
 /** Level 1 enables streams groups (KIP-1071). */
 export const STREAMS_FEATURE = 'streams.version'
+/** Level 1 enables share groups (KIP-932). */
+export const SHARE_FEATURE = 'share.version'
+/** A new cluster has each of these at level 1. */
+export const GROUP_FEATURES: readonly string[] = [GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE]
 
 /** This node can finalize these features. Each protocol that has a feature adds it here once it is served. */
 export const supportedFeatures: readonly SupportedFeature[] = [
   { name: VERSION_FEATURE, minVersion: METADATA_VERSION, maxVersion: METADATA_VERSION_MAX },
   { name: TRANSACTION_FEATURE, minVersion: 0, maxVersion: TRANSACTION_VERSION },
   { name: ELR_FEATURE, minVersion: 0, maxVersion: 1 },
-  { name: GROUP_FEATURE, minVersion: 0, maxVersion: 1 },
-  { name: STREAMS_FEATURE, minVersion: 0, maxVersion: 1 },
+  ...GROUP_FEATURES.map((name) => ({ name, minVersion: 0, maxVersion: 1 })),
 ]
 
-/**
- * These features enable kinds of groups that millrace's brokers do not serve, so the brokers do not register for them.
- * A controller only stores their levels, for brokers of Apache Kafka.
- */
-export const GROUP_FEATURES: readonly string[] = ['share.version']
-
-/** Clients are not told of these features. The values are their highest levels. */
-const keptFeatures: ReadonlyMap<string, number> = new Map(GROUP_FEATURES.map((name) => [name, 1]))
-
-/** A controller registers for these features. A broker registers for all but `GROUP_FEATURES`. */
+/** Brokers and controllers register for these features. */
 export const registeredFeatures: readonly SupportedFeature[] = [
   ...supportedFeatures,
-  ...Array.from(keptFeatures, ([name, maxVersion]) => ({ name, minVersion: 0, maxVersion })),
   { name: 'kraft.version', minVersion: 0, maxVersion: 1 },
 ]
-
-/** Recognizes a node of Apache Kafka: it supports older metadata than any release of millrace. */
-export function isKafkaRegistration(features: readonly BrokerFeature[]): boolean {
-  return features.some(
-    ({ name, minSupportedVersion }) => name === VERSION_FEATURE && minSupportedVersion < METADATA_VERSION,
-  )
-}
-
-export function namesFeature(features: readonly BrokerFeature[], feature: string): boolean {
-  return features.some(({ name, maxSupportedVersion }) => name === feature && maxSupportedVersion > 0)
-}
 
 /** Returns the finalized features that clients may rely on. */
 export function servedFeatures(features: ReadonlyMap<string, number>): [name: string, level: number][] {
@@ -67,7 +48,6 @@ export function servedFeatures(features: ReadonlyMap<string, number>): [name: st
 /** Returns why this node must not start with the log's feature levels, or null if it supports them all. */
 export function validateFeatureLevels(features: ReadonlyMap<string, number>): string | null {
   for (const [name, level] of features) {
-    if (level <= (keptFeatures.get(name) ?? -1)) continue
     const supported = supportedFeatures.find((each) => each.name === name)
     if (supported === undefined || level < supported.minVersion || level > supported.maxVersion) {
       const range =

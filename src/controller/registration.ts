@@ -8,7 +8,6 @@ import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from '../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
-import { GROUP_FEATURES, isKafkaRegistration, namesFeature } from './features.ts'
 import { registerLoneBroker } from './lone-broker.ts'
 import { updatePartitions } from './partition-updates.ts'
 import type { ClusterSettings, ControllerState, Outcome } from './state.ts'
@@ -113,11 +112,7 @@ function validateRegistration(
     const message = 'A broker that migrates from ZooKeeper cannot register.'
     return { code: ErrorCode.BrokerIdNotRegistered, message }
   }
-  return (
-    validateDirectories(state, registration) ??
-    validateFeatures(state, registration) ??
-    validateGroupFeatures(state, registration)
-  )
+  return validateDirectories(state, registration) ?? validateFeatures(state, registration)
 }
 
 function validateDirectories({ image }: ControllerState, { brokerId, logDirs }: Registration): ApiError | null {
@@ -145,32 +140,10 @@ function validateFeatures({ image, settings }: ControllerState, { features }: Re
       minSupportedVersion: 0,
       maxSupportedVersion: 0,
     }
-    if ((level >= min && level <= max) || (max === 0 && GROUP_FEATURES.includes(name))) continue
+    if (level >= min && level <= max) continue
     const message =
       `Unable to register because the broker does not support finalized version ${level} of ${name}. ` +
       `The broker wants a version between ${min} and ${max}, inclusive.`
-    return { code: ErrorCode.UnsupportedVersion, message }
-  }
-  return null
-}
-
-/**
- * Any broker may coordinate any group. So while a kind of group is enabled, either all brokers serve it, or none does
- * and the level is only stored.
- */
-function validateGroupFeatures({ image }: ControllerState, registration: Registration): ApiError | null {
-  const others = [...image.brokers.all()].filter(({ id }) => id !== registration.brokerId)
-  for (const name of GROUP_FEATURES) {
-    if (!image.features.has(name)) continue
-    // Earlier releases of millrace register for the feature without serving it.
-    const serves = ({ features }: Pick<Registration, 'features'>) =>
-      isKafkaRegistration(features) && namesFeature(features, name)
-    const conflicts = (other: BrokerImage) =>
-      (serves(other) && !namesFeature(registration.features, name)) ||
-      (serves(registration) && !namesFeature(other.features, name))
-    const other = others.find(conflicts)
-    if (other === undefined) continue
-    const message = `Only one of the brokers ${other.id} and ${registration.brokerId} supports ${name}. Lower it to 0 first.`
     return { code: ErrorCode.UnsupportedVersion, message }
   }
   return null

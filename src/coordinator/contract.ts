@@ -80,3 +80,10 @@ export interface Marker extends TransactionProducer {
   /** From version 2 on, each transaction has its own producer epoch (KIP-890). */
   readonly transactionVersion: number
 }
+
+/** A share group's view of one partition. Group coordinators create and delete its state, and share coordinators store it. */
+export interface SharePartitionKey {
+  readonly groupId: string
+  readonly topicId: Uuid
+  readonly partition: number
+}

@@ -98,6 +98,8 @@ export class ShardRequests implements ColdRequests {
         await this.#control.createTopics([name], caller)
       },
       lagsAt: (positions) => this.#shard.reports.lagsAt(positions),
+      endOffsets: (partitions) => this.#shard.reports.endOffsets(partitions),
+      shareSummary: (key) => this.#shard.shareStates.readSummary(key),
       telemetry: this.#shard.telemetry,
       peer: () => peerOf(connection, caller),
       sendAsCaller: async (codec, request) => {

@@ -272,6 +272,7 @@ export abstract class ShardParts {
       ...common,
       producer,
       authorizer: options.authorizer,
+      shareStates: this.shareStates,
       trustedMs,
       verifyTransaction: (route, producer) => this.produces.verifyTransaction(route, producer),
     })

@@ -1,10 +1,11 @@
 // A shard's reports about itself: for metrics, for DescribeLogDirs, and at a clean shutdown.
 //
 // Owner: the shard.
-import type { LogSize } from '../api/define-api.ts'
+import type { LogSize, PartitionName } from '../api/define-api.ts'
 import type { RejectedMarker } from '../coordinator/transactions/contract.ts'
 import type { Clock } from '../lib/env.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { LATEST } from '../model/offset-marks.ts'
 import type { PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
 import type { Routes } from '../storage/routes.ts'
 import type { CleaningState } from '../upkeep/cleaning.ts'
@@ -21,6 +22,7 @@ import {
   type Position,
 } from './reports/group-lags.ts'
 import { KeptForecasts } from './reports/kept-forecasts.ts'
+import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
@@ -113,6 +115,11 @@ export class ShardReports {
   /** Reports at most `countMax` lags of the groups that this shard coordinates. */
   groupLags(countMax: number): Promise<GroupLags> {
     return groupLags(this.#options, countMax, this.#forecasts)
+  }
+
+  endOffsets(partitions: readonly PartitionName[]): Promise<Found[]> {
+    const leaders = new LeaderOffsets(this.#options)
+    return Promise.all(partitions.map(({ topic, partition }) => leaders.lookUp(topic, partition, LATEST)))
   }
 
   lagsAt(positions: readonly Position[]): Promise<GroupLag[]> {

@@ -20,6 +20,7 @@ const {
 const image = imageOf(
   brokerRecord(1),
   { type: 'FeatureLevelRecord', name: 'group.version', featureLevel: 1 },
+  { type: 'FeatureLevelRecord', name: 'share.version', featureLevel: 1 },
   { type: 'FeatureLevelRecord', name: 'streams.version', featureLevel: 1 },
   topicRecord('orders', 7),
   partitionRecord(7, 0),
@@ -40,6 +41,7 @@ async function handle(key: number, request: object, authorizer: Authorizer, coor
           authorizer,
           groups: calls as never,
           transactions: calls as never,
+          endOffsets: async () => [],
           takeProducerId: async () => 0,
           apiVersion: api.maxVersion,
         })
@@ -241,6 +243,11 @@ const cases: Record<number, [request: object, checks: string[], response: object
       ],
     ]),
   ),
+  76: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  77: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
+  90: [{ groups: [{ groupId: 'team' }] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
+  91: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  92: [{ groupId: 'team' }, ['Delete Group team'], denied(GROUP)],
   88: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
   89: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
   69: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
@@ -327,6 +334,38 @@ describe('in a group that the caller may use', () => {
     const fetched = { groups: [{ groupId: 'team', errorCode: 0, topics: [] }] }
     expect(await handle(9, { groups: [group] }, new Strict('Describe Group team'), fetched)).toMatchObject({
       groups: [named(TOPIC)],
+    })
+  })
+
+  test('a share group neither subscribes to nor shows topics that it may not describe', async () => {
+    const member = new Strict('Read Group team', 'Describe Group team')
+    expect(await handle(76, { groupId: 'team', subscribedTopicNames: ['orders'] }, member)).toMatchObject(denied(TOPIC))
+    const members = [{ assignment: { topicPartitions: [{ topicName: 'orders' }] } }]
+    expect(await handle(77, { groupIds: ['team'] }, member, { groups: [{ errorCode: 0, members }] })).toMatchObject({
+      groups: [{ ...denied(TOPIC), members: [] }],
+    })
+    const topics = [{ topicName: 'orders', topicId: uuid(7), partitions: [0] }]
+    const groups = [
+      { groupId: 'team', topics },
+      { groupId: 'all', topics: null },
+    ]
+    const describer = new Strict('Describe Group team', 'Describe Group all')
+    expect(await handle(90, { groups }, describer, { groups: [{ topics }] })).toMatchObject({
+      groups: [
+        { topics: [{ topicId: ZERO_UUID, partitions: [{ ...denied(TOPIC), startOffset: -1 }] }] },
+        { topics: [] },
+      ],
+    })
+  })
+
+  test("a share group's offsets of topics that it may not read are neither altered nor deleted", async () => {
+    const request = { groupId: 'team', topics: [{ topicName: 'orders', partitions: [{ partitionIndex: 0 }] }] }
+    const done = { errorCode: 0, responses: [] }
+    expect(await handle(91, request, new Strict('Read Group team'), done)).toMatchObject({
+      responses: [{ topicName: 'orders', partitions: [denied(TOPIC)] }],
+    })
+    expect(await handle(92, request, new Strict('Delete Group team'), done)).toMatchObject({
+      responses: [{ topicName: 'orders', ...denied(TOPIC) }],
     })
   })
 })

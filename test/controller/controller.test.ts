@@ -88,6 +88,7 @@ test('a new cluster begins with its features, once', () => {
     { type: 'FeatureLevelRecord', name: 'metadata.version', featureLevel: METADATA_VERSION },
     { type: 'FeatureLevelRecord', name: 'transaction.version', featureLevel: 2 },
     { type: 'FeatureLevelRecord', name: 'group.version', featureLevel: 1 },
+    { type: 'FeatureLevelRecord', name: 'share.version', featureLevel: 1 },
     { type: 'FeatureLevelRecord', name: 'streams.version', featureLevel: 1 },
   ])
 })
@@ -103,14 +104,14 @@ test("a broker's epoch is its registration's offset; it is fenced until it says 
     rack: null,
     logDirs: [],
   }
-  expect(play.do('register-broker', registration).result).toEqual({ error: null, brokerEpoch: 4 })
+  expect(play.do('register-broker', registration).result).toEqual({ error: null, brokerEpoch: 5 })
   expect(play.controller.image.brokers.isAlive(1)).toBe(false)
-  expect(play.do('register-broker', registration)).toEqual({ records: [], result: { error: null, brokerEpoch: 4 } })
+  expect(play.do('register-broker', registration)).toEqual({ records: [], result: { error: null, brokerEpoch: 5 } })
   expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 0 }).result.error?.code).toBe(ErrorCode.StaleBrokerEpoch)
   expect(play.do('unfence-broker', { brokerId: 2, brokerEpoch: 0 }).result.error?.code).toBe(ErrorCode.StaleBrokerEpoch)
-  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 4 }).records).toHaveLength(1)
+  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 5 }).records).toHaveLength(1)
   expect(play.controller.image.brokers.isAlive(1)).toBe(true)
-  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 4 }).records).toEqual([])
+  expect(play.do('unfence-broker', { brokerId: 1, brokerEpoch: 5 }).records).toEqual([])
 })
 
 test('of several log directories a new partition has the one with the fewest', () => {
@@ -482,16 +483,13 @@ test('a replica that Kafka left in the ELR, with an empty ISR, leads again and j
   expect(other).toMatchObject({ leader: -1, isr: [] })
 })
 
-test("levels of Kafka's own features are kept as far as they are known, and not shown to clients", () => {
+test("the levels of Kafka's features are accepted as far as they are known, and shown to clients", () => {
   const features = new Map([
     ['metadata.version', 30],
     ['transaction.version', 2],
     ['share.version', 1],
   ])
   expect(validateFeatureLevels(features)).toBeNull()
-  expect(servedFeatures(features)).toEqual([
-    ['metadata.version', 30],
-    ['transaction.version', 2],
-  ])
+  expect(servedFeatures(features)).toEqual([...features])
   expect(validateFeatureLevels(new Map([['group.version', 2]]))).toMatch('requires group.version=2')
 })

@@ -4,10 +4,11 @@ import type { CoordinatorRecord, Marker, TransactionProducer } from '../../src/c
 import type { GroupEffects, GroupSettings } from '../../src/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../src/coordinator/groups/group-machine.ts'
 import { CoordinatorMemory } from '../../src/coordinator/memory.ts'
+import type { SharePartitionKey } from '../../src/coordinator/share/state-apis.ts'
 import { type GroupMetadataValue, readGroupMetadataValue } from '../../src/wire/generated/group-records.ts'
 import { callerNamed } from '../model/callers.ts'
 import { readerOf } from '../wire/support/messages.ts'
-import { CONSUMER_SETTINGS, STREAMS_SETTINGS, surroundings } from './topics.ts'
+import { CONSUMER_SETTINGS, SHARE_SETTINGS, STREAMS_SETTINGS, surroundings } from './topics.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: tests inspect responses field by field
 export type Response = any
@@ -23,6 +24,7 @@ export const SETTINGS: GroupSettings = {
   offsetsRetentionCheckIntervalMs: 10_000,
   consumerGroup: () => CONSUMER_SETTINGS,
   streamsGroup: () => STREAMS_SETTINGS,
+  shareGroup: () => SHARE_SETTINGS,
 }
 
 export const ORDERS = 'ordersAAAAAAAAAAAAAAAA'
@@ -52,6 +54,13 @@ interface LoggedRecord extends CoordinatorRecord {
   readonly transaction?: TransactionProducer | Marker | undefined
 }
 
+/** A deletion has neither an epoch nor an offset. */
+export interface ShareCall extends SharePartitionKey {
+  readonly ticket: number
+  readonly stateEpoch?: number
+  readonly startOffset?: number
+}
+
 export class Bench {
   nowMs = 0
   /** The offset of the wall clock from the true time. */
@@ -61,6 +70,8 @@ export class Bench {
   readonly partitionCounts = new Map<string, number>()
   /** Appends wait for `settle`. */
   holds = false
+  /** The calls to share coordinators that wait for `completeShareCalls`. */
+  readonly shareCalls: ShareCall[] = []
   readonly #settings: GroupSettings
   readonly #groupBytesMax: number
   #machine!: GroupMachine
@@ -80,6 +91,7 @@ export class Bench {
   restart(): void {
     const newMemberId = (prefix: string): string => `${prefix}-${++this.#members}`
     this.#held = []
+    this.shareCalls.length = 0
     this.memory = new CoordinatorMemory(this.#groupBytesMax)
     this.#machine = new GroupMachine({
       settings: this.#settings,
@@ -126,6 +138,13 @@ export class Bench {
 
   topicsDeleted(...topicIds: string[]): void {
     this.#step({ type: 'metadata', grownTopicIds: [], deletedTopicIds: topicIds })
+  }
+
+  /** Completes the calls that wait now, and returns them. */
+  completeShareCalls(errorOf: (call: ShareCall) => number = () => 0): ShareCall[] {
+    const calls = this.shareCalls.splice(0)
+    for (const call of calls) this.#step({ type: 'share-state', ticket: call.ticket, error: errorOf(call) })
+    return calls
   }
 
   /** Advances the clock, and fires every deadline on the way. */
@@ -292,6 +311,12 @@ export class Bench {
     },
     append: (ticket, records, transaction) => {
       this.#held.push({ ticket, records: records.map((record) => ({ ...record, transaction })) })
+    },
+    initializeShareState: (ticket, key, stateEpoch, startOffset) => {
+      this.shareCalls.push({ ticket, ...key, stateEpoch, startOffset })
+    },
+    deleteShareState: (ticket, key) => {
+      this.shareCalls.push({ ticket, ...key })
     },
     appendMarker: (ticket, marker) => {
       this.#held.push({ ticket, records: [{ key: bytes(), value: null, transaction: marker }] })

@@ -23,6 +23,8 @@ test('heartbeats of 10,000 members move no timer and get one response each', () 
   let errors = 0
   const effects = {
     appendMarker: () => expect.unreachable(),
+    initializeShareState: () => expect.unreachable(),
+    deleteShareState: () => expect.unreachable(),
     respond(token: number, response: unknown): void {
       responses++
       const { memberId, errorCode } = response as { memberId?: string; errorCode: number }

@@ -4,6 +4,7 @@ import {
   type ConsumerGroupSettings,
   EMPTY_HASH,
   type GroupTopics,
+  type ShareGroupSettings,
   type StreamsGroupSettings,
 } from '../../src/coordinator/groups/contract.ts'
 import { HeartbeatPace } from '../../src/coordinator/groups/modern/pace.ts'
@@ -22,6 +23,11 @@ export const CONSUMER_SETTINGS: ConsumerGroupSettings = {
 export const STREAMS_SETTINGS: StreamsGroupSettings = {
   ...{ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0, maxSize: 1000 },
   ...{ standbyReplicas: 0, initialRebalanceDelayMs: 0 },
+}
+
+export const SHARE_SETTINGS: ShareGroupSettings = {
+  ...{ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0, maxSize: 200 },
+  retryMsMax: 30_000,
 }
 
 export function surroundings(ids: ReadonlyMap<string, string>, counts: ReadonlyMap<string, number> = new Map()) {

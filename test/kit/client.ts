@@ -158,6 +158,10 @@ export function alterTopic(client: Client, topic: string, configs: Configs): Pro
   return alter(client, 2, topic, configs)
 }
 
+export function alterGroup(client: Client, groupId: string, configs: Configs): Promise<number> {
+  return alter(client, 32, groupId, configs)
+}
+
 /** Alters the cluster-wide defaults of brokers. */
 export function alterDefaults(client: Client, configs: Configs): Promise<number> {
   return alter(client, 4, '', configs)

@@ -7,9 +7,6 @@ import { NodeProcess } from './node-process.ts'
 import { freePort } from './ports.ts'
 import { CLUSTER_ID, isFormatted, type NodeSettings, propertiesOf, soleController } from './settings.ts'
 
-/** These flags of `kafka-storage format` turn off the features that keep a millrace broker from joining. */
-export const MIXED_CLUSTER_FEATURES = ['--feature', 'share.version=0']
-
 /** Two nodes and a tool fit into a small machine with this. */
 const SMALL_BUFFERS = { 'log.cleaner.dedupe.buffer.size': 4 << 20 }
 const LOG_AT_INFO = '-Dorg.apache.logging.log4j.level=INFO'
@@ -102,5 +99,5 @@ export async function startKafkaController(directory: string, settings: NodeSett
     'controller.listener.names': 'CONTROLLER',
     listeners: `CONTROLLER://${address}`,
   }
-  return startKafkaNode({ directory, settings: { ...controller, ...settings }, formatting: MIXED_CLUSTER_FEATURES })
+  return startKafkaNode({ directory, settings: { ...controller, ...settings } })
 }

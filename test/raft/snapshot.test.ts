@@ -98,6 +98,7 @@ test('the epoch goes on from the snapshot, even if vote and log are lost', async
   expect(plane.epoch).toBe(4)
   expect(Object.fromEntries(plane.image.features)).toEqual({
     'group.version': 1,
+    'share.version': 1,
     'streams.version': 1,
     'metadata.version': 25,
     'transaction.version': 2,

@@ -28,7 +28,7 @@ function world(blocks = 8) {
       effects = into
       if (event.type === 'appended') heard.push(`appended ${event.ticket}: ${event.error}`)
       else if (event.type === 'metadata') heard.push(`deleted ${event.deletedTopicIds}`)
-      else heard.push(event.type === 'time' ? 'time' : `${event.type} ${event.token}`)
+      else heard.push('token' in event ? `${event.type} ${event.token}` : event.type)
       if (event.type === 'request') machine.onRequest(event.token)
     },
     nextDeadlineMs: () => machine.deadlineMs,
@@ -51,15 +51,10 @@ function world(blocks = 8) {
     },
     onAppendsDone: (one) => settled.push(one as GroupCoordinator),
   }
-  const coordinator = new GroupCoordinator(
-    {} as PartitionRoute,
-    host,
-    machine as unknown as GroupMachine,
-    async () => ({
-      verification: null,
-      error: ErrorCode.None,
-    }),
-  )
+  const coordinator = new GroupCoordinator({} as PartitionRoute, host, machine as unknown as GroupMachine, {
+    verifyTransaction: async () => ({ verification: null, error: ErrorCode.None }),
+    shareStates: {} as never,
+  })
   const request = (name: string) =>
     coordinator.request(
       { onResponse: (response, error) => responses.push(`${name}: ${response} ${error}`) },

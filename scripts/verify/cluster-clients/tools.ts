@@ -119,7 +119,7 @@ export async function tools({ directory, isSmall, check }: Scenario): Promise<vo
       ['downgrade', '--feature', 'share.version=0'],
       /share.version was downgraded to 0|disabled/,
     )
-    await expect('features', ['upgrade', '--feature', 'share.version=1'], /does not support this feature/, { code: 1 })
+    await expect('features', ['upgrade', '--feature', 'share.version=1'], /share.version was upgraded to 1/)
     await expect('features', ['downgrade', '--metadata', '3.3-IV3'], /metadata.version/, { code: 1 })
     await expect('features', ['upgrade', '--release-version', '4.3'], /metadata.version/, { code: 'any' })
     await expect('features', ['version-mapping', '--release-version', '4.3'], /metadata.version=/)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { createTopics, withClient } from '../../../test/kit/admin.ts'
 import { startBroker } from '../../../test/kit/broker-process.ts'
 import { Client } from '../../../test/kit/client.ts'
-import { MIXED_CLUSTER_FEATURES, startKafka } from '../../../test/kit/kafka-process.ts'
+import { startKafka } from '../../../test/kit/kafka-process.ts'
 import { isBalanced, ScriptedMember } from '../../../test/kit/scripted-member.ts'
 import { internal, subtopology } from '../../../test/kit/streams-requests.ts'
 import { retry } from '../../../test/kit/until.ts'
@@ -25,7 +25,7 @@ export async function directoryMoves({ directory: parent, check }: Report): Prom
   const directory = join(parent, 'data')
   // Java's consumer keeps its generation while its broker is down. franz-go would join again.
   const client = await installClient('apache-kafka')
-  const kafka = await startKafka({ directory, formatting: MIXED_CLUSTER_FEATURES })
+  const kafka = await startKafka({ directory })
   const { port } = kafka
   await withClient({ port }, (admin) => createTopics(admin, [{ name: TOPIC, partitions: PARTITIONS }]))
   const connect = () => retry(() => Client.connect(port), OUTAGE_MS_MAX)

@@ -3,7 +3,6 @@ import { consumerGroupDescribeApi } from '../../../src/wire/generated/69-consume
 import { streamsGroupDescribeApi } from '../../../src/wire/generated/89-streams-group-describe.ts'
 import { Client } from '../../../test/kit/client.ts'
 import { startCluster } from '../../../test/kit/cluster.ts'
-import { MIXED_CLUSTER_FEATURES } from '../../../test/kit/kafka-process.ts'
 import { isBalanced, ScriptedMember } from '../../../test/kit/scripted-member.ts'
 import { internal, subtopology } from '../../../test/kit/streams-requests.ts'
 import { SHORT_SESSIONS } from '../../clients/lib/group-check.ts'
@@ -19,7 +18,6 @@ export async function moves({ directory, check }: Report, count: number, isStrea
   const cluster = await startCluster(directory, {
     isKafka: (id) => id === KAFKA,
     rolesOf: (id) => (id === CONTROLLER ? 'controller' : 'broker'),
-    formatting: MIXED_CLUSTER_FEATURES,
     settings: {
       ...SHORT_SESSIONS,
       ...{ 'group.streams.heartbeat.interval.ms': 500, 'group.streams.min.heartbeat.interval.ms': 500 },

@@ -27,9 +27,9 @@ export async function migration(hosts: Hosts): Promise<void> {
     `bash -c '${feed} | kcat -b "$MILLRACE_BOOTSTRAP" -E -P -t orders -X enable.idempotence=true'`,
   )
 
-  await client.type(status, ...page.lines('Migrate a running cluster', 1))
+  await client.type(status)
   for (const host of nodes) {
-    await host.type(...page.lines('Migrate a running cluster', 2))
+    await host.type(...page.lines('Migrate a running cluster', 1))
     report.say(`${host.name} is millrace`)
   }
   const next = await client.shell('millrace consume orders --group readers --count 600')

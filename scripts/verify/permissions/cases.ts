@@ -166,6 +166,23 @@ const groups = [
     ...{ activeTasks: [], standbyTasks: [], warmupTasks: [] },
     topology: { subtopologies: [{ subtopologyId: '0', sourceTopics: [name] }] },
   })),
+  of('ShareGroupHeartbeat', 'Read Group, Describe Topic', ({ name }) => ({
+    groupId: name,
+    memberId: 'm',
+    subscribedTopicNames: [name],
+  })),
+  of('ShareGroupDescribe', 'Describe Group', ({ name }) => ({ groupIds: [name] })),
+  of('DescribeShareGroupOffsets', 'Describe Group, Describe Topic', ({ name }) => ({
+    groups: [{ groupId: name, topics: [{ topicName: name, partitions: [0] }] }],
+  })),
+  of('AlterShareGroupOffsets', 'Read Group, Read Topic', ({ name }) => ({
+    groupId: name,
+    topics: [{ topicName: name, partitions: [{}] }],
+  })),
+  of('DeleteShareGroupOffsets', 'Delete Group, Read Topic', ({ name }) => ({
+    groupId: name,
+    topics: [{ topicName: name }],
+  })),
   of('StreamsGroupDescribe', 'Describe Group', ({ name }) => ({ groupIds: [name] })),
   of('ConsumerGroupDescribe', 'Describe Group', ({ name }) => ({ groupIds: [name] })),
   of('DeleteGroups', 'Delete Group', ({ name }) => ({ groupsNames: [name] })),

@@ -1,10 +1,9 @@
 // Turns the options of `millrace format` into a cluster's initial voters, feature levels and SCRAM credentials.
 import { loadSettings, type Settings, type SettingsSources } from '../../config/settings.ts'
 import {
-  GROUP_FEATURE,
+  GROUP_FEATURES,
   METADATA_VERSION,
   registeredFeatures,
-  STREAMS_FEATURE,
   TRANSACTION_FEATURE,
   TRANSACTION_VERSION,
 } from '../../controller/features.ts'
@@ -168,7 +167,7 @@ function featureRecords(
   const first = levels.get(METADATA) ?? METADATA_VERSION
   levels.delete(METADATA)
   if (!levels.has(TRANSACTION_FEATURE)) levels.set(TRANSACTION_FEATURE, TRANSACTION_VERSION)
-  for (const name of [ELR_FEATURE, GROUP_FEATURE, STREAMS_FEATURE]) if (!levels.has(name)) levels.set(name, 1)
+  for (const name of [ELR_FEATURE, ...GROUP_FEATURES]) if (!levels.has(name)) levels.set(name, 1)
   const others = [...levels].filter(([, level]) => level > 0).sort(([a], [b]) => (a < b ? -1 : 1))
   return [[METADATA, first] as const, ...others].map(([name, featureLevel]) => ({
     type: 'FeatureLevelRecord',

@@ -17,7 +17,6 @@ import type { ControlPlane } from '../control/control-plane.ts'
 import { ControllerChannel } from '../control/controller-channel.ts'
 import { Forwarding } from '../control/forwarding.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
-import { groupFeaturesAdvice, inheritedFeatures } from '../group-features.ts'
 import { internalTopics } from '../internal-topics.ts'
 import type { NodeConnector } from '../node-connector.ts'
 import type { Registration } from '../registration.ts'
@@ -91,7 +90,6 @@ export class ClusterMembership implements Membership {
       connect,
       settings,
       registration: ready,
-      featuresError: ({ features }) => groupFeaturesAdvice(image, features),
       areOthersInSync: () => areOthersInSync(image, registration.brokerId),
       log,
       onFatal: ({ message }) => onFatal(new Error(plane.quorum.explain(message))),
@@ -166,14 +164,12 @@ export class ClusterMembership implements Membership {
     image: MetadataImage,
     directories: DataDirectories,
   ): Promise<Registration> {
-    const { env, settings, log } = this.#options
-    const { brokerId, features } = registration
+    const { env, settings } = this.#options
+    const { brokerId } = registration
     if (image.topics.count === 0 && image.brokers.get(brokerId) === undefined) {
       await requireNoPartitions(env.disk, settings['log.dirs'], directories.metadata.path)
     }
-    const inherited = inheritedFeatures(image, brokerId)
-    if (inherited.length > 0) log.warn(groupFeaturesAdvice(image, features)!)
-    return { ...registration, features: [...features, ...inherited] }
+    return registration
   }
 
   #brokerEpoch(): number {

@@ -5,7 +5,7 @@
 import type { Settings } from '../../config/settings.ts'
 import type { Clock } from '../../lib/env.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
+import type { ErrorCode } from '../../model/error-codes.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
 import { brokerRegistrationApi } from '../../wire/generated/62-broker-registration.ts'
@@ -32,8 +32,6 @@ export interface LifecycleDriverOptions {
   readonly settings: Settings
   /** Resolves when the broker may register. The registration timeout already runs before that. */
   readonly registration: Promise<Registration>
-  /** Explains why the controller permanently rejects the features of the registration, or returns null if the reason is unknown. */
-  readonly featuresError: (registration: Registration) => string | null
   /** Whether every partition would still have a leader without this broker. */
   readonly areOthersInSync: () => boolean
   readonly log: Log
@@ -167,8 +165,6 @@ export class LifecycleDriver {
   async #register(): Promise<LifecycleEvent> {
     const request = { ...(await this.#options.registration), isMigratingZkBroker: false }
     const { errorCode, brokerEpoch } = await this.#channel.request(brokerRegistrationApi, request)
-    const problem = errorCode === ErrorCode.UnsupportedVersion ? this.#options.featuresError(request) : null
-    if (problem !== null) this.#options.onFatal(new Error(problem))
     return { type: 'registered', error: errorCode as ErrorCode, brokerEpoch }
   }
 

@@ -2,11 +2,15 @@
 import type { Caller } from '../../model/caller.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Rebalance } from '../../wire/generated/69-consumer-group-describe.ts'
-import type { CoordinatorEffects, CoordinatorEvent, Marker, Token } from '../contract.ts'
+import type { CoordinatorEffects, CoordinatorEvent, Marker, SharePartitionKey, Token } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
 
 /** A request names one group, except for ListGroups, which covers all groups of the machine. */
-export type GroupEvent = CoordinatorEvent | MarkerEvent
+export type GroupEvent =
+  | CoordinatorEvent
+  | MarkerEvent
+  /** A share coordinator has responded, or could not be reached in time. These results come in any order. */
+  | { readonly type: 'share-state'; readonly ticket: number; readonly error: number }
 
 /** A transaction ends in the machine's partition. The response is the error of the marker's append. */
 export interface MarkerEvent {
@@ -23,6 +27,10 @@ export interface ReceivedMarker extends Marker {
 export interface GroupEffects extends CoordinatorEffects {
   /** Appends a marker. It shares its sequence of tickets with `append`, and `appended` follows. */
   appendMarker(ticket: number, marker: ReceivedMarker): void
+  /** Creates or resets a share partition. `share-state` follows. */
+  initializeShareState(ticket: number, key: SharePartitionKey, stateEpoch: number, startOffset: number): void
+  /** `share-state` follows. */
+  deleteShareState(ticket: number, key: SharePartitionKey): void
 }
 
 /** The hash of no topics. A hash is 16 hexadecimal digits. */
@@ -66,6 +74,7 @@ export interface GroupSettings {
   readonly offsetsRetentionCheckIntervalMs: number
   consumerGroup(groupId: string): ConsumerGroupSettings
   streamsGroup(groupId: string): StreamsGroupSettings
+  shareGroup(groupId: string): ShareGroupSettings
 }
 
 export interface ModernGroupSettings {
@@ -79,6 +88,12 @@ export interface ModernGroupSettings {
 export interface StreamsGroupSettings extends ModernGroupSettings {
   readonly standbyReplicas: number
   readonly initialRebalanceDelayMs: number
+}
+
+/** The settings `group.share.*` for members, with the group's own configs applied. */
+export interface ShareGroupSettings extends ModernGroupSettings {
+  /** `group.share.initialize.retry.interval.ms` */
+  readonly retryMsMax: number
 }
 
 /** The settings `group.consumer.*`, with the group's own configs applied. */

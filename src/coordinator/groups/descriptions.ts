@@ -1,4 +1,4 @@
-// DescribeGroups, ConsumerGroupDescribe and ListGroups. Each API that describes knows only its own kind of group.
+// ListGroups, DescribeGroups, and the APIs that describe the other kinds. Each API that describes knows only its own kind of group.
 
 import { OPERATIONS_OMITTED } from '../../model/acl.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -14,9 +14,17 @@ import type {
   LossForecast,
 } from '../../wire/generated/69-consumer-group-describe.ts'
 import type {
+  ShareGroupDescribeRequest,
+  ShareGroupDescribeResponse,
+} from '../../wire/generated/77-share-group-describe.ts'
+import type {
   StreamsGroupDescribeRequest,
   StreamsGroupDescribeResponse,
 } from '../../wire/generated/89-streams-group-describe.ts'
+import type {
+  DescribeShareGroupOffsetsRequest,
+  DescribeShareGroupOffsetsResponse,
+} from '../../wire/generated/90-describe-share-group-offsets.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
 import type { ClassicGroup } from './classic/group.ts'
@@ -25,6 +33,7 @@ import { describeConsumerGroup, undescribed } from './consumer/descriptions.ts'
 import type { GroupMachineOptions, VisitCommitted } from './contract.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetFetches } from './offset-fetches.ts'
+import { describeShareGroup, initializedOf, undescribedShare } from './share/descriptions.ts'
 import { describeStreamsGroup, undescribedStreams } from './streams/descriptions.ts'
 
 const GROUP_ID_NOT_FOUND_FROM = 6
@@ -68,11 +77,7 @@ export class Descriptions {
         return { ...undescribed(id, ErrorCode.None, null), forecasts }
       }
       if (consumers) return describeConsumerGroup(consumers, this.#options)
-      return undescribed(
-        id,
-        ErrorCode.GroupIdNotFound,
-        `Group ${id.slice(0, SHOWN_ID_CHARACTERS_MAX)} ${group ? 'is not a consumer group' : 'not found'}.`,
-      )
+      return undescribed(id, ErrorCode.GroupIdNotFound, this.#whyNotFound(id, 'consumer'))
     })
     this.#turn.respond(token, { groups })
   }
@@ -81,12 +86,29 @@ export class Descriptions {
     const groups = request.groupIds.map((id) => {
       const group = this.#groups.findStreams(id)
       if (group) return describeStreamsGroup(group, this.#options.topics)
-      const problem = this.#groups.find(id) ? 'is not a streams group' : 'not found'
-      return undescribedStreams(
-        id,
-        ErrorCode.GroupIdNotFound,
-        `Group ${id.slice(0, SHOWN_ID_CHARACTERS_MAX)} ${problem}.`,
-      )
+      return undescribedStreams(id, ErrorCode.GroupIdNotFound, this.#whyNotFound(id, 'streams'))
+    })
+    this.#turn.respond(token, { groups })
+  }
+
+  onDescribeShare({ token, request }: RequestEvent<ShareGroupDescribeRequest, ShareGroupDescribeResponse>): void {
+    const groups = request.groupIds.map((id) => {
+      const group = this.#groups.findShare(id)
+      if (group) return describeShareGroup(group, this.#options.topics)
+      return undescribedShare(id, ErrorCode.GroupIdNotFound, this.#whyNotFound(id, 'share'))
+    })
+    this.#turn.respond(token, { groups })
+  }
+
+  /** Responds with each group's initialized partitions. Any other id has none. */
+  onDescribeShareOffsets({
+    token,
+    request,
+  }: RequestEvent<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>): void {
+    const groups = request.groups.map(({ groupId }) => {
+      const group = this.#groups.findShare(groupId)
+      const topics = group ? initializedOf(group, this.#options.topics) : []
+      return { groupId, topics, errorCode: ErrorCode.None, errorMessage: null }
     })
     this.#turn.respond(token, { groups })
   }
@@ -101,6 +123,10 @@ export class Descriptions {
       if (hasState!(state) && hasType!(kind))
         groups.push({ groupId: id, protocolType: protocolType ?? '', groupState: state, groupType: kind })
     this.#turn.respond(token, { errorCode: ErrorCode.None, groups })
+  }
+
+  #whyNotFound(id: string, kind: string): string {
+    return `Group ${id.slice(0, SHOWN_ID_CHARACTERS_MAX)} ${this.#groups.has(id) ? `is not a ${kind} group` : 'not found'}.`
   }
 }
 

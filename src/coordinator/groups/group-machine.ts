@@ -2,6 +2,7 @@
 //
 //   classic/: joins.ts → rebalance.ts → syncs.ts → heartbeats.ts   a generation of a classic group
 //   consumer/: heartbeats.ts → edit.ts → membership.ts             a heartbeat in a consumer group (KIP-848)
+//   share/: heartbeats.ts → state-changes.ts                       a share group, and the state of its partitions (KIP-932)
 //   offset-commits.ts, offset-fetches.ts, removals.ts              committed offsets and their removal
 //   transactional-commits.ts                                       offsets that wait for a transaction's marker
 //
@@ -21,8 +22,10 @@ import { deleteGroupsCodec } from '../../wire/generated/42-delete-groups.ts'
 import { offsetDeleteCodec } from '../../wire/generated/47-offset-delete.ts'
 import { consumerGroupHeartbeatCodec } from '../../wire/generated/68-consumer-group-heartbeat.ts'
 import { consumerGroupDescribeCodec } from '../../wire/generated/69-consumer-group-describe.ts'
+import { shareGroupDescribeCodec } from '../../wire/generated/77-share-group-describe.ts'
 import { streamsGroupHeartbeatCodec } from '../../wire/generated/88-streams-group-heartbeat.ts'
 import { streamsGroupDescribeCodec } from '../../wire/generated/89-streams-group-describe.ts'
+import { describeShareGroupOffsetsCodec } from '../../wire/generated/90-describe-share-group-offsets.ts'
 import type { CoordinatorMachine, MetadataEvent, RequestEvent } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
@@ -47,6 +50,9 @@ import { ModernGroup } from './modern/group.ts'
 import { OffsetCommits } from './offset-commits.ts'
 import { OffsetFetches } from './offset-fetches.ts'
 import { Removals } from './removals.ts'
+import { ShareGroup } from './share/group.ts'
+import { ShareMembership } from './share/membership.ts'
+import { ShareGroups } from './share/share-groups.ts'
 import { StreamsHeartbeats } from './streams/heartbeats.ts'
 import { StreamsMembership } from './streams/membership.ts'
 import { TransactionalCommits } from './transactional-commits.ts'
@@ -79,18 +85,20 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const classicMembers = new ClassicMembers(parts)
     const streams = new StreamsMembership(turn, writes, historian, options)
     const streamsHeartbeats = new StreamsHeartbeats({ turn, groups, writes, rebalances, membership: streams, options })
+    const shareMembership = new ShareMembership(turn, writes, historian, options)
+    const share = new ShareGroups({ turn, groups, writes, membership: shareMembership, options }, this.#handlers)
     const joins = new Joins(turn, groups, rebalances, options)
     const syncs = new Syncs(turn, groups, rebalances)
     const heartbeats = new Heartbeats(turn, groups, rebalances)
     const commits = new OffsetCommits(turn, groups, rebalances, options)
     const transactionalCommits = new TransactionalCommits(turn, groups, commits, memory)
     const fetches = new OffsetFetches(turn, groups, topics)
-    const removals = new Removals(turn, groups, rebalances, commits, writes, options)
+    const removals = new Removals(turn, groups, rebalances, commits, writes, share, options)
     const descriptions = new Descriptions(turn, groups, fetches, options)
     this.#options = options
     this.#groups = groups
     this.#writes = writes
-    this.#memberships = { consumer: membership, streams }
+    this.#memberships = { consumer: membership, streams, share }
     this.#regexes = regexes
     this.#loading = new Loading(groups, rebalances)
     this.#removals = removals
@@ -102,7 +110,8 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
       .on(txnOffsetCommitCodec, transactionalCommits.onCommit.bind(transactionalCommits))
       .on(offsetFetchCodec, fetches.onRequest.bind(fetches))
       .on(joinGroupCodec, (event) => {
-        removals.makeClassicIfEmpty(event.request.groupId)
+        const { groupId } = event.request
+        if (groups.findShare(groupId) === undefined) removals.makeClassicIfEmpty(groupId)
         onJoin(event)
       })
       .on(syncGroupCodec, this.#byKind(syncs.onRequest.bind(syncs), classicMembers.onSync.bind(classicMembers)))
@@ -118,6 +127,8 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
       .on(consumerGroupDescribeCodec, descriptions.onDescribeConsumer.bind(descriptions))
       .on(streamsGroupHeartbeatCodec, streamsHeartbeats.onRequest.bind(streamsHeartbeats))
       .on(streamsGroupDescribeCodec, descriptions.onDescribeStreams.bind(descriptions))
+      .on(shareGroupDescribeCodec, descriptions.onDescribeShare.bind(descriptions))
+      .on(describeShareGroupOffsetsCodec, descriptions.onDescribeShareOffsets.bind(descriptions))
       .on(describeGroupsCodec, descriptions.onDescribe.bind(descriptions))
       .on(listGroupsCodec, descriptions.onList.bind(descriptions))
       .on(deleteGroupsCodec, removals.onDeleteGroup.bind(removals))
@@ -135,6 +146,9 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
         return
       case 'appended':
         this.#turn.settle(event.ticket, event.error)
+        return
+      case 'share-state':
+        this.#turn.onResult(event.ticket, event.error)
         return
       case 'time':
         this.#turn.fireDue()
@@ -201,6 +215,9 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const groups = [...this.#groups.all()].filter((group) => group instanceof ModernGroup)
     for (const group of groups) group.isHashStale = true
     this.#regexes.onTopicsChanged(groups.filter((group) => group instanceof ConsumerGroup))
+    const deleted = new Set(event.deletedTopicIds)
+    for (const group of groups)
+      if (group instanceof ShareGroup) this.#memberships.share.onTopicsChanged(group, (id) => deleted.has(id))
     this.#removals.onMetadata(event)
   }
 }

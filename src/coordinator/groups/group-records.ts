@@ -24,26 +24,20 @@ import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 const OLD_OFFSET_COMMIT_KEY = 0
 const OFFSET_COMMIT_KEY = 1
 const GROUP_METADATA_KEY = 2
-/** A group of another kind exists as long as it has a record with one of these keys. Such a key holds only the group id. */
-const FOREIGN_KEYS: ReadonlyMap<number, ForeignKind> = new Map([[11, 'share']])
 /** These are the versions that Kafka 4 writes. Only version 1 can hold an offset's own expiry time. */
 const OFFSET_COMMIT_VERSION = 4
 const EXPIRING_OFFSET_COMMIT_VERSION = 1
 const GROUP_METADATA_VERSION = 3
 const VALUE_VERSION_MAX = 4
 
-/** The kinds of groups that Apache Kafka coordinates and millrace does not. */
-export type ForeignKind = 'share'
-
 export type ReplayedRecord =
   | ({ readonly type: 'offset'; readonly group: string } & OffsetWrite)
   | { readonly type: 'group'; readonly group: string; readonly value: GroupMetadataValue | null }
-  | { readonly type: 'foreign'; readonly group: string; readonly kind: ForeignKind | null }
 
 const reader = new Reader()
 const writer = new Writer()
 
-/** Returns undefined for the records of consumer groups and streams groups, and for the members of a foreign kind. Throws a DecodeError for a corrupt record. */
+/** Returns undefined for the records of other kinds of groups. Throws a DecodeError for a corrupt record. */
 export function readGroupRecord(key: Uint8Array, value: Uint8Array | null): ReplayedRecord | undefined {
   openBytes(reader, key)
   const kind = reader.readInt16()
@@ -57,11 +51,8 @@ export function readGroupRecord(key: Uint8Array, value: Uint8Array | null): Repl
       const { group } = readGroupMetadataKey(reader, 0)
       return { type: 'group', group, value: value && readGroupMetadataValue(reader, openValue(value)) }
     }
-    default: {
-      const foreign = FOREIGN_KEYS.get(kind)
-      if (foreign === undefined) return undefined
-      return { type: 'foreign', group: readGroupMetadataKey(reader, 0).group, kind: value && foreign }
-    }
+    default:
+      return undefined
   }
 }
 

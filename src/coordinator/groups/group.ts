@@ -43,7 +43,7 @@ export abstract class Group {
   /** The account of the members, within that of the id. */
   readonly memory: CoordinatorMemory
   /** The group's type in ListGroups. */
-  abstract readonly kind: 'classic' | 'consumer' | 'streams'
+  abstract readonly kind: 'classic' | 'consumer' | 'streams' | 'share'
   /** The state as ListGroups names it. Every kind has `Empty`. */
   abstract readonly state: string
   abstract readonly protocolType: string | null

@@ -1,17 +1,15 @@
 // The groups of one partition of __consumer_offsets, by id. An id has one kind at a time, and begins as a classic group.
 
-import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
+import { type CoordinatorMemory, textBytes } from '../memory.ts'
 import type { Change } from './change.ts'
 import { ClassicGroup } from './classic/group.ts'
 import { ConsumerGroup } from './consumer/group.ts'
 import { GROUP_BYTES, type Group, GroupHome } from './group.ts'
-import type { ForeignKind } from './group-records.ts'
+import { ShareGroup } from './share/group.ts'
 import { StreamsGroup } from './streams/group.ts'
 
 export class Groups {
   readonly #byId = new Map<string, Group>()
-  /** The groups that the log has as a kind that millrace does not serve. Their committed offsets are in a group of the same id. */
-  readonly #foreign = new Map<string, ForeignKind>()
   readonly #memory: CoordinatorMemory
   readonly #make: (home: GroupHome) => ClassicGroup
 
@@ -24,9 +22,8 @@ export class Groups {
     return this.#byId.get(id)
   }
 
-  /** Foreign groups count too. */
   has(id: string): boolean {
-    return this.#byId.has(id) || this.#foreign.has(id)
+    return this.#byId.has(id)
   }
 
   findClassic(id: string): ClassicGroup | undefined {
@@ -42,6 +39,11 @@ export class Groups {
   findStreams(id: string): StreamsGroup | undefined {
     const group = this.find(id)
     return group instanceof StreamsGroup ? group : undefined
+  }
+
+  findShare(id: string): ShareGroup | undefined {
+    const group = this.find(id)
+    return group instanceof ShareGroup ? group : undefined
   }
 
   /** Finds or creates the group. Returns undefined if it does not exist and there is no memory for it. */
@@ -66,19 +68,6 @@ export class Groups {
       group.memory.end()
     })
     change.onAccept(() => old.memory.end())
-  }
-
-  /** Replays the record that creates a group of a kind that millrace does not serve, or its tombstone. */
-  loadForeign(id: string, kind: ForeignKind | null): void {
-    if (this.#foreign.delete(id)) this.#memory.add(-VALUE_BYTES - textBytes(id))
-    if (kind === null) return
-    this.#foreign.set(id, kind)
-    this.#memory.add(VALUE_BYTES + textBytes(id))
-  }
-
-  /** Returns undefined for the kinds that millrace serves. As in Kafka, an id is classic again once classic members have joined under it. */
-  foreignKindOf(id: string): ForeignKind | undefined {
-    return (this.find(id)?.protocolType ?? null) === null ? this.#foreign.get(id) : undefined
   }
 
   /** The id may have another kind by now. */

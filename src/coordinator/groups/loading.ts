@@ -6,12 +6,15 @@ import type { Rebalances } from './classic/rebalance.ts'
 import { ConsumerGroup } from './consumer/group.ts'
 import type { Membership } from './consumer/membership.ts'
 import { type ConsumerRecord, readConsumerRecord } from './consumer/records.ts'
-import type { GroupMachineOptions } from './contract.ts'
+import type { GroupMachineOptions, GroupTopics } from './contract.ts'
 import type { Group, GroupHome } from './group.ts'
 import { readGroupRecord } from './group-records.ts'
 import type { GroupWrites } from './group-writes.ts'
 import type { Groups } from './groups.ts'
 import { type LoadedGroup, LoadedGroups, restore } from './modern/loading.ts'
+import { ShareGroup } from './share/group.ts'
+import { readShareRecord, type ShareRecord } from './share/records.ts'
+import type { ShareGroups } from './share/share-groups.ts'
 import { StreamsGroup } from './streams/group.ts'
 import type { StreamsMembership } from './streams/membership.ts'
 import { readStreamsRecord, type StreamsRecord } from './streams/records.ts'
@@ -20,6 +23,7 @@ import { tombstonesOf } from './tombstones.ts'
 export interface Memberships {
   readonly consumer: Membership
   readonly streams: StreamsMembership
+  readonly share: ShareGroups
 }
 
 export class Loading {
@@ -27,6 +31,8 @@ export class Loading {
   readonly #rebalances: Rebalances
   readonly #consumerGroups = new LoadedGroups<ConsumerRecord>()
   readonly #streamsGroups = new LoadedGroups<StreamsRecord>()
+  readonly #shareGroups = new LoadedGroups<ShareRecord>()
+  readonly #modernKinds = [this.#consumerGroups, this.#streamsGroups, this.#shareGroups]
   /** The positions of classic records that follow those of another kind, by group id. */
   readonly #classicPositions = new Map<string, number>()
   #position = 0
@@ -42,19 +48,20 @@ export class Loading {
     if (record === undefined) {
       this.#consumerGroups.add(readConsumerRecord(key, value), this.#position)
       this.#streamsGroups.add(readStreamsRecord(key, value), this.#position)
-    } else if (record.type === 'foreign') this.#groups.loadForeign(record.group, record.kind)
-    else if (record.type === 'group') this.#replayClassic(record.group, record.value)
+      this.#shareGroups.add(readShareRecord(key, value), this.#position)
+    } else if (record.type === 'group') this.#replayClassic(record.group, record.value)
     else (record.value ? this.#groups.ensure(record.group) : this.#groups.find(record.group))?.offsets.load(record)
   }
 
-  /** Builds the consumer groups and the streams groups, and starts every member's session. */
-  finish({ consumer, streams }: Memberships, writes: GroupWrites, options: GroupMachineOptions): void {
-    for (const id of new Set([...this.#consumerGroups.keys(), ...this.#streamsGroups.keys()])) {
-      const group = this.#keepLatestKind(id, writes)
+  /** Builds the consumer, streams and share groups, and starts every member's session. */
+  finish({ consumer, streams, share }: Memberships, writes: GroupWrites, options: GroupMachineOptions): void {
+    for (const id of new Set(this.#modernKinds.flatMap((loaded) => [...loaded.keys()]))) {
+      const group = this.#keepLatestKind(id, writes, options.topics)
       if (group instanceof ConsumerGroup) consumer.start(group)
       else if (group instanceof StreamsGroup) streams.start(group)
+      else if (group instanceof ShareGroup) share.start(group)
     }
-    for (const loaded of [this.#consumerGroups, this.#streamsGroups, this.#classicPositions]) loaded.clear()
+    for (const loaded of [...this.#modernKinds, this.#classicPositions]) loaded.clear()
     for (const group of this.#groups.all()) {
       group.offsets.assignTopicIds(options.topics.idOf)
       const classic = this.#groups.findClassic(group.id)
@@ -64,13 +71,15 @@ export class Loading {
   }
 
   /** The latest kind under an id stays, and the others are deleted. */
-  #keepLatestKind(id: string, writes: GroupWrites): Group {
+  #keepLatestKind(id: string, writes: GroupWrites, topics: GroupTopics): Group {
     const classic = this.#groups.ensure(id)
     const [consumer, streams] = [this.#consumerGroups.get(id), this.#streamsGroups.get(id)]
+    const share = this.#shareGroups.get(id)
     const kinds = [
       { group: classic, position: (classic.protocolType !== null && this.#classicPositions.get(id)) || 0 },
       ...(consumer ? [{ group: consumerGroupOf(classic.home, consumer), position: consumer.position }] : []),
       ...(streams ? [{ group: streamsGroupOf(classic.home, streams), position: streams.position }] : []),
+      ...(share ? [{ group: shareGroupOf(classic.home, share, topics), position: share.position }] : []),
     ].sort((a, b) => a.position - b.position)
     const latest = kinds.pop()!.group
     if (latest !== classic) this.#groups.replace(classic, latest, new Change())
@@ -92,7 +101,7 @@ export class Loading {
       return
     }
     loadGroup(group, value, this.#rebalances)
-    if (this.#consumerGroups.has(id) || this.#streamsGroups.has(id)) this.#classicPositions.set(id, this.#position)
+    if (this.#modernKinds.some((loaded) => loaded.has(id))) this.#classicPositions.set(id, this.#position)
   }
 }
 
@@ -111,5 +120,14 @@ function streamsGroupOf(home: GroupHome, { records }: LoadedGroup<StreamsRecord>
   return restore(
     group,
     all.filter((record) => record.part !== 'topology'),
+  )
+}
+
+function shareGroupOf(home: GroupHome, { records }: LoadedGroup<ShareRecord>, topics: GroupTopics): ShareGroup {
+  const [group, all] = [new ShareGroup(home, topics), [...records.values()]]
+  for (const record of all) if (record.part === 'stateTopics') group.stateTopics = record.value!
+  return restore(
+    group,
+    all.filter((record) => record.part !== 'stateTopics'),
   )
 }

@@ -2,10 +2,11 @@
 // tombstone, and from memory once the tombstone is durable.
 //
 // Invariants: a group is deleted only if none of its writes is in flight, or all of them are deleted with it. Until its tombstone settles
-//             the group is Dead, and its members are told to retry. A group of another kind becomes a classic one first. A group
-//             of a foreign kind never expires and is never deleted, because its members are unknown here.
+//             the group is Dead, and its members are told to retry. A group of another kind becomes a classic one first. A share
+//             group never expires, and its state in the share coordinators is deleted before it.
 
 import { ErrorCode } from '../../model/error-codes.ts'
+import type { Uuid } from '../../model/uuid.ts'
 import type { DeleteGroupsRequest, DeleteGroupsResponse } from '../../wire/generated/42-delete-groups.ts'
 import { appendError } from '../append-error.ts'
 import type { MetadataEvent, RequestEvent } from '../contract.ts'
@@ -13,13 +14,15 @@ import { Timer, type Turn } from '../turn.ts'
 import { Change } from './change.ts'
 import type { ClassicGroup } from './classic/group.ts'
 import type { Rebalances } from './classic/rebalance.ts'
-import type { GroupMachineOptions, GroupSettings } from './contract.ts'
+import type { GroupMachineOptions, GroupSettings, GroupTopics } from './contract.ts'
 import type { Group } from './group.ts'
 import { groupTombstone } from './group-records.ts'
 import type { GroupWrites } from './group-writes.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
+import { ShareGroup } from './share/group.ts'
+import type { ShareGroups } from './share/share-groups.ts'
 import { tombstonesOf } from './tombstones.ts'
 
 /** The size of a tombstone in a batch, without its strings. A character takes at most three bytes. */
@@ -32,6 +35,8 @@ export class Removals {
   readonly #rebalances: Rebalances
   readonly #commits: OffsetCommits
   readonly #writes: GroupWrites
+  readonly #shares: ShareGroups
+  readonly #topics: GroupTopics
   readonly #settings: GroupSettings
   readonly #trustedMs: () => number
   readonly #timer = new Timer(() => this.#onCheck())
@@ -42,13 +47,16 @@ export class Removals {
     rebalances: Rebalances,
     commits: OffsetCommits,
     writes: GroupWrites,
-    { settings, trustedMs }: GroupMachineOptions,
+    shares: ShareGroups,
+    { settings, topics, trustedMs }: GroupMachineOptions,
   ) {
     this.#turn = turn
     this.#groups = groups
     this.#rebalances = rebalances
     this.#commits = commits
     this.#writes = writes
+    this.#shares = shares
+    this.#topics = topics
     this.#settings = settings
     this.#trustedMs = trustedMs ?? (() => turn.wallMs)
   }
@@ -62,11 +70,15 @@ export class Removals {
     const [groupId = ''] = request.groupsNames
     const respond = (errorCode: number): void => this.#turn.respond(event.token, { results: [{ groupId, errorCode }] })
     const group = this.#groups.find(groupId)
-    if (this.#groups.foreignKindOf(groupId) !== undefined) respond(ErrorCode.NonEmptyGroup)
-    else if (!group) respond(ErrorCode.GroupIdNotFound)
+    const remove = (error: number) =>
+      error === ErrorCode.None
+        ? this.#delete(group!, (each) => respond(appendError(each)))
+        : respond(appendError(error))
+    if (!group) respond(ErrorCode.GroupIdNotFound)
     else if (group.state === 'Dead') respond(ErrorCode.CoordinatorNotAvailable)
     else if (group.state !== 'Empty') respond(ErrorCode.NonEmptyGroup)
-    else this.#delete(group, (error) => respond(appendError(error)))
+    else if (group instanceof ShareGroup) this.#shares.deleteState(group, remove)
+    else remove(ErrorCode.None)
   }
 
   /** An empty group of another kind gives way to classic members, and to its deletion. Returns the error if its tombstones must wait. */
@@ -100,13 +112,18 @@ export class Removals {
 
   #onCheck(): void {
     const timeMs = this.#trustedMs()
-    for (const group of this.#groups.all()) this.#expire(group, timeMs)
+    // A topic may have been deleted while no coordinator ran. Right after a load, an unknown topic may still be a new one.
+    const isGone = (topicId: Uuid) => this.#topics.nameOf(topicId) === undefined
+    for (const group of this.#groups.all()) {
+      if (group instanceof ShareGroup) this.#shares.onTopicsChanged(group, isGone)
+      else this.#expire(group, timeMs)
+    }
     this.start()
   }
 
   #expire(group: Group, timeMs: number): void {
     this.#groups.forgetIfBlank(group)
-    if (group.state === 'Dead' || group.isBlank || this.#groups.foreignKindOf(group.id) !== undefined) return
+    if (group.state === 'Dead' || group.isBlank) return
     const expired: OffsetWrite[] = []
     let keepsSome = false
     group.offsets.forEach(({ topic, partition, latest, unsettled, pending }) => {

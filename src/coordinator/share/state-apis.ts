@@ -6,12 +6,9 @@ import { readShareGroupStateCodec } from '../../wire/generated/84-read-share-gro
 import { writeShareGroupStateCodec } from '../../wire/generated/85-write-share-group-state.ts'
 import { deleteShareGroupStateCodec } from '../../wire/generated/86-delete-share-group-state.ts'
 import { readShareGroupStateSummaryCodec } from '../../wire/generated/87-read-share-group-state-summary.ts'
+import type { SharePartitionKey } from '../contract.ts'
 
-export interface SharePartitionKey {
-  readonly groupId: string
-  readonly topicId: Uuid
-  readonly partition: number
-}
+export type { SharePartitionKey }
 
 export interface PartitionRow {
   partition: number

@@ -38,8 +38,13 @@ import { describeTransactionsCodec } from '../../wire/generated/65-describe-tran
 import { listTransactionsCodec } from '../../wire/generated/66-list-transactions.ts'
 import { consumerGroupHeartbeatCodec } from '../../wire/generated/68-consumer-group-heartbeat.ts'
 import { consumerGroupDescribeCodec } from '../../wire/generated/69-consumer-group-describe.ts'
+import { shareGroupHeartbeatCodec } from '../../wire/generated/76-share-group-heartbeat.ts'
+import { shareGroupDescribeCodec } from '../../wire/generated/77-share-group-describe.ts'
 import { streamsGroupHeartbeatCodec } from '../../wire/generated/88-streams-group-heartbeat.ts'
 import { streamsGroupDescribeCodec } from '../../wire/generated/89-streams-group-describe.ts'
+import { describeShareGroupOffsetsCodec } from '../../wire/generated/90-describe-share-group-offsets.ts'
+import { alterShareGroupOffsetsCodec } from '../../wire/generated/91-alter-share-group-offsets.ts'
+import { deleteShareGroupOffsetsCodec } from '../../wire/generated/92-delete-share-group-offsets.ts'
 import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
 import { CoordinatorCancel, CoordinatorMessage, CoordinatorResponseMessage } from '../cross-shard/messages/group.ts'
@@ -68,6 +73,11 @@ const codecs: ReadonlyMap<number, AnyCodec> = new Map(
     offsetDeleteCodec,
     consumerGroupHeartbeatCodec,
     consumerGroupDescribeCodec,
+    shareGroupHeartbeatCodec,
+    shareGroupDescribeCodec,
+    describeShareGroupOffsetsCodec,
+    alterShareGroupOffsetsCodec,
+    deleteShareGroupOffsetsCodec,
     streamsGroupHeartbeatCodec,
     streamsGroupDescribeCodec,
     initProducerIdCodec,

@@ -1,4 +1,4 @@
-// The driver of a group machine. It adds transactional offset commits and markers to `Coordinator`.
+// The driver of a group machine. It adds transactional offset commits, markers and calls to share coordinators to `Coordinator`.
 //
 // Owner: the shard that owns the partition.
 import type { GroupEffects, GroupEvent, ReceivedMarker, VisitCommitted } from '../../coordinator/groups/contract.ts'
@@ -8,6 +8,7 @@ import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitApi } from '../../wire/generated/28-txn-offset-commit.ts'
+import type { SharePartitionKey, ShareStates } from '../inter-broker/share-state.ts'
 import type { InternalTransaction } from '../produce/append.ts'
 import type { Produces } from '../produce/produces.ts'
 import { errorForProducer } from '../produce/transaction-verification.ts'
@@ -17,21 +18,21 @@ import { Coordinator, type CoordinatorHost, type Requester } from './coordinator
 const ADDS_FROM = 5
 const ABORTABLE_FROM = 4
 
+export interface GroupServices {
+  readonly verifyTransaction: Produces['verifyTransaction']
+  readonly shareStates: Pick<ShareStates, 'initialize' | 'delete'>
+}
+
 export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> implements GroupEffects {
   readonly #machine: GroupMachine
-  readonly #verifyTransaction: Produces['verifyTransaction']
+  readonly #services: GroupServices
   /** The transaction that the current step's records belong to, if any. */
   #transaction: InternalTransaction | undefined
 
-  constructor(
-    route: PartitionRoute,
-    host: CoordinatorHost,
-    machine: GroupMachine,
-    verifyTransaction: Produces['verifyTransaction'],
-  ) {
+  constructor(route: PartitionRoute, host: CoordinatorHost, machine: GroupMachine, services: GroupServices) {
     super(route, host, machine)
     this.#machine = machine
-    this.#verifyTransaction = verifyTransaction
+    this.#services = services
   }
 
   protected override get effects(): GroupEffects {
@@ -53,7 +54,7 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
     }
     const { transactionalId, producerId, producerEpoch } = request as TxnOffsetCommitRequest
     const producer = { transactionalId, producerId, producerEpoch, addsPartition: apiVersion >= ADDS_FROM }
-    this.#verifyTransaction(this.route, producer).then(({ verification, error }) => {
+    this.#services.verifyTransaction(this.route, producer).then(({ verification, error }) => {
       if (error !== ErrorCode.None) requester.onResponse(null, commitError(error, apiVersion))
       else {
         this.#transaction = { verification }
@@ -78,6 +79,18 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
   appendMarker(ticket: number, marker: ReceivedMarker): void {
     const { builder, clock } = this.host
     this.appendBatch(ticket, markerBatch(builder, { ...marker, timestampMs: clock.wallMs() }), { marker })
+  }
+
+  initializeShareState(ticket: number, key: SharePartitionKey, stateEpoch: number, startOffset: number): void {
+    this.#report(ticket, this.#services.shareStates.initialize(key, { stateEpoch, startOffset }))
+  }
+
+  deleteShareState(ticket: number, key: SharePartitionKey): void {
+    this.#report(ticket, this.#services.shareStates.delete(key))
+  }
+
+  #report(ticket: number, result: Promise<{ readonly errorCode: number }>): void {
+    void result.then(({ errorCode }) => this.step({ type: 'share-state', ticket, error: errorCode }))
   }
 
   protected override appendBatch(ticket: number, batch: Uint8Array, transaction = this.#transaction): void {

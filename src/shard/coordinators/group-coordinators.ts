@@ -17,10 +17,9 @@ import { LimitedLog } from '../../observe/limited-log.ts'
 import type { Log } from '../../observe/log.ts'
 import { type Authorizer, allowAll } from '../../security/authorizer.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
-import type { Produces } from '../produce/produces.ts'
 import type { CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
-import { GroupCoordinator } from './group-coordinator.ts'
+import { GroupCoordinator, type GroupServices } from './group-coordinator.ts'
 import { groupSettings } from './group-settings.ts'
 import { ImageTopics } from './group-topics.ts'
 import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
@@ -28,7 +27,7 @@ import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
 /** A longer prefix, in characters, is omitted, because the member id must still fit into a string of the protocol. */
 const MEMBER_PREFIX_MAX = 1024
 
-export interface GroupCoordinatorsOptions extends HistoryTopicOptions {
+export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServices {
   image: MetadataImage
   settings: Settings
   /** Decides which topics a regular expression may match. If omitted, all. */
@@ -38,7 +37,6 @@ export interface GroupCoordinatorsOptions extends HistoryTopicOptions {
   random: Random
   /** Returns the wall-clock time, following a jump of the clock only as far as it is trusted. */
   trustedMs: () => number
-  verifyTransaction: Produces['verifyTransaction']
   log: Log
 }
 
@@ -92,7 +90,7 @@ export class GroupCoordinators implements CoordinatorKind {
       newMemberId: (prefix) => `${prefix.length <= MEMBER_PREFIX_MAX ? prefix : ''}-${randomHex(random)}`,
       log: (message) => this.#log.write('info', () => ({ coordinator: route.partition }), shortened(message)),
     })
-    const coordinator = new GroupCoordinator(route, host, machine, this.#options.verifyTransaction)
+    const coordinator = new GroupCoordinator(route, host, machine, this.#options)
     this.#coordinators.add(coordinator)
     return coordinator
   }

@@ -47,6 +47,13 @@ export function groupSettings(settings: Settings, image: MetadataImage): GroupSe
       initialRebalanceDelayMs: configOf('streams.initial.rebalance.delay.ms'),
       maxSize: settings['group.streams.max.size'],
     })),
+    shareGroup: perGroup(settings, image, (configOf) => ({
+      sessionTimeoutMs: configOf('share.session.timeout.ms'),
+      heartbeatIntervalMs: configOf('share.heartbeat.interval.ms'),
+      assignmentIntervalMs: configOf('share.assignment.interval.ms'),
+      maxSize: settings['group.share.max.size'],
+      retryMsMax: settings['group.share.initialize.retry.interval.ms'],
+    })),
   }
 }
 

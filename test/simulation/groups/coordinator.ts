@@ -5,7 +5,7 @@ import type { CoordinatorRecord, RequestEvent } from '../../../src/coordinator/c
 import type { GroupSettings, GroupTopics } from '../../../src/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../src/coordinator/groups/group-machine.ts'
 import { CoordinatorMemory } from '../../../src/coordinator/memory.ts'
-import { CONSUMER_SETTINGS, STREAMS_SETTINGS, surroundings } from '../../coordinator/topics.ts'
+import { CONSUMER_SETTINGS, SHARE_SETTINGS, STREAMS_SETTINGS, surroundings } from '../../coordinator/topics.ts'
 import type { Random } from '../../kit/random.ts'
 import { callerNamed } from '../../model/callers.ts'
 import type { Schedule } from './schedule.ts'
@@ -32,7 +32,7 @@ interface Append {
 export interface CoordinatorOptions {
   readonly schedule: Schedule
   readonly random: Random
-  readonly settings: Omit<GroupSettings, 'consumerGroup' | 'streamsGroup'>
+  readonly settings: Omit<GroupSettings, 'consumerGroup' | 'streamsGroup' | 'shareGroup'>
   readonly topics: Pick<GroupTopics, 'idOf' | 'nameOf'>
   readonly canary: Canary
 }
@@ -80,7 +80,12 @@ export class Coordinator {
     const seen = this.#options.canary.seesOneTopicId ? { ...topics, idOf: () => 'BBBBBBBBBBBBBBBBBBBBBA' } : topics
     const unused = surroundings(new Map())
     const machine = new GroupMachine({
-      settings: { ...settings, consumerGroup: () => CONSUMER_SETTINGS, streamsGroup: () => STREAMS_SETTINGS },
+      settings: {
+        ...settings,
+        consumerGroup: () => CONSUMER_SETTINGS,
+        streamsGroup: () => STREAMS_SETTINGS,
+        shareGroup: () => SHARE_SETTINGS,
+      },
       topics: { ...unused.topics, ...seen },
       pace: unused.pace,
       memory: new CoordinatorMemory(1 << 30),
@@ -147,9 +152,7 @@ export class Coordinator {
       append: (ticket: number, records: readonly CoordinatorRecord[]): void => {
         this.#appends.push({ ticket, records })
       },
-      appendMarker: (): void => {
-        throw new Error('this simulation has no transactions')
-      },
+      ...{ appendMarker: unexpected, initializeShareState: unexpected, deleteShareState: unexpected },
     }
   }
 
@@ -225,4 +228,8 @@ export class Coordinator {
   #wallMs(): number {
     return WALL_START_MS + this.#options.schedule.nowMs
   }
+}
+
+function unexpected(): never {
+  throw new Error('this simulation has neither transactions nor share groups')
 }

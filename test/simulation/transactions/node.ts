@@ -227,6 +227,7 @@ export class Node {
     const syncs = new PartitionSyncs({ ...common, isDurable })
     const groups = new GroupCoordinators({
       producer: { produce: () => Promise.reject(new Error('the simulation has no history topic')) },
+      shareStates: {} as never,
       ...common,
       random: { uint32: () => 1, bytes: (count) => new Uint8Array(count) },
       verifyTransaction: (route, producer) => this.#produces.verifyTransaction(route, producer),

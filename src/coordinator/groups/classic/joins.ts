@@ -64,8 +64,7 @@ export class Joins {
   /** Only a new member creates a group. A member that has an id got it from a group that no longer exists. */
   #groupOf({ groupId, memberId }: JoinGroupRequest, invalid: ErrorCode): ClassicGroup | ErrorCode {
     if (invalid !== ErrorCode.None) return invalid
-    // A share group's progress is not in committed offsets. A classic group under its id would take its place in Kafka.
-    if (this.#groups.foreignKindOf(groupId) === 'share') return ErrorCode.InconsistentGroupProtocol
+    if (this.#groups.findShare(groupId) !== undefined) return ErrorCode.InconsistentGroupProtocol
     if ((this.#groups.findStreams(groupId)?.members.size ?? 0) > 0) return ErrorCode.InconsistentGroupProtocol
     if (memberId === '') this.#groups.admit(groupId)
     return (

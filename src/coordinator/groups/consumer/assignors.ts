@@ -3,6 +3,7 @@ import { Deadlines, type Timed } from '../../../lib/deadlines.ts'
 import type { Uuid } from '../../../model/uuid.ts'
 import type { TopicShape } from '../contract.ts'
 import { each, type Partition, type Partitions, partitionsOf } from '../modern/partitions.ts'
+import { type Pool, poolsOf } from '../modern/pools.ts'
 
 export interface Candidate {
   readonly id: string
@@ -22,30 +23,6 @@ export const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
 
 /** Unequal subscriptions may need several rounds. A group that needs more is left nearly even. */
 const ROUNDS_MAX = 16
-
-/** The topics that have the same subscribers. Their partitions are interchangeable. */
-interface Pool {
-  readonly topics: TopicShape[]
-  /** The indexes of the members, in order. */
-  readonly members: readonly number[]
-}
-
-function poolsOf(members: readonly Candidate[]): Pool[] {
-  const bySubscription = new Map<readonly TopicShape[], number[]>()
-  for (const [i, { topics }] of members.entries()) append(bySubscription, topics, i)
-  const subscribers = [...bySubscription.values()]
-  const subscriptionsOf = new Map<TopicShape, number[]>()
-  for (const [i, topics] of [...bySubscription.keys()].entries())
-    for (const topic of topics) append(subscriptionsOf, topic, i)
-  const pools = new Map<string, Pool>()
-  for (const [topic, subscriptions] of subscriptionsOf) {
-    const key = subscriptions.join()
-    if (!pools.has(key))
-      pools.set(key, { topics: [], members: subscriptions.flatMap((i) => subscribers[i]!).sort((a, b) => a - b) })
-    pools.get(key)!.topics.push(topic)
-  }
-  return [...pools.values()]
-}
 
 /** Gives each member one range of every topic, so that equal partition numbers of equal topics go together. */
 function range(members: readonly Candidate[]): Partitions[] {
@@ -95,11 +72,11 @@ interface Ranked extends Timed {
 /** This says who has which partitions of one pool. `loads` counts each member's partitions in all pools. */
 class Shares {
   readonly held: ReadonlyMap<number, Partition[]>
-  readonly #pool: Pool
+  readonly #pool: Pool<TopicShape>
   readonly #loads: number[]
   readonly #taken: ReadonlyMap<Uuid, Set<number>>
 
-  constructor(pool: Pool, loads: number[]) {
+  constructor(pool: Pool<TopicShape>, loads: number[]) {
     this.#pool = pool
     this.#loads = loads
     this.held = new Map(pool.members.map((member) => [member, []]))
@@ -160,10 +137,4 @@ class Shares {
     for (const member of members) push(member)
     return { push, pop: () => heap.popDue(Number.POSITIVE_INFINITY)?.member }
   }
-}
-
-function append<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
-  const list = lists.get(key)
-  if (list === undefined) lists.set(key, [value])
-  else list.push(value)
 }

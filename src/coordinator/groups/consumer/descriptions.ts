@@ -3,7 +3,7 @@ import { OPERATIONS_OMITTED } from '../../../model/acl.ts'
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { DescribedAssignment, DescribedConsumerGroup } from '../../../wire/generated/69-consumer-group-describe.ts'
 import type { GroupMachineOptions } from '../contract.ts'
-import { type Partitions, toList, union } from '../modern/partitions.ts'
+import { type Partitions, toNamedList, union } from '../modern/partitions.ts'
 import type { ConsumerGroup } from './group.ts'
 import { isClassic } from './member.ts'
 
@@ -13,12 +13,7 @@ export function describeConsumerGroup(
   group: ConsumerGroup,
   { topics, settings }: GroupMachineOptions,
 ): DescribedConsumerGroup {
-  const described = (all: Partitions): DescribedAssignment => ({
-    topicPartitions: toList(all).flatMap(({ topicId, partitions }) => {
-      const topicName = topics.nameOf(topicId)
-      return topicName === undefined ? [] : [{ topicId, topicName, partitions }]
-    }),
-  })
+  const described = (all: Partitions): DescribedAssignment => ({ topicPartitions: toNamedList(all, topics) })
   return {
     ...undescribed(group.id, ErrorCode.None, null),
     groupState: group.state,

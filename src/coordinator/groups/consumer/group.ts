@@ -4,6 +4,7 @@ import type { ConsumerGroupRegularExpressionValue } from '../../../wire/generate
 import { textBytes, VALUE_BYTES } from '../../memory.ts'
 import { CONSUMER_PROTOCOL_TYPE } from '../classic/consumer-protocol.ts'
 import { ModernGroup } from '../modern/group.ts'
+import { Tally } from '../modern/tally.ts'
 import type { CommittedOffset } from '../offsets.ts'
 import { isClassic, type Member, newMember, type Subscription, subscriptionBytes } from './member.ts'
 
@@ -118,14 +119,6 @@ export class ConsumerGroup extends ModernGroup<Subscription> {
     const before = this.#topics.size
     for (const name of names) this.#topics.add(name, by)
     if (this.#topics.size !== before) this.isHashStale = true
-  }
-}
-
-class Tally extends Map<string, number> {
-  add(key: string, by: number): void {
-    const sum = (this.get(key) ?? 0) + by
-    if (sum === 0) this.delete(key)
-    else this.set(key, sum)
   }
 }
 

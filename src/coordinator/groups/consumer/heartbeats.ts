@@ -119,7 +119,7 @@ export class ConsumerHeartbeats {
   #groupOf({ groupId, memberEpoch }: ConsumerGroupHeartbeatRequest, change: Change): ConsumerGroup | Response {
     const { groups, conversions, membership } = this.#parts
     const classic = groups.findClassic(groupId)
-    if (memberEpoch !== 0 || classic === undefined || groups.foreignKindOf(groupId) !== undefined)
+    if (memberEpoch !== 0 || classic === undefined)
       return groups.findConsumer(groupId) ?? rejection(notFound(groups, groupId, 'consumer'))
     if (classic.state === 'Dead') return failure(ErrorCode.CoordinatorNotAvailable, 'The group is being deleted.')
     const group = conversions.upgrade(classic, change)

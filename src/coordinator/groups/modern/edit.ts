@@ -67,8 +67,12 @@ export abstract class ModernEdit<Of extends ModernGroup = ModernGroup> {
       )
     }
     this.#advancedCauses = causes.length
-    this.#setEpochs({ ...basis, epoch: epochs.epoch + 1 })
-    change.write(this.#format.epochRecord(group))
+    this.raiseEpoch(basis)
+  }
+
+  raiseEpoch(basis: Partial<Of['epochs']> = {}): void {
+    this.#setEpochs({ ...basis, epoch: this.group.epoch + 1 })
+    this.change.write(this.#format.epochRecord(this.group))
   }
 
   /**

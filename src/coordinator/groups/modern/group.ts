@@ -1,10 +1,10 @@
-// The state of a group whose coordinator assigns: a consumer group or a streams group. Kafka calls them modern groups.
+// The state of a group whose coordinator assigns: a consumer, streams or share group. Kafka calls them modern groups.
 //
 //   group epoch    rises when a subscription or a subscribed topic changes, or a member goes
 //   target epoch   the group epoch for which the members' targets were computed
 //   member epoch   the target epoch that a member has reached, having given up what is no longer its own
 //
-// Invariant: a partition has one owner at most, who has it as assigned or as being revoked.
+// Invariant: a partition has one owner at most, who has it as assigned or as being revoked. In a share group it has none, and sharers.
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { Uuid } from '../../../model/uuid.ts'
 import { EMPTY_HASH } from '../contract.ts'
@@ -88,6 +88,11 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     return this.#owners.get(claim)?.get(partition)
   }
 
+  /** Returns how many members have the partition without owning it. */
+  sharersOf(_topicId: Uuid, _partition: number): number {
+    return 0
+  }
+
   /** Returns whether no other member keeps this one from taking the partition. */
   isFreeFor({ id }: ModernMember<Subscription>, key: string, partition: number): boolean {
     return (this.ownerOf(key, partition) ?? id) === id
@@ -102,8 +107,8 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     if (isResubscribed && member !== undefined) this.countSubscription(member, 1)
     if (isResubscribed && old !== undefined) this.countSubscription(old, -1)
     if (isResubscribed || old?.current !== member?.current) {
-      if (old !== undefined) this.#release(old)
-      if (member !== undefined) this.#acquire(member)
+      if (old !== undefined) this.release(old)
+      if (member !== undefined) this.acquire(member)
     }
     if (member === undefined || (member.current.revoking.size === 0 && areSame(member.current.assigned, member.target)))
       this.#unsettled.delete(id)
@@ -145,7 +150,7 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
   }
 
   /** A compacted log may give a partition to two members for a moment. Then it belongs to the later epoch. */
-  #acquire(member: ModernMember<Subscription>): void {
+  protected acquire(member: ModernMember<Subscription>): void {
     const { id, current } = member
     for (const [key, partition] of [...each(current.assigned), ...each(current.revoking)]) {
       const claim = this.claimOf(member, key)
@@ -156,7 +161,7 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     }
   }
 
-  #release(member: ModernMember<Subscription>): void {
+  protected release(member: ModernMember<Subscription>): void {
     const { id, current } = member
     for (const [key, partition] of [...each(current.assigned), ...each(current.revoking)]) {
       const claim = this.claimOf(member, key)

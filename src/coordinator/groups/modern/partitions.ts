@@ -1,7 +1,7 @@
 // Sets of partitions, which never change once they are made.
 import type { Uuid } from '../../../model/uuid.ts'
 
-/** Partitions by topic id, or the tasks of a streams group by role and subtopology. For a member's own partitions the value is the epoch since which it has held each (KIP-1251), and else 0. */
+/** Partitions by topic id, or the tasks of a streams group by role and subtopology. For a member's own partitions the value is the epoch since which it has held each (KIP-1251). Elsewhere it is 0, unless its user gives it a meaning. */
 export type Partitions = ReadonlyMap<Uuid, ReadonlyMap<number, number>>
 export type Partition = readonly [topicId: Uuid, partition: number, sinceEpoch: number]
 
@@ -74,4 +74,15 @@ export function toList(topics: Partitions): TopicPartitions[] {
     topicId,
     partitions: [...partitions.keys()].sort((a, b) => a - b),
   }))
+}
+
+/** Deleted topics are left out. */
+export function toNamedList(
+  all: Partitions,
+  topics: { nameOf(id: Uuid): string | undefined },
+): (TopicPartitions & { topicName: string })[] {
+  return toList(all).flatMap(({ topicId, partitions }) => {
+    const topicName = topics.nameOf(topicId)
+    return topicName === undefined ? [] : [{ topicId, topicName, partitions }]
+  })
 }

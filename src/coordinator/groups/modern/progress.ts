@@ -19,6 +19,7 @@ export class Progress {
       for (const [topicId, partition] of each(heldBy(group, old))) {
         const owner = group.ownerOf(topicId, partition)
         if (owner !== undefined && (owner === id || successors.has(owner))) continue
+        if (group.sharersOf(topicId, partition) > 0) continue
         this.#released.set(`${topicId} ${partition}`, { byId: id, atMs: nowMs })
         if (member === undefined && old!.current.revoking.size === 0) continue
         open.slowestMember = rebalanceMember(id, old!.subscription)
@@ -32,7 +33,8 @@ export class Progress {
         const released = this.#released.get(`${topicId} ${partition}`)
         this.#released.delete(`${topicId} ${partition}`)
         if (released?.byId !== id) open.movedPartitions++
-        open.longestUnownedMs = Math.max(open.longestUnownedMs, Math.round(nowMs - (released?.atMs ?? open.startMs)))
+        const unownedMs = group.sharersOf(topicId, partition) > 1 ? 0 : nowMs - (released?.atMs ?? open.startMs)
+        open.longestUnownedMs = Math.max(open.longestUnownedMs, Math.round(unownedMs))
         if (!this.#hasRevocation) open.slowestMember = rebalanceMember(id, member!.subscription)
       }
     }

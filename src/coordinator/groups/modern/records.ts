@@ -1,4 +1,4 @@
-// The records of consumer groups and of streams groups share these keys, framing and types.
+// The records of consumer, streams and share groups have these keys, framing and types.
 import type { Reader } from '../../../wire/reader.ts'
 import { Writer } from '../../../wire/writer.ts'
 import type { CoordinatorRecord } from '../../contract.ts'

@@ -1,4 +1,4 @@
-// The errors that the heartbeats of consumer groups and of streams groups share.
+// The errors that the heartbeats of consumer, streams and share groups have in common.
 import { ErrorCode } from '../../../model/error-codes.ts'
 import { appendError } from '../../append-error.ts'
 

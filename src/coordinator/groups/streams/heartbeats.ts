@@ -94,7 +94,7 @@ export class StreamsHeartbeats {
   #groupOf({ groupId, memberEpoch }: Request, change: Change): StreamsGroup | Rejection {
     const { groups, rebalances } = this.#parts
     const classic = groups.findClassic(groupId)
-    if (memberEpoch !== 0 || classic?.members.size !== 0 || groups.foreignKindOf(groupId) !== undefined)
+    if (memberEpoch !== 0 || classic?.members.size !== 0)
       return groups.findStreams(groupId) ?? notFound(groups, groupId, 'streams')
     if (classic.state === 'Dead')
       return { code: ErrorCode.CoordinatorNotAvailable, message: 'The group is being deleted.' }
