@@ -46,7 +46,7 @@ const PART_BYTES = 512
  */
 const COMMIT_NEWS_MS = 5
 /** The limit on the slices of one response, so that it always fits into one flush. */
-const RESPONSE_ROWS_MAX = 3072
+export const RESPONSE_ROWS_MAX = 3072
 
 export interface FetchContext extends PartsContext, ResponseContext {
   readonly nodeId: number

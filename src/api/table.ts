@@ -2,6 +2,8 @@
 // here.
 import { produceApi } from '../wire/generated/00-produce.ts'
 import { fetchApi } from '../wire/generated/01-fetch.ts'
+import { shareFetchApi } from '../wire/generated/78-share-fetch.ts'
+import { shareAcknowledgeApi } from '../wire/generated/79-share-acknowledge.ts'
 import type { Api } from '../wire/generated/apis.ts'
 import { listOffsets } from './02-list-offsets.ts'
 import { metadata } from './03-metadata.ts'
@@ -189,7 +191,7 @@ export class ApiTable {
   readonly kind: ListenerKind
   /** Every API of the listener, with its name and version range. All maps are by API key. */
   readonly all: ReadonlyMap<number, Api>
-  /** Produce and Fetch, which the shard's loop starts on pooled calls (00-produce.ts, 01-fetch.ts). */
+  /** The APIs that the shard's loop starts as calls of their own: 00-produce.ts, 01-fetch.ts and those in share/. */
   readonly hot: ReadonlyMap<number, Api>
   /** The APIs that have a handler. */
   readonly cold: ReadonlyMap<number, ColdApi>
@@ -221,7 +223,11 @@ function byKey<Entry extends Api>(apis: readonly Entry[]): Map<number, Entry> {
   return new Map(apis.map((api) => [api.key, api]))
 }
 
-export const brokerApis = new ApiTable('broker', [produceApi, fetchApi], coldOfBroker)
+export const brokerApis = new ApiTable(
+  'broker',
+  [produceApi, fetchApi, shareFetchApi, shareAcknowledgeApi],
+  coldOfBroker,
+)
 
 /** The control thread serves the controller listener. The annotations keep these APIs out of the shard's bundle. */
 export const controllerApis = /* @__PURE__ */ new ApiTable(

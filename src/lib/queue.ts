@@ -16,6 +16,10 @@ export class Queue<Item> {
     this.#items.push(item)
   }
 
+  peek(): Item | undefined {
+    return this.#items[this.#first]
+  }
+
   shift(): Item | undefined {
     if (this.length === 0) return undefined
     const item = this.#items[this.#first]

@@ -112,9 +112,17 @@ export class SliceTables {
     words[row + 5] = 0
   }
 
+  /** Adjacent ranges of one file are merged into one row. */
   addFile(descriptor: number, holder: number, position: number, length: number): void {
-    this.#descriptors.hold(holder)
     const words = this.#arena.words
+    const last = (this.#position >> 2) - SLICE_ROW_WORDS
+    this.byteLength += length
+    const isSameFile = this.count > 0 && words[last] === SLICE_FILE && words[last + 5] === holder
+    if (isSameFile && fromWords(words[last + 2]!, words[last + 3]!) + words[last + 4]! === position) {
+      words[last + 4]! += length
+      return
+    }
+    this.#descriptors.hold(holder)
     const row = this.#nextRow()
     words[row] = SLICE_FILE
     words[row + 1] = descriptor
@@ -122,7 +130,6 @@ export class SliceTables {
     words[row + 3] = highWord(position)
     words[row + 4] = length
     words[row + 5] = holder
-    this.byteLength += length
   }
 
   /** Adds an aborted transaction. No row may be added afterwards. */

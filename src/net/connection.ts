@@ -42,6 +42,8 @@ export class Connection implements CallOwner, Timed {
   isTrusted = false
   /** The call that has the connection to itself, if any. */
   exclusive: Call | null = null
+  /** It is set while the connection has a share session, which ends with it and cannot move to another shard. */
+  onEnded: (() => void) | null = null
   isPaused = false
   isClosed = false
   /** The client has closed its side. The requests that it sent still get responses. */
@@ -99,12 +101,11 @@ export class Connection implements CallOwner, Timed {
     this.home.pin()
   }
 
-  /** The connection is open, and has nothing in flight: no request, no pause and no login. */
+  /** The connection is open, and has nothing in flight: no request, no pause, no login and no share session. */
   get isQuiet(): boolean {
     const isOpen = !this.isClosed && !this.isEnding && !this.isClosing
-    return (
-      isOpen && this.login?.isComplete !== false && this.inFlight === 0 && this.deferred.length === 0 && !this.isPaused
-    )
+    const isBound = this.login?.isComplete === false || this.onEnded !== null
+    return isOpen && !isBound && this.inFlight === 0 && this.deferred.length === 0 && !this.isPaused
   }
 
   /** The remote address and port, for log lines. */

@@ -148,6 +148,7 @@ export class Connections {
     this.#options.counters.add(COUNTER.openConnections, -1)
     this.#countEnd(addressSlot)
     this.#options.output.forget(number)
+    connection.onEnded?.()
   }
 
   /** Counts the connections of each listener, and their requests in flight. */

@@ -12,6 +12,9 @@ import { ColdCall } from '../api/cold-call.ts'
 import type { Gate } from '../api/gate.ts'
 import { interruptedLoginResponse } from '../api/interrupted-login.ts'
 import { isClusterAllowed, silently } from '../api/permissions.ts'
+import { ShareFetchCall } from '../api/share/78-share-fetch.ts'
+import { ShareAcknowledgeCall } from '../api/share/79-share-acknowledge.ts'
+import type { ShareCall } from '../api/share/share-call.ts'
 import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
 import { Operation } from '../model/acl.ts'
@@ -25,6 +28,12 @@ import { produceApi, readProduceRequest } from '../wire/generated/00-produce.ts'
 import { fetchApi, readFetchRequest } from '../wire/generated/01-fetch.ts'
 import { saslHandshakeApi } from '../wire/generated/17-sasl-handshake.ts'
 import { saslAuthenticateApi } from '../wire/generated/36-sasl-authenticate.ts'
+import { readShareFetchRequest, ShareFetchRequest, shareFetchApi } from '../wire/generated/78-share-fetch.ts'
+import {
+  readShareAcknowledgeRequest,
+  ShareAcknowledgeRequest,
+  shareAcknowledgeApi,
+} from '../wire/generated/79-share-acknowledge.ts'
 import { Reader } from '../wire/reader.ts'
 import { RequestHeader, readRequestHeader, shownClientId } from '../wire/request-header.ts'
 import type { Writer } from '../wire/writer.ts'
@@ -94,6 +103,8 @@ export class Requests {
   readonly #header = new RequestHeader()
   readonly #produces: CallPool<ProduceCall>
   readonly #fetches: CallPool<FetchCall>
+  readonly #shareFetch = new ShareFetchRequest()
+  readonly #shareAcknowledge = new ShareAcknowledgeRequest()
   /** The frame size and the decode budget of the current request. */
   #frameBytes = 0
   #budgetBytes = 0
@@ -156,6 +167,8 @@ export class Requests {
     if (this.#faults !== undefined && this.#isFailed(connection, this.#faults.take(requestApiKey, caller))) return
     if (requestApiKey === produceApi.key) this.#beginProduce(connection, caller, block)
     else if (requestApiKey === fetchApi.key) this.#beginFetch(connection, caller)
+    else if (requestApiKey === shareFetchApi.key || requestApiKey === shareAcknowledgeApi.key)
+      this.#beginShare(connection, caller)
     else this.#beginCold(connection, caller)
   }
 
@@ -227,6 +240,26 @@ export class Requests {
     connection.add(call)
     const isExempt = call.start(this.#shard.fetches)
     if (!isExempt) this.charged = caller
+  }
+
+  /** A call that rejects has found a broken invariant, which ends the shard like any unhandled rejection. */
+  #beginShare(connection: Connection, caller: Caller): void {
+    const { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId } = this.#header
+    const [reader, gate, { shares }] = [this.#reader, this.#gate, this.#shard]
+    const call: ShareCall =
+      apiKey === shareFetchApi.key
+        ? new ShareFetchCall(shares, gate, readShareFetchRequest(reader, apiVersion, this.#shareFetch))
+        : new ShareAcknowledgeCall(
+            shares,
+            gate,
+            readShareAcknowledgeRequest(reader, apiVersion, this.#shareAcknowledge),
+          )
+    Object.assign(call, { apiKey, apiVersion, correlationId, caller })
+    this.charged = caller
+    this.#charge(call)
+    connection.exclusive = call
+    connection.add(call)
+    void call.start(connection)
   }
 
   #beginCold(connection: Connection, caller: Caller): void {

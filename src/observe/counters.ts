@@ -4,6 +4,9 @@
 // Each row has one writer. Readers see each number whole (an aligned 8-byte store), but a row is not a consistent snapshot.
 import { REBALANCE_CAUSES } from '../model/rebalance-causes.ts'
 
+/** They are in the order of their numbers in the protocol. */
+export const ACKNOWLEDGE_TYPES = ['gap', 'accept', 'release', 'reject', 'renew'] as const
+
 export const COUNTER_NAMES = [
   'ticks',
   /** The connections that have closed on this shard or left it, less those that came from other shards. */
@@ -75,6 +78,14 @@ export const COUNTER_NAMES = [
   /** The pauses that quotas have imposed, and their total length. */
   'throttledRequests',
   'throttledMs',
+  /** A gauge: the share sessions that are open now. */
+  'shareSessions',
+  /** These count the records of share groups. */
+  'shareAcquiredRecords',
+  'shareRedeliveries',
+  'shareLockTimeouts',
+  'shareDeadLetters',
+  ...ACKNOWLEDGE_TYPES.map((type) => `shareAcknowledgements:${type}` as const),
   /** The completed rebalances of groups, by their first cause. */
   ...REBALANCE_CAUSES.map((cause) => `rebalances:${cause}` as const),
 ] as const

@@ -10,13 +10,14 @@ import { EntityType, entityKey, QuotaKey } from '../model/quota.ts'
 import { Budget, type BudgetShape, Budgets } from './budgets.ts'
 import type { ClientQuotaKey, Quotas } from './quotas.ts'
 
-/** The quota that an API has besides the request time, by API key: Produce, Fetch, CreateTopics, DeleteTopics, CreatePartitions. */
+/** The quota that an API has besides the request time, by API key: the produce, the fetches, and changes of topics. */
 const API_QUOTAS: ReadonlyMap<number, ClientQuotaKey> = new Map([
   [0, QuotaKey.Produce],
   [1, QuotaKey.Fetch],
   [19, QuotaKey.Mutation],
   [20, QuotaKey.Mutation],
   [37, QuotaKey.Mutation],
+  [78, QuotaKey.Fetch],
 ])
 /** request_percentage counts hundredths of a thread, and its budget milliseconds. */
 const MS_PER_PERCENT = 10

@@ -13,6 +13,7 @@ import type { Queries } from './fetch/queries.ts'
 import type { RecordDeletions } from './fetch/record-deletions.ts'
 import type { Produces } from './produce/produces.ts'
 import type { ShardOptions } from './shard-options.ts'
+import type { Shares } from './share/shares.ts'
 import type { MarkerWrites } from './transactions/marker-writes.ts'
 
 /** The parts of a shard that receive messages. */
@@ -25,6 +26,7 @@ interface Receivers {
   readonly deletions: RecordDeletions
   readonly markers: MarkerWrites
   readonly coordinatorRequests: CoordinatorRequests
+  readonly shares: Shares
   relieve(): void
 }
 
@@ -90,6 +92,9 @@ export class ShardMessages {
         return
       case kind.WRITE_MARKER:
         markers.onShardRequest(thread, words, at)
+        return
+      case kind.CALL:
+        this.#shard.shares.shards.onMessage(thread, words, at)
         return
       case kind.COORDINATOR_REQUEST:
         coordinatorRequests.onShardRequest(thread, words, at)

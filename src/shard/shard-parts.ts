@@ -58,6 +58,8 @@ import { ShardMessages } from './shard-messages.ts'
 import type { ShardOptions } from './shard-options.ts'
 import type { ShardPart } from './shard-part.ts'
 import { ShardReports } from './shard-reports.ts'
+import { DeadLetters } from './share/dead-letters.ts'
+import { Shares } from './share/shares.ts'
 import { ShownBrokers } from './shown-brokers.ts'
 import { MarkerWrites } from './transactions/marker-writes.ts'
 import { Transactions } from './transactions/transactions.ts'
@@ -90,6 +92,7 @@ export abstract class ShardParts {
   protected readonly moving: MovingPartition
   readonly produces: Produces
   readonly fetches: Fetches
+  readonly shares: Shares
   readonly queries: Queries
   readonly deletions: RecordDeletions
   readonly markers: MarkerWrites
@@ -220,12 +223,13 @@ export abstract class ShardParts {
           })
 
     const tables = new SliceTables(arena, arenas, holds)
+    const aborted = new AbortedSearch(disk, indexes)
     const reads = new PartitionReads({
       ...common,
       throttles,
       replicas: { deletions: lowWatermarkWaits, isr: this.isrChanges },
       reader: new LogReader(disk, files, tables, holds, indexes),
-      aborted: new AbortedSearch(disk, indexes),
+      aborted,
       tables,
       onFollowerRead: (log) => this.followers?.onRead(log),
     })
@@ -268,6 +272,20 @@ export abstract class ShardParts {
     const trustedMs = () => upkeep.trustedMs()
     const builder = new RecordBatchBuilder(crc32c)
     const producer = new InternalProducer({ ...common, builder, produces: this.produces, brokerRequests })
+    this.shares = new Shares({
+      ...common,
+      ...{ disk, files, indexes, tables, aborted, totals, crc32c },
+      shardCount: shared.shards,
+      shareStates: this.shareStates,
+      queries: this.queries,
+      errorOf: (failure) => reads.errorOf(failure),
+      deadLetters: new DeadLetters({
+        ...common,
+        producer,
+        settingsOf: (topic) => manager.configOf(topic),
+        createDeadLetterTopic: options.createDeadLetterTopic,
+      }),
+    })
     const groups = new GroupCoordinators({
       ...common,
       producer,
@@ -336,6 +354,8 @@ export abstract class ShardParts {
     })
 
     this.parts = [
+      this.shares.partitions,
+      this.shares.shards,
       this.coordinators,
       upkeep,
       commits,

@@ -64,7 +64,7 @@ export class Shard extends ShardParts {
   /** Step 1, on every shard. Resolves to false if the partition has to stay. `partitionMoved` follows in either case. */
   async holdPartition(topicId: Uuid, partition: number): Promise<boolean> {
     const route = this.routes.topicById(topicId)?.partitions[partition]
-    if (route === undefined) return false
+    if (route === undefined || this.shares.partitions.isInUse(route)) return false
     const isHeld = this.moving.hold(route)
     this.followers?.onMoving(route)
     return isHeld

@@ -44,6 +44,11 @@ export class SharePartition {
     return this.#records.window.start
   }
 
+  /** No record from this offset on has entered the window. */
+  get endOffset(): number {
+    return this.#records.window.end
+  }
+
   /** The lowest offset that a fetch may acquire, or -1 while the window is full. The log may not have it yet. */
   get nextOffset(): number {
     return nextWanted(this.#records, 0)

@@ -30,6 +30,19 @@ import { addOffsetsToTxnCodec } from '../wire/generated/25-add-offsets-to-txn.ts
 import { endTxnCodec } from '../wire/generated/26-end-txn.ts'
 import { txnOffsetCommitCodec } from '../wire/generated/28-txn-offset-commit.ts'
 import { consumerGroupHeartbeatCodec } from '../wire/generated/68-consumer-group-heartbeat.ts'
+import { shareGroupHeartbeatCodec } from '../wire/generated/76-share-group-heartbeat.ts'
+import {
+  readShareFetchRequest,
+  ShareFetchRequest,
+  ShareFetchResponse,
+  writeShareFetchResponse,
+} from '../wire/generated/78-share-fetch.ts'
+import {
+  readShareAcknowledgeRequest,
+  ShareAcknowledgeRequest,
+  ShareAcknowledgeResponse,
+  writeShareAcknowledgeResponse,
+} from '../wire/generated/79-share-acknowledge.ts'
 import type { Reader } from '../wire/reader.ts'
 import type { FailingApi } from './fault.ts'
 
@@ -88,8 +101,21 @@ const fetch: ErrorResponse = (reader, version, errorCode) => {
   return (writer) => writeFetchResponse(writer, version, response)
 }
 
+/** The request does not reach its session, whose epoch stays. So the error is that of the whole response. */
+const shareFetch: ErrorResponse = (reader, version, errorCode) => {
+  readShareFetchRequest(reader, version, new ShareFetchRequest())
+  return (writer) => writeShareFetchResponse(writer, version, Object.assign(new ShareFetchResponse(), { errorCode }))
+}
+
+const shareAcknowledge: ErrorResponse = (reader, version, errorCode) => {
+  readShareAcknowledgeRequest(reader, version, new ShareAcknowledgeRequest())
+  const response = Object.assign(new ShareAcknowledgeResponse(), { errorCode })
+  return (writer) => writeShareAcknowledgeResponse(writer, version, response)
+}
+
 const EMPTY = new Uint8Array(0)
 const NO_BROKER = { errorMessage: null, nodeId: -1, host: '', port: -1 }
+const NO_MEMBER = { errorMessage: null, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null }
 const NO_PRODUCER = { producerId: -1, producerEpoch: -1 }
 
 export const ERROR_RESPONSES: Readonly<Record<FailingApi, ErrorResponse>> = {
@@ -153,7 +179,8 @@ export const ERROR_RESPONSES: Readonly<Record<FailingApi, ErrorResponse>> = {
   TxnOffsetCommit: of(txnOffsetCommitCodec, (errorCode, { topics }) => ({
     topics: partitionsWith(topics, { errorCode }),
   })),
-  ConsumerGroupHeartbeat: of(consumerGroupHeartbeatCodec, (errorCode) => ({
-    ...{ errorCode, errorMessage: null, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null },
-  })),
+  ConsumerGroupHeartbeat: of(consumerGroupHeartbeatCodec, (errorCode) => ({ errorCode, ...NO_MEMBER })),
+  ShareGroupHeartbeat: of(shareGroupHeartbeatCodec, (errorCode) => ({ errorCode, ...NO_MEMBER })),
+  ShareFetch: shareFetch,
+  ShareAcknowledge: shareAcknowledge,
 }

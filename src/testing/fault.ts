@@ -6,6 +6,7 @@ const FAILING_APIS = [
   ...['Produce', 'Fetch', 'ListOffsets', 'Metadata', 'CreateTopics', 'DeleteTopics'],
   ...['FindCoordinator', 'OffsetCommit', 'OffsetFetch', 'JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup'],
   ...['ConsumerGroupHeartbeat', 'InitProducerId', 'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn'],
+  ...['ShareGroupHeartbeat', 'ShareFetch', 'ShareAcknowledge'],
 ] as const
 
 /** The APIs whose requests `Cluster.failNext` can fail. */

@@ -81,6 +81,8 @@ const records = [
     listener: 'broker',
     variant: 'of a replica',
   }),
+  of('ShareFetch', 'Read Group, Read Topic', (own) => ({ groupId: own.name, memberId: 'm', topics: topicsOf(own) })),
+  of('ShareAcknowledge', 'Read Group', ({ name }) => ({ groupId: name, memberId: 'm', shareSessionEpoch: -1 })),
   of('ListOffsets', 'Describe Topic', (own) => ({
     replicaId: -1,
     timeoutMs,

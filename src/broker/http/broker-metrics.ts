@@ -10,6 +10,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { errorName } from '../../model/error-codes.ts'
 import { REBALANCE_CAUSES } from '../../model/rebalance-causes.ts'
 import type { CounterName, Counters } from '../../observe/counters.ts'
+import { ACKNOWLEDGE_TYPES } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
 import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../../observe/histograms.ts'
 import { buildInfo, processMetrics } from '../../observe/process-metrics.ts'
@@ -126,6 +127,22 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes read by the log cleaner.'],
   ['cleanerWrittenBytes', 'cleaner_written_bytes_total', 'Bytes written by the log cleaner.'],
   ['ticks', 'event_loop_ticks_total', "Iterations (ticks) of the shard's event loop."],
+  ['shareAcquiredRecords', 'share_acquired_records_total', 'Records delivered to members of share groups.'],
+  [
+    'shareRedeliveries',
+    'share_redeliveries_total',
+    'Records delivered to a share group that had been delivered to it before.',
+  ],
+  [
+    'shareLockTimeouts',
+    'share_lock_timeouts_total',
+    'Records whose acquisition lock ended before they were acknowledged.',
+  ],
+  [
+    'shareDeadLetters',
+    'share_dead_letters_total',
+    'Records of share groups that were appended to a dead-letter topic.',
+  ],
 ]
 
 const API_NAMES: ReadonlyMap<number, string> = new Map(apis.map(({ key, name }) => [key, name]))
@@ -216,6 +233,15 @@ export class BrokerMetrics {
           value: snapshots.reduce((sum, each) => sum + each[`rebalances:${cause}`], 0),
         })),
       ),
+      counter(
+        'share_acknowledgements_total',
+        'Records that members of share groups have acknowledged, by the type of the acknowledgement.',
+        ACKNOWLEDGE_TYPES.map((type) => ({
+          labels: { type },
+          value: snapshots.reduce((sum, each) => sum + each[`shareAcknowledgements:${type}`], 0),
+        })),
+      ),
+      gauge('share_sessions', 'Open sessions of members of share groups.', samplesOf('shareSessions')),
       gauge(
         'journal_size_bytes',
         "Size of the journal's files, which grows under load.",

@@ -234,6 +234,8 @@ export interface BatchHeader {
   lastOffset: number
   leaderEpoch: number
   maxTimestamp: number
+  attributes: number
+  producerId: number
 }
 
 const HEADER_BYTES = 61
@@ -267,6 +269,8 @@ export async function* batchHeaders(
         lastOffset: baseOffset + view.getInt32(at + 23),
         leaderEpoch: view.getInt32(at + 12),
         maxTimestamp: fromWords(view.getInt32(at + 39), view.getInt32(at + 35)),
+        attributes: view.getInt16(at + 21),
+        producerId: fromWords(view.getInt32(at + 47), view.getInt32(at + 43)),
       }
       at += length
     }

@@ -19,3 +19,4 @@ export const DELETE_RECORDS = 17
 export const DELETE_RECORDS_RESPONSE = 18
 export const WRITE_MARKER = 19
 export const WRITE_MARKER_RESPONSE = 20
+export const CALL = 21

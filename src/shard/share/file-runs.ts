@@ -1,0 +1,124 @@
+// Reads runs of batch headers from segment files, and keeps the latest. A fetch needs only the place where it begins, but a share fetch
+// must know each batch before it sends it. The records are read only for groups that open batches.
+//
+// Owner: the shard.
+import type { Disk, DiskFile } from '../../lib/env.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { CorruptSegmentError } from '../../log/read/reader.ts'
+import { type BatchHeader, batchHeaders, loadIndexes } from '../../log/segment/index-files.ts'
+import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
+import type { Segment } from '../../log/segment/segment.ts'
+import type { SegmentFiles } from '../../log/segment/segment-files.ts'
+import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
+
+/** A run ends after this many batches or bytes. */
+const RUN_BATCHES = 2048
+const RUN_BYTES = 2 << 20
+const OPENED_RUN_BYTES = 256 << 10
+/** The limit on the memory of a shard's runs, and the estimate for one header. */
+const KEPT_BYTES_MAX = 32 << 20
+const HEADER_BYTES = 128
+
+/** A run has every batch with an offset in [from, to). It has none if compaction has removed the rest of the segment. */
+export interface Run {
+  readonly segment: Segment
+  readonly from: number
+  readonly to: number
+  readonly headers: readonly BatchHeader[]
+  /** The batches themselves, from the first one's position on. */
+  readonly bytes: Uint8Array | null
+  /** The run after this one has been asked for. */
+  isFollowed: boolean
+}
+
+export interface FileRunsOptions {
+  disk: Disk
+  files: SegmentFiles
+  holds: DescriptorHolds
+  indexes: LoadedIndexes
+}
+
+export class FileRuns {
+  readonly #options: FileRunsOptions
+  /** Each kept run with the set of its reader, oldest first. */
+  readonly #kept = new Map<Run, Set<Run>>()
+  #keptBytes = 0
+
+  constructor(options: FileRunsOptions) {
+    this.#options = options
+  }
+
+  /** Adds the run to `runs`, from where it is removed when newer ones need its memory. */
+  keep(run: Run, runs: Set<Run>): void {
+    for (const oldest of this.#kept.keys()) {
+      if (this.#keptBytes + bytesOf(run) <= KEPT_BYTES_MAX) break
+      this.forget(oldest)
+    }
+    this.#kept.set(run, runs.add(run))
+    this.#keptBytes += bytesOf(run)
+  }
+
+  forget(run: Run): void {
+    this.#kept.get(run)!.delete(run)
+    this.#kept.delete(run)
+    this.#keptBytes -= bytesOf(run)
+  }
+
+  /** `offset` must be drained. Resolves to null if the segment is gone, or if slow readers hold too many files. */
+  async read(log: PartitionLog, offset: number, withBytes: boolean): Promise<Run | null> {
+    const { files, holds } = this.#options
+    const segment = log.segmentOf(offset)
+    const file = await files.openToRead(segment)
+    if (file === null) return null
+    const holder = files.holderOf(segment)
+    holds.hold(holder)
+    try {
+      const next = log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)
+      const segmentEnd = Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, log.drainedOffset)
+      const headers = await this.#headers(log, segment, file, offset, withBytes ? OPENED_RUN_BYTES : RUN_BYTES)
+      const [first, last] = [headers[0], headers.at(-1)]
+      if (segment.isGone) return null
+      if (first === undefined || last === undefined) {
+        if (!log.hasGaps) throw new Error(`${segment.path}: no batch holds offset ${offset}`)
+        return { segment, from: offset, to: segmentEnd, headers, bytes: null, isFollowed: false }
+      }
+      const bytes = withBytes ? new Uint8Array(last.position + last.length - first.position) : null
+      if (bytes !== null && (await file.read(bytes, first.position)) < bytes.length)
+        throw new Error(`${segment.path}: ends within the batches from ${first.position} on`)
+      const from = Math.min(offset, first.baseOffset)
+      return { segment, from, to: last.lastOffset + 1, headers, bytes, isFollowed: false }
+    } finally {
+      holds.release(holder)
+    }
+  }
+
+  /** The headers end before bytes that are known to be corrupt. Rejects if the first batch cannot be reached. */
+  async #headers(log: PartitionLog, segment: Segment, file: DiskFile, offset: number, bytesMax: number) {
+    const { disk, indexes } = this.#options
+    let { offsetIndex } = segment
+    if (offsetIndex === null) {
+      offsetIndex = (await loadIndexes(disk, segment, file, log.config.indexIntervalBytes)).offsets
+      indexes.add(segment)
+    }
+    const { drainedBytes } = segment
+    const headers: BatchHeader[] = []
+    let end = offsetIndex.floorPosition(offset - segment.baseOffset)
+    for await (const header of batchHeaders(file, end, drainedBytes)) {
+      const { position, length, lastOffset } = header
+      if (
+        lastOffset >= offset &&
+        segment.corruptRanges?.some(({ from, to }) => from < position + length && to > position)
+      )
+        break
+      end = position + length
+      if (lastOffset < offset) continue
+      if (headers.push(header) >= RUN_BATCHES || end - headers[0]!.position >= bytesMax) break
+    }
+    if (headers.length === 0 && end < drainedBytes) throw new CorruptSegmentError(segment.path)
+    return headers
+  }
+}
+
+function bytesOf({ headers, bytes }: Run): number {
+  return (headers.length + 1) * HEADER_BYTES + (bytes?.length ?? 0)
+}

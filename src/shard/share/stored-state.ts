@@ -1,0 +1,98 @@
+// Loads and writes one share partition's state in `__share_group_state`, under one leader epoch.
+//
+// Owner: the shard.
+import type { PartitionQueries } from '../../api/define-api.ts'
+import type { Clock } from '../../lib/env.ts'
+import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
+import type { LimitedLog } from '../../observe/limited-log.ts'
+import type { StateWrite, StoredState } from '../../share/contract.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
+import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
+import type { SharePartitionKey, ShareStates } from '../inter-broker/share-state.ts'
+
+export interface StateStoreOptions {
+  shareStates: Pick<ShareStates, 'read' | 'write'>
+  queries: PartitionQueries
+  clock: Clock
+  limitedLog: LimitedLog
+}
+
+export class StateStore {
+  readonly #options: StateStoreOptions
+  readonly #route: PartitionRoute
+  readonly #key: SharePartitionKey
+  readonly #leaderEpoch: number
+  #stateEpoch = 0
+
+  constructor(groupId: string, route: PartitionRoute, leaderEpoch: number, options: StateStoreOptions) {
+    this.#options = options
+    this.#route = route
+    this.#key = { groupId, topicId: route.topic.image.topicId, partition: route.partition }
+    this.#leaderEpoch = leaderEpoch
+  }
+
+  /**
+   * Resolves to the state, or to the error for a client. A start that `reset` decides is stored first: otherwise the records between two
+   * idle sessions would be skipped.
+   */
+  async load(reset: ShareGroupConfigs['autoOffsetReset']): Promise<StoredState | number> {
+    const stored = await this.#options.shareStates.read(this.#key, { leaderEpoch: this.#leaderEpoch })
+    if (stored.errorCode !== ErrorCode.None) return this.#errorOf(stored)
+    this.#stateEpoch = stored.stateEpoch
+    if (stored.startOffset >= 0) return stored
+    const { error, offset } = await this.#resolve(reset)
+    if (error !== ErrorCode.None) return clientError(error)
+    const state = { startOffset: offset, stateBatches: [], deliveryCompleteCount: 0 }
+    return (await this.write(state)) || state
+  }
+
+  /** Resolves to the error for a client. */
+  async write(write: StateWrite): Promise<number> {
+    const epochs = { stateEpoch: this.#stateEpoch, leaderEpoch: this.#leaderEpoch }
+    return this.#errorOf(await this.#options.shareStates.write(this.#key, { ...write, ...epochs }))
+  }
+
+  /** The client learns no cause with UNKNOWN_SERVER_ERROR, so the log has it. */
+  #errorOf({ errorCode, errorMessage }: { errorCode: number; errorMessage: string | null }): number {
+    const error = clientError(errorCode)
+    if (error === ErrorCode.UnknownServerError) {
+      const { topic, partition } = this.#route
+      const fields = () => ({ group: this.#key.groupId, topic: topic.image.name, partition, errorMessage })
+      const message = `the share coordinator has refused a request with ${errorName(errorCode)}`
+      this.#options.limitedLog.writeSeldom('share state', 'warn', fields, message)
+    }
+    return error
+  }
+
+  /** The end is looked up before the time, so that a record that comes between the two is not skipped. */
+  async #resolve(reset: ShareGroupConfigs['autoOffsetReset']) {
+    const { queries, clock } = this.#options
+    const offsetFor = (timestamp: number) => queries.offsetFor(this.#route, timestamp, this.#leaderEpoch)
+    const edge = await offsetFor(reset === 'earliest' ? EARLIEST : LATEST)
+    if (typeof reset === 'string' || edge.error !== ErrorCode.None) return edge
+    const found = await offsetFor(Math.max(0, Math.floor(clock.wallMs() - reset.durationMs)))
+    return found.error === ErrorCode.None && found.offset < 0 ? edge : found
+  }
+}
+
+/** Clients expect only a few errors. COORDINATOR_NOT_AVAILABLE stands for all that may pass. */
+function clientError(error: number): number {
+  switch (error) {
+    case ErrorCode.None:
+    case ErrorCode.UnknownTopicOrPartition:
+    case ErrorCode.KafkaStorageError:
+      return error
+    case ErrorCode.FencedStateEpoch:
+    case ErrorCode.FencedLeaderEpoch:
+      return ErrorCode.NotLeaderOrFollower
+    case ErrorCode.InvalidRequest:
+    case ErrorCode.GroupIdNotFound:
+    case ErrorCode.ClusterAuthorizationFailed:
+    case ErrorCode.UnsupportedVersion:
+    case ErrorCode.UnknownServerError:
+      return ErrorCode.UnknownServerError
+    default:
+      return ErrorCode.CoordinatorNotAvailable
+  }
+}
