@@ -31,9 +31,9 @@ test('a key from before Kafka 0.9 is read like a current one', () => {
   expect(readGroupRecord(key, value)).toEqual({ type: 'offset', group: 'g', ...OFFSET })
 })
 
-test('records of other kinds of groups are skipped', () => {
+test('records of an unknown type are skipped', () => {
   const bench = new Bench()
-  bench.log.push({ key: bytes(0, 15, 0, 1, 103), value: bytes(0, 0, 0, 0, 0, 1) })
+  bench.log.push({ key: bytes(0, 99, 0, 1, 103), value: bytes(0, 0, 0, 0, 0, 1) })
   bench.restart()
   expect(bench.request(16, 5, { statesFilter: [], typesFilter: [] }).groups).toEqual([])
 })

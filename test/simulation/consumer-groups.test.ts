@@ -1,40 +1,50 @@
 // Consumer groups (KIP-848), with classic members among them, and streams groups under faults. No partition has two owners, a group settles
-// when the faults stop, its log holds its state also after compaction, and Apache Kafka would load that log.
+// when the faults stop, its log holds its state also after compaction, and Apache Kafka would load that log. A share group assigns
+// only partitions with state, never resets one in use, and leaves no state behind.
 //
-//   GROUP_SEEDS=20000 npx vitest run test/simulation/consumer-groups.test.ts -t faults       as many runs
+//   GROUP_SEEDS=20000 npx vitest run test/simulation/consumer-groups.test.ts -t faults       as many runs, and a fifth of share groups
 //   GROUP_SEED=4711 GROUP_SEEDS=1 …                                                          one of them again
 import { expect, test } from 'vitest'
-import { CANARIES, KAFKA_CANARIES } from './consumer-groups/canaries.ts'
+import { CANARIES, KAFKA_CANARIES, SHARE_CANARIES } from './consumer-groups/canaries.ts'
+import { ShareWorld } from './consumer-groups/share-world.ts'
 import { World } from './consumer-groups/world.ts'
 
 const FIRST_SEED = Number(process.env.GROUP_SEED ?? 1)
 const SEEDS = Number(process.env.GROUP_SEEDS ?? 200 * Number(process.env.HISTORIES_TIMES ?? 1))
 const CANARY_SEEDS = 500
 
-test(
-  'consumer groups keep their promises under faults',
-  () => {
+type Run = (seed: number) => { readonly violations: readonly string[]; readonly seen: Readonly<Record<string, number>> }
+const consumers: Run = (seed) => new World(seed).run()
+const workers: Run = (seed) => new ShareWorld(seed).run()
+
+test.each([
+  ['consumer', consumers, SEEDS, 'moves'],
+  ['share', workers, Math.ceil(SEEDS / 5), 'initializations'],
+])(
+  '%s groups keep their promises under faults',
+  (_, run, seeds, event) => {
     const violations: string[] = []
-    const seen = { moves: 0, conversions: 0 }
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-      const world = new World(seed).run()
+    const seen: Record<string, number> = {}
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + seeds; seed++) {
+      const world = run(seed)
       for (const violation of world.violations) violations.push(`seed ${seed}: ${violation}`)
-      seen.moves += world.seen.moves
-      seen.conversions += world.seen.conversions
+      for (const [name, count] of Object.entries(world.seen)) seen[name] = (seen[name] ?? 0) + count
     }
-    process.stdout.write(`${SEEDS} seeds from ${FIRST_SEED}: ${JSON.stringify(seen)}\n`)
+    process.stdout.write(`${seeds} seeds from ${FIRST_SEED}: ${JSON.stringify(seen)}\n`)
     expect(violations.slice(0, 20)).toEqual([])
-    expect(seen.moves / SEEDS).toBeGreaterThan(10)
+    expect(seen[event]! / seeds).toBeGreaterThan(10)
   },
   180_000 + SEEDS * 200,
 )
 
-test.each(Object.entries({ ...CANARIES, ...KAFKA_CANARIES }))('a bug is found: %s', (_, install) => {
+test.each([
+  ...Object.entries({ ...CANARIES, ...KAFKA_CANARIES }).map(([name, install]) => [name, install, consumers] as const),
+  ...Object.entries(SHARE_CANARIES).map(([name, install]) => [name, install, workers] as const),
+])('a bug is found: %s', (_, install, run) => {
   const remove = install()
   let found = 0
   try {
-    for (let seed = 1; seed <= CANARY_SEEDS && found === 0; seed++)
-      if (new World(seed).run().violations.length > 0) found = seed
+    for (let seed = 1; seed <= CANARY_SEEDS && found === 0; seed++) if (run(seed).violations.length > 0) found = seed
   } finally {
     remove()
   }

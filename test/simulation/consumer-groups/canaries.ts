@@ -14,7 +14,10 @@ import { Loading } from '../../../src/coordinator/groups/loading.ts'
 import { ModernGroup } from '../../../src/coordinator/groups/modern/group.ts'
 import { LoadedGroups } from '../../../src/coordinator/groups/modern/loading.ts'
 import { ModernMembership } from '../../../src/coordinator/groups/modern/membership.ts'
-import { each, has, NO_PARTITIONS, type Partitions } from '../../../src/coordinator/groups/modern/partitions.ts'
+import { each, has, NO_PARTITIONS, type Partitions, union } from '../../../src/coordinator/groups/modern/partitions.ts'
+import { ShareEdit } from '../../../src/coordinator/groups/share/edit.ts'
+import { ShareGroups } from '../../../src/coordinator/groups/share/share-groups.ts'
+import { StateChanges } from '../../../src/coordinator/groups/share/state-changes.ts'
 import { StreamsGroup } from '../../../src/coordinator/groups/streams/group.ts'
 import { readStreamsRecord } from '../../../src/coordinator/groups/streams/records.ts'
 import { around, replaceMethod, together } from '../replace-method.ts'
@@ -168,5 +171,34 @@ export const KAFKA_CANARIES: Record<string, () => () => void> = {
       const downgrade: Change | null = original(edit)
       downgrade?.undo()
       return downgrade && Object.assign(new Change(), { records: downgrade.records })
+    }),
+}
+
+/** The simulation of share groups must find each of these. */
+export const SHARE_CANARIES: Record<string, () => () => void> = {
+  'KAFKA-20910: altering offsets does not raise the state epoch': () =>
+    around(StateChanges.prototype, 'initialize', (original, _, edit, starts, onOutcome) => {
+      const { group, change } = edit
+      if (group.mustStayEmpty && group.stateTopics.names.size > 0) {
+        group.epochs = { ...group.epochs, epoch: group.epoch - 1 }
+        change.records.pop()
+      }
+      original(edit, starts, onOutcome)
+    }),
+  'partitions are assigned while they are being initialized': () =>
+    around(ShareEdit.prototype, 'setStateTopics', (original, _, state) =>
+      original({ ...state, initialized: union(state.initialized, state.initializing) }),
+    ),
+  'a load forgets which partitions are initialized': () =>
+    around(ShareGroups.prototype, 'start', (original, _, group) => {
+      group.stateTopics = { ...group.stateTopics, initialized: NO_PARTITIONS }
+      original(group)
+    }),
+  'a share group is deleted without its state': () =>
+    around(ShareGroups.prototype, 'deleteState', (_, __, ___, settled) => settled(0)),
+  'partitions that are initialized after the last join are never assigned': () =>
+    around(ShareEdit.prototype, 'advanceTarget', (original, { group }, ...given) => {
+      group.hasNewPartitions = false
+      original(...given)
     }),
 }

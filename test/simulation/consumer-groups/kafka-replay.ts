@@ -5,13 +5,14 @@ import type { Member } from '../../../src/coordinator/groups/consumer/member.ts'
 import { readConsumerRecord } from '../../../src/coordinator/groups/consumer/records.ts'
 import { MemberState } from '../../../src/coordinator/groups/modern/member.ts'
 import { each, type Partitions } from '../../../src/coordinator/groups/modern/partitions.ts'
+import { readShareRecord } from '../../../src/coordinator/groups/share/records.ts'
 import { readStreamsRecord } from '../../../src/coordinator/groups/streams/records.ts'
 
 const CLASSIC_GROUP = 2
 const CONSUMER_ASSIGNMENT = 8
 
 /** Returns the first rule that the records break, or null. */
-export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
+function refusalOf(log: readonly CoordinatorRecord[]): string | null {
   const parts = {
     epoch: new Set(),
     targetEpoch: new Set(),
@@ -20,6 +21,7 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
     current: new Set(),
     regex: new Set(),
     topology: new Set(),
+    stateTopics: new Set(),
   }
   const held = new Map<string, { epoch: number; partitions: string[] }>()
   const targets = new Map<string, string[]>()
@@ -30,7 +32,7 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
       if (isClassic && Object.values(parts).some(({ size }) => size > 0))
         return 'a classic group replaces a consumer group that is not deleted'
     }
-    const record = readConsumerRecord(key, bytes) ?? readStreamsRecord(key, bytes)
+    const record = readConsumerRecord(key, bytes) ?? readStreamsRecord(key, bytes) ?? readShareRecord(key, bytes)
     if (record === undefined) continue
     const { part, name, value } = record
     if (part === 'current') held.delete(name)
@@ -40,13 +42,13 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
       if (part === 'subscription' && (parts.current.has(name) || parts.target.has(name)))
         return 'a member is deleted before its assignments'
       if (part === 'targetEpoch' && parts.target.size > 0) return 'the target epoch is deleted before the targets'
-      if (part === 'epoch' && parts.subscription.size + parts.targetEpoch.size > 0)
-        return 'a group is deleted before its members or its target epoch'
+      if (part === 'epoch' && parts.subscription.size + parts.targetEpoch.size + parts.stateTopics.size > 0)
+        return 'a group is deleted before its members, its target epoch or its topics'
       continue
     }
     if (isClassic) return 'a consumer group replaces a classic group that is not deleted'
     parts[part].add(name)
-    // Kafka does not check the tasks of a streams group.
+    // Kafka does not check the assignments of the other kinds.
     if (part !== 'current' || key[1] !== CONSUMER_ASSIGNMENT) continue
     const { epoch, state, assigned, revoking } = (value as Member).current
     const partitions = [...namesOf(assigned), ...namesOf(revoking)]
@@ -62,4 +64,20 @@ export function refusalOf(log: readonly CoordinatorRecord[]): string | null {
 
 function namesOf(partitions: Partitions): string[] {
   return Array.from(each(partitions), ([topicId, partition]) => `${topicId} ${partition}`)
+}
+
+/** Compacts a log now and then, and keeps what Kafka would have read without that. */
+export class Compactor {
+  readonly uncompacted: CoordinatorRecord[] = []
+  #compactedCount = 0
+
+  /** Keeps each key's last record, and returns the violations of all records so far. */
+  compact(log: CoordinatorRecord[]): string[] {
+    this.uncompacted.push(...log.slice(this.#compactedCount))
+    const last = new Map(log.map((record) => [`${record.key}`, record]))
+    log.splice(0, log.length, ...log.filter((record) => last.get(`${record.key}`) === record))
+    this.#compactedCount = log.length
+    const refusal = refusalOf(this.uncompacted)
+    return refusal === null ? [] : [`Kafka would not load the log: ${refusal}`]
+  }
 }

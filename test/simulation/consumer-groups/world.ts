@@ -5,7 +5,7 @@ import { Bench, ORDERS } from '../../coordinator/harness.ts'
 import { CONSUMER_SETTINGS, STREAMS_SETTINGS } from '../../coordinator/topics.ts'
 import { Random } from '../../kit/random.ts'
 import { ClassicClient, type Client, NewClient, SESSION_MS } from './clients.ts'
-import { refusalOf } from './kafka-replay.ts'
+import { Compactor } from './kafka-replay.ts'
 import { StreamsClient } from './streams-client.ts'
 
 const STEP_MS = 100
@@ -35,8 +35,7 @@ export class World {
   readonly regexOneIn: number
   /** Every fourth run has a streams group. */
   readonly #isStreams: boolean
-  readonly #uncompacted: Bench['log'] = []
-  #compactedCount = 0
+  readonly #compactor = new Compactor()
   #names = 0
   #hasFaults = true
 
@@ -267,16 +266,11 @@ export class World {
     if (state() !== before) this.violations.push('the log does not hold the state')
   }
 
-  /** Checks the records since the last compaction as Kafka would, and then keeps each key's last one. */
   #compact(): void {
-    const { log } = this.#bench
-    this.#uncompacted.push(...log.slice(this.#compactedCount))
-    const refusal = refusalOf(this.#uncompacted)
-    if (refusal !== null) this.violations.push(`Kafka would not load the log: ${refusal}`)
-    this.seen.conversions = this.#uncompacted.filter(({ key, value }) => value === null && key[1]! <= 3).length
-    const last = new Map(log.map((record) => [`${record.key}`, record]))
-    log.splice(0, log.length, ...log.filter((record) => last.get(`${record.key}`) === record))
-    this.#compactedCount = log.length
+    this.violations.push(...this.#compactor.compact(this.#bench.log))
+    this.seen.conversions = this.#compactor.uncompacted.filter(
+      ({ key, value }) => value === null && key[1]! <= 3,
+    ).length
   }
 }
 

@@ -14,7 +14,7 @@ import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
 import { fencedMessage, isEpochValid, LEAVE_EPOCH, STATIC_LEAVE_EPOCH } from '../modern/member.ts'
 import { areSame, fromList, NO_PARTITIONS, type Partitions, since, toList } from '../modern/partitions.ts'
-import { NO_MEMORY, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
+import { BEING_DELETED, NO_MEMORY, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
 import type { Conversions } from './conversions.ts'
 import type { Edit } from './edit.ts'
 import type { ConsumerGroup } from './group.ts'
@@ -121,7 +121,7 @@ export class ConsumerHeartbeats {
     const classic = groups.findClassic(groupId)
     if (memberEpoch !== 0 || classic === undefined)
       return groups.findConsumer(groupId) ?? rejection(notFound(groups, groupId, 'consumer'))
-    if (classic.state === 'Dead') return failure(ErrorCode.CoordinatorNotAvailable, 'The group is being deleted.')
+    if (classic.state === 'Dead') return rejection(BEING_DELETED)
     const group = conversions.upgrade(classic, change)
     if (typeof group === 'string')
       return failure(ErrorCode.GroupIdNotFound, `The classic group cannot become a consumer group: ${group}.`)

@@ -12,6 +12,11 @@ export const NO_MEMORY: Rejection = {
   message: 'The coordinator has no memory for another group.',
 }
 
+export const BEING_DELETED: Rejection = {
+  code: ErrorCode.CoordinatorNotAvailable,
+  message: 'The group is being deleted.',
+}
+
 export function notFound(groups: { has(id: string): boolean }, groupId: string, kind: string): Rejection {
   const message = groups.has(groupId) ? `The group is not a ${kind} group.` : 'The group does not exist.'
   return { code: ErrorCode.GroupIdNotFound, message }

@@ -5,7 +5,7 @@ import type { ShareGroupSettings } from '../contract.ts'
 import type { Groups } from '../groups.ts'
 import { rebalanceMember } from '../history.ts'
 import { ModernMembership } from '../modern/membership.ts'
-import { NO_MEMORY, notFound, type Rejection } from '../modern/rejections.ts'
+import { BEING_DELETED, NO_MEMORY, notFound, type Rejection } from '../modern/rejections.ts'
 import { ShareEdit } from './edit.ts'
 import { ShareGroup, type Subscription } from './group.ts'
 
@@ -18,6 +18,7 @@ export class ShareMembership extends ModernMembership<ShareGroup, ShareEdit> {
   admit(groups: Groups, groupId: string, change: Change): ShareGroup | Rejection {
     const known = groups.admit(groupId)
     if (known === undefined) return NO_MEMORY
+    if (known.state === 'Dead') return BEING_DELETED
     if (!known.isBlank) return groups.findShare(groupId) ?? notFound(groups, groupId, 'share')
     const group = new ShareGroup(known.home, this.options.topics)
     change.onUndo(() => groups.forgetIfBlank(known))

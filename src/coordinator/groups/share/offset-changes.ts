@@ -14,7 +14,7 @@ import type { RequestEvent } from '../../contract.ts'
 import type { Settled } from '../../turn.ts'
 import { Change } from '../change.ts'
 import { each, has, type Partition, partitionsOf } from '../modern/partitions.ts'
-import { notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
+import { BEING_DELETED, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
 import { ShareGroup } from './group.ts'
 import type { ShareParts, StateChanges } from './state-changes.ts'
 
@@ -114,7 +114,7 @@ export class OffsetChanges {
       this.#stateChanges.enqueue(group, (done) => {
         const isDeleted = this.#parts.groups.find(group.id) !== group
         if (isDeleted || group.members.size > 0) {
-          reject(isDeleted ? { code: ErrorCode.CoordinatorNotAvailable, message: 'The group was deleted.' } : NOT_EMPTY)
+          reject(isDeleted ? BEING_DELETED : NOT_EMPTY)
           return done()
         }
         group.mustStayEmpty = true

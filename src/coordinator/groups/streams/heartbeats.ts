@@ -18,7 +18,7 @@ import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
 import { fencedMessage, isEpochValid, LEAVE_EPOCH } from '../modern/member.ts'
 import { areSame, type Partitions, some } from '../modern/partitions.ts'
-import { NO_MEMORY, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
+import { BEING_DELETED, NO_MEMORY, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
 import { tombstonesOf } from '../tombstones.ts'
 import { endpointsOf } from './descriptions.ts'
 import type { StreamsEdit } from './edit.ts'
@@ -96,8 +96,7 @@ export class StreamsHeartbeats {
     const classic = groups.findClassic(groupId)
     if (memberEpoch !== 0 || classic?.members.size !== 0)
       return groups.findStreams(groupId) ?? notFound(groups, groupId, 'streams')
-    if (classic.state === 'Dead')
-      return { code: ErrorCode.CoordinatorNotAvailable, message: 'The group is being deleted.' }
+    if (classic.state === 'Dead') return BEING_DELETED
     const group = new StreamsGroup(classic.home)
     groups.replace(classic, group, change)
     change.write(...tombstonesOf(classic))
