@@ -25,8 +25,8 @@ import { counts, findings } from './lib/librdkafka-findings.ts'
 
 /** The suite expects auto-created topics to have this many partitions. */
 const PARTITIONS = 4
-/** The broker version that the suite assumes, which has no share groups. */
-const KAFKA_VERSION = '4.0.0'
+/** The broker version that the suite assumes. */
+const KAFKA_VERSION = '4.3.0'
 /** A test that passes faster than this has not contacted the broker. */
 const QUICK_SECONDS_MIN = 0.02
 /** These tests run one subtest at a time, because a subtest that fails aborts the others. */
@@ -80,6 +80,8 @@ async function runTests(scenario: string, all: Test[]) {
     'auto.create.topics.enable': scenario === 'default',
     // Some tests expect two members that join together to be in the first generation.
     'group.initial.rebalance.delay.ms': 1000,
+    // Tests of share groups wait for locks to end.
+    'group.share.min.record.lock.duration.ms': 1000,
   }
   const folder = join(directory, scenario)
   mkdirSync(folder)

@@ -104,7 +104,7 @@ export async function recordsOf(cluster: Cluster, id: number, topic: string): Pr
   return all
 }
 
-async function listOffset(client: Client, name: string, partitionIndex: number, timestamp: number) {
+export async function listOffset(client: Client, name: string, partitionIndex: number, timestamp: number) {
   const topics = [{ name, partitions: [{ partitionIndex, currentLeaderEpoch: -1, timestamp }] }]
   const response = await client.request(apis.listOffsets, { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 0 })
   return response.topics[0]!.partitions[0]!
