@@ -57,7 +57,7 @@ export class Acquirer {
 
   /** Returns null if nothing was acquired. */
   acquire(acquisition: Acquisition, source: Source, room: Room): AcquiredPart | null {
-    const { tables, shardIndex, clock } = this.#options
+    const { tables, shardIndex } = this.#options
     const { handle, cursor, settings, limit } = source
     const opens = settings.isOrderedByKey || settings.delayMsMax > 0
     const rowsMax = Math.min(ROWS_MAX, room.rowsMax)
@@ -77,7 +77,7 @@ export class Acquirer {
       if (tables.byteLength + cursor.length > room.bytesMax && (tables.count > 0 || !room.isEmpty)) break
       const needsFacts = acquisition.needsFacts(cursor)
       if (needsFacts) this.#leftBytes -= cursor.length
-      const facts = needsFacts ? recordFactsOf(cursor.bytes(), settings, clock.nowMs(), clock.wallMs()) : null
+      const facts = needsFacts ? this.#factsOf(cursor, settings) : null
       const count = acquisition.take(cursor, facts)
       const isThin = opens && count < (cursor.lastOffset + 1 - cursor.firstOffset) * THINNED_SHARE
       if (count === 0) this.#leftBytes -= PASSED_BYTES
@@ -100,6 +100,13 @@ export class Acquirer {
       rows,
       byteLength,
     }
+  }
+
+  /** The wall clock is read first, so that a pause between the two readings makes a record late and never early. */
+  #factsOf(cursor: BatchCursor, settings: ShareGroupConfigs) {
+    const { clock } = this.#options
+    const wallMs = clock.wallMs()
+    return recordFactsOf(cursor.bytes(), settings, clock.nowMs(), wallMs)
   }
 
   #addWhole(cursor: BatchCursor): void {
