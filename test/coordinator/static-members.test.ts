@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { Bench, bytes } from './harness.ts'
+import { Bench, bytes, subscription } from './harness.ts'
 
 /** A stable group of a static leader `a-1` and a static follower `b-2`. */
 function stableOfTwo(version = 9): Bench {
@@ -187,4 +187,15 @@ test('a member that missed a generation cannot commit with the old one, and resu
   bench.sync('a-1', 3, { 'a-1': bytes(1), 'b-2': bytes(2) }, { groupInstanceId: 'a' })
   expect(bench.commitErrors(bench.commit({ 0: 4 }, asB(3)))).toEqual([0])
   expect(bench.committed(0)).toBe(4)
+})
+
+test('a static consumer that returns with other topics causes a rebalance', () => {
+  const bench = new Bench()
+  const join = (...topics: string[]) => bench.join({ instance: 'one', protocols: { range: subscription(...topics) } })
+  const first = join('orders', 'refunds')
+  bench.pass(3000)
+  const { memberId, generationId } = bench.response(first)
+  bench.sync(memberId, generationId, {}, { groupInstanceId: 'one' })
+  const generations = [join('refunds', 'orders'), join('orders')].map((token) => bench.response(token).generationId)
+  expect(generations).toEqual([generationId, generationId + 1])
 })

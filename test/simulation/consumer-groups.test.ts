@@ -49,4 +49,5 @@ test.each([
     remove()
   }
   expect(found).toBeGreaterThan(0)
+  expect(new World(found).run().violations).toEqual([])
 })

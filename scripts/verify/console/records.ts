@@ -145,7 +145,7 @@ async function checkRights({ cluster, logIn, check }: Secured): Promise<void> {
   check(!(await page.locator('main').textContent()).includes('customer'), 'a user without Read sees no record')
   const statusOf = (path: string, body?: object) =>
     page.evaluate(`fetch('api/${path}', { ...${JSON.stringify(body ? { method: 'POST', body: JSON.stringify(body) } : {})},
-      headers: { authorization: 'Bearer ' + sessionStorage.getItem('millrace.http.token') } }).then(({ status }) => status)`)
+      headers: { authorization: 'Bearer ' + sessionStorage.getItem('millrace.http.token /console/') } }).then(({ status }) => status)`)
   const reads = [
     'messages?text=Oslo&',
     'tail?at=0:0&',

@@ -1,5 +1,5 @@
 // Reads the stalls and heaps of a broker's threads from outside, through thread-probe.mjs.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeProcess } from '../../../test/kit/node-process.ts'
 import { until } from '../../../test/kit/until.ts'
@@ -30,7 +30,9 @@ export async function readThreads(
   withHeap = false,
 ): Promise<ThreadReading[]> {
   const id = ++readings
-  writeFileSync(join(directory, 'request'), JSON.stringify({ id, withHeap }))
+  // A thread that nobody waits for may still be reading the last request.
+  writeFileSync(join(directory, 'request.part'), JSON.stringify({ id, withHeap }))
+  renameSync(join(directory, 'request.part'), join(directory, 'request'))
   broker.signal('SIGUSR2')
   // The shards are the first workers, so they have the lowest thread ids.
   const paths = Array.from({ length: 1 + shards }, (_, thread) => join(directory, `result-${id}-${thread}`))

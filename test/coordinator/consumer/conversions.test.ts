@@ -83,15 +83,13 @@ test.each([
   expect([bench.log.length, bench.memory.heldBytes, bench.heartbeat(old, 1)]).toEqual([...before, 0])
 })
 
-test('a classic static member that replaces the last new one makes the group classic, without a rebalance', () => {
+test('a classic static member that replaces the last new one makes the group classic, and learns in a rebalance that it leads', () => {
   const bench = benchWith()
   new Consumer(bench, 'a', { instanceId: 'one' })
   const { memberId, generationId } = bench.response(bench.join({ instance: 'one', protocols: protocolsOf() }))
-  const { assignment } = bench.response(bench.sync(memberId, generationId, {}, { groupInstanceId: 'one' }))
-  expect([bench.describe().groupState, readAssignment(assignment)!.assignedPartitions[0]!.partitions]).toEqual([
-    'Stable',
-    ALL,
-  ])
+  const { errorCode } = bench.response(bench.sync(memberId, generationId, {}, { groupInstanceId: 'one' }))
+  const { leader } = bench.response(bench.join({ member: memberId, instance: 'one', protocols: protocolsOf() }))
+  expect([errorCode, leader]).toEqual([27, memberId])
 })
 
 test('an empty group takes either protocol, and keeps its offsets', () => {

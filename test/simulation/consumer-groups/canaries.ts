@@ -84,8 +84,8 @@ export const CANARIES: Record<string, () => () => void> = {
     ),
 }
 
-/** The classic group that a downgrade makes does not rebalance if `isAffected` holds for the edit before it. */
-function downgradingQuietly(isAffected: (edit: Edit) => boolean): () => void {
+/** The classic group that a downgrade makes does not rebalance if a static member's successor has caused it. */
+function downgradingQuietly(): () => void {
   const quiet = new WeakSet<object>()
   let edit: Edit
   return together(
@@ -95,7 +95,7 @@ function downgradingQuietly(isAffected: (edit: Edit) => boolean): () => void {
     }),
     around(Conversions.prototype, 'downgrade', (original, _, ...given) => {
       const classic = original(...given)
-      if (isAffected(edit)) quiet.add(classic)
+      if (edit.successors.size > 0) quiet.add(classic)
       return classic
     }),
     around(
@@ -143,8 +143,8 @@ export const KAFKA_CANARIES: Record<string, () => () => void> = {
   },
   'KAFKA-19449: a member waits for a partition that it has been revoking itself': () =>
     around(ModernGroup.prototype, 'isFreeFor', (_, group, __, key, partition) => !group.ownerOf(key, partition)),
-  'KAFKA-19546: a static member with another subscription downgrades the group, and nobody rebalances': () =>
-    downgradingQuietly(({ successors }) => successors.size > 0),
+  'KAFKA-19546: the successor of a static member downgrades the group, and nobody rebalances': () =>
+    downgradingQuietly(),
   'KAFKA-19720: a classic member keeps the regular expression of its predecessor': () =>
     around(Membership.prototype, 'subscribe', (original, _, edit, id, subscription) => {
       const subscribedTopicRegex = edit.group.members.get(id)?.subscription.subscribedTopicRegex ?? ''
@@ -164,8 +164,6 @@ export const KAFKA_CANARIES: Record<string, () => () => void> = {
       if (!withOffsets.has(loading) || readStreamsRecord(key, value) === undefined) original(key, value)
     })
   },
-  'KAFKA-20273: a downgrade copies an outdated assignment, and nobody rebalances': () =>
-    downgradingQuietly(({ group, successors }) => successors.size === 0 && group.epoch > group.epochs.targetEpoch),
   'KAFKA-20845: a downgrade is undone in memory, while its records are written': () =>
     around(Membership.prototype, 'conversionAfter', (original, _, edit) => {
       const downgrade: Change | null = original(edit)

@@ -11,6 +11,7 @@ import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import type { GroupMachineOptions, GroupSettings } from '../contract.ts'
 import type { Groups } from '../groups.ts'
+import { subscribedTopicsOf } from './consumer-protocol.ts'
 import type { ClassicGroup } from './group.ts'
 import { type GroupMember, type MemberOptions, memberBytes, protocolsBytes, type WaitingRequest } from './member.ts'
 import { causeBy, currentGeneration, type JoinFields, joinResponse, type Rebalances } from './rebalance.ts'
@@ -151,10 +152,11 @@ export class Joins {
     newId: string,
   ): void {
     const oldLeaderId = group.leaderId
+    const keepsTopics = !group.usesConsumerProtocol || !haveOtherTopics(old, request)
     const member = this.#replace(group, old, newId)
     this.#rebalances.update(group, member, request.protocols, request.rebalanceTimeoutMs, request.sessionTimeoutMs)
     this.#rebalances.wait(group, member, event)
-    if (group.state === 'Stable' && group.selectProtocol() === group.protocolName)
+    if (group.state === 'Stable' && keepsTopics && group.selectProtocol() === group.protocolName)
       this.#storeReplacement(event, group, member, old, oldLeaderId)
     else if (group.state === 'PreparingRebalance') this.#rebalances.completeIfAllJoined(group)
     else
@@ -232,6 +234,12 @@ export function validateJoin({ groupId, sessionTimeoutMs }: JoinGroupRequest, se
   const isInRange =
     sessionTimeoutMs >= settings.groupMinSessionTimeoutMs && sessionTimeoutMs <= settings.groupMaxSessionTimeoutMs
   return isInRange ? ErrorCode.None : ErrorCode.InvalidSessionTimeout
+}
+
+/** Subscriptions that cannot be decoded say nothing. */
+function haveOtherTopics(...members: Pick<GroupMember, 'protocols'>[]): boolean {
+  const [one, other] = members.map(({ protocols }) => subscribedTopicsOf(protocols[0]!.metadata)?.toSorted().join())
+  return one !== undefined && other !== undefined && one !== other
 }
 
 /** Returns the member id, which for a restarted static member is looked up by its instance id. It is empty for an unknown member. */

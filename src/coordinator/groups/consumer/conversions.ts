@@ -9,7 +9,7 @@ import type { GroupMachineOptions, GroupTopics } from '../contract.ts'
 import { groupRecord, groupTombstone } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
 import type { Cause } from '../history.ts'
-import { isReconciled, MemberState } from '../modern/member.ts'
+import { MemberState } from '../modern/member.ts'
 import { filter, NO_PARTITIONS, type Partitions, partitionsOf, since, toList, union } from '../modern/partitions.ts'
 import { ConsumerGroup } from './group.ts'
 import { type Member, newMember } from './member.ts'
@@ -94,7 +94,10 @@ export class Conversions {
     )
   }
 
-  /** The group has only classic members. They rebalance unless all have their targets. */
+  /**
+   * The group has only classic members. They rebalance even if all have their targets: until then none knows that it leads, and so
+   * none watches for new partitions.
+   */
   downgrade(group: ConsumerGroup, change: Change, cause: Cause | null): ClassicGroup {
     const classic = this.#rebalances.newGroup(group.home)
     this.#groups.replace(group, classic, change)
@@ -112,12 +115,10 @@ export class Conversions {
       )
     }
     change.write(groupRecord(classic, ({ assignment }) => assignment))
-    const isStable = [...group.members.values()].every((member) => isReconciled(member, group.epochs.epoch))
     change.onAccept(() => {
       for (const member of classic.members.values()) this.#rebalances.renewSession(member)
       const reason = 'only classic members are left, so it is a classic group again'
-      if (isStable) this.#rebalances.onSettled(classic)
-      else this.#rebalances.prepare(classic, cause ?? { kind: 'conversion', member: null, reason })
+      this.#rebalances.prepare(classic, cause ?? { kind: 'conversion', member: null, reason })
     })
     return classic
   }
