@@ -1,4 +1,4 @@
-# npm run build:prebuilt && npm pack && docker build -t millrace -f examples/container/Dockerfile .
+# npm run release && docker build -t millrace -f examples/container/Dockerfile .
 #
 # KAFKA_… variables are settings, as with Apache Kafka's image: KAFKA_LOG_RETENTION_MS is log.retention.ms.
 FROM node:24-slim
