@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { MESSAGE_WORDS } from '../../src/ring/descriptor.ts'
+import { CallMessage } from '../../src/shard/cross-shard/messages/call.ts'
 import { FetchResponseMessage } from '../../src/shard/cross-shard/messages/fetch.ts'
 import { CoordinatorMessage, CoordinatorResponseMessage } from '../../src/shard/cross-shard/messages/group.ts'
 import { metadataVersionOf } from '../../src/shard/cross-shard/messages/message.ts'
@@ -19,7 +20,7 @@ const modules = await Promise.all(
 )
 const classes = modules.flat().filter(([, value]) => typeof value === 'function' && value.prototype?.read)
 /** Their offsets are positions in an arena. */
-const IN_ARENA: unknown[] = [ProduceMessage, CoordinatorMessage, CoordinatorResponseMessage]
+const IN_ARENA: unknown[] = [CallMessage, ProduceMessage, CoordinatorMessage, CoordinatorResponseMessage]
 
 test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (_, Message) => {
   const random = new Random(20261220)
