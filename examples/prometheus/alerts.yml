@@ -106,6 +106,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The lag of {{ $labels.group }} is unknown in {{ $value }} partitions: {{ $labels.cause }}.'
+      # A record that is delayed for longer, or that waits for its dead-letter topic, holds the start offset too.
+      - alert: MillraceQueueStalled
+        expr: count by (group, topic) (millrace_group_lag > 0 and changes(millrace_share_start_offset[15m]) == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The oldest record of {{ $value }} partitions of {{ $labels.topic }} waits for the share group {{ $labels.group }}.'
       - alert: MillraceGroupWillLoseRecords
         expr: min by (group, topic) (millrace_group_data_loss_seconds) < 3600
         for: 5m

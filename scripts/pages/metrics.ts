@@ -43,6 +43,7 @@ function stagedFamilies(): Promise<Family[]> {
     groupLags: async () => ({
       lags: [
         { ...committed, endOffset: 1 },
+        { ...committed, endOffset: 1, settledCount: 0 },
         { ...committed, endOffset: { unknown: 'offline' } },
       ],
       leftOut: 0,

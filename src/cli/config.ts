@@ -1,4 +1,4 @@
-// `millrace config`: describes, sets and deletes the configs of topics and brokers.
+// `millrace config`: describes, sets and deletes the configs of topics, brokers and groups.
 import { type Command, Option } from 'commander'
 import {
   configsOf,
@@ -26,9 +26,9 @@ interface DescribeOptions extends ResourceOptions {
 }
 
 export function addConfigCommands(parent: Command, terminal: Terminal): void {
-  const config = parent.command('config').description('Describe and alter the configs of topics and brokers.')
+  const config = parent.command('config').description('Describe and alter the configs of topics, brokers and groups.')
   const describe = ofResource(
-    remote(config.command('describe').description('Show the configs that are set on a topic or a broker.')),
+    remote(config.command('describe').description('Show the configs that are set on a topic, a broker or a group.')),
   )
     .option('-a, --all', 'include default values')
     .action((options: DescribeOptions) => {
@@ -74,19 +74,20 @@ function alter(
 }
 
 /** The empty id stands for the defaults of all brokers, as in Kafka. */
-function nameOf({ topic, broker }: ResourceOptions): string {
-  return topic ?? (broker || 'all brokers')
+function nameOf({ topic, broker, group }: ResourceOptions): string {
+  return topic ?? group ?? (broker || 'all brokers')
 }
 
 function ofResource(command: Command): Command {
   return command
     .addOption(new Option('-t, --topic <name>', 'the topic').conflicts('broker'))
     .addOption(new Option('-n, --broker <id>', 'the broker'))
+    .addOption(new Option('-g, --group <group>', 'the group, which need not exist').conflicts(['topic', 'broker']))
 }
 
-function checkResource(command: Command, { topic, broker }: ResourceOptions): void {
-  if (topic === undefined && broker === undefined) {
-    command.error("error: one of '--topic <name>' and '--broker <id>' must be given")
+function checkResource(command: Command, { topic, broker, group }: ResourceOptions): void {
+  if (topic === undefined && broker === undefined && group === undefined) {
+    command.error("error: one of '--topic <name>', '--broker <id>' and '--group <group>' must be given")
   }
 }
 

@@ -46,7 +46,10 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'topic delete': ['millrace topic delete orders'],
   config: ['millrace config describe --topic orders --all', 'millrace config set --topic orders retention.ms=86400000'],
   'config describe': ['millrace config describe --topic orders --all', 'millrace config describe --broker 1'],
-  'config set': ['millrace config set --topic orders retention.ms=86400000 segment.bytes=104857600'],
+  'config set': [
+    'millrace config set --topic orders retention.ms=86400000 segment.bytes=104857600',
+    'millrace config set --group workers share.auto.offset.reset=earliest',
+  ],
   'config delete': ['millrace config delete --topic orders retention.ms'],
   apply: [
     'millrace apply topics.yaml',

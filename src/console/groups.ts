@@ -3,9 +3,10 @@
 import { unknownOf } from '../client/admin/brokers.ts'
 import type { Cluster } from '../client/admin/cluster.ts'
 import { dataLossLines } from '../client/admin/data-loss.ts'
-import { describeAt, describeGroup, historyOf, listAllGroups } from '../client/admin/groups.ts'
+import { describeAt, describeGroup, historyOf, listAllGroups, progressOf } from '../client/admin/groups.ts'
 import { nameOf, type TopicPartition } from '../client/admin/partitions.ts'
 import { pastRebalance } from '../client/admin/rebalances.ts'
+import { shareOffsetsAt } from '../client/admin/share-groups.ts'
 import { unknownLines } from '../client/admin/unknown-offsets.ts'
 import { offsetFetch } from '../client/apis.ts'
 import { type Client, RefusedError } from '../client/client.ts'
@@ -27,10 +28,12 @@ const OFFSETS_MAX = 500
 interface Listed {
   readonly group: string
   readonly state: string
+  readonly type: string
   readonly coordinator: number
 }
 
-type Committed = TopicPartition & { readonly offset: number }
+/** The coordinator of a share group gives the lag itself, or null if it is unknown. */
+type Committed = TopicPartition & { readonly offset: number; readonly lag?: number | null }
 
 type Described = { readonly members: number; readonly offsets: readonly Committed[] }
 
@@ -39,7 +42,12 @@ export async function groupsOf({ client, cluster }: Link, query: Query): Promise
   const topic = query.text('topic')
   if (topic !== '') await describeTopic(client, topic)
   const all = await listAllGroups(cluster)
-  const every = all.listed.map(({ groupId: group, groupState: state, coordinator }) => ({ group, state, coordinator }))
+  const every = all.listed.map(({ groupId: group, groupState: state, groupType: type, coordinator }) => ({
+    group,
+    state,
+    type,
+    coordinator,
+  }))
   const listed = topic === '' ? every : await readersOf(cluster, every, topic, all.errors)
   const sort = query.choice('sort', ['group', 'state'])
   const isDescending = query.choice('order', ['up', 'down']) === 'down'
@@ -75,10 +83,10 @@ async function atCoordinators(
   cluster: Cluster,
   listed: readonly Listed[],
   problems: string[],
-  send: (coordinator: Client, groups: string[]) => Promise<void>,
+  send: (coordinator: Client, groups: Listed[]) => Promise<void>,
 ): Promise<void> {
   const calls = Array.from(new Set(listed.map(({ coordinator }) => coordinator)), async (nodeId) => {
-    const groups = listed.filter(({ coordinator }) => coordinator === nodeId).map(({ group }) => group)
+    const groups = listed.filter(({ coordinator }) => coordinator === nodeId)
     try {
       while (groups.length > 0) await cluster.call(nodeId, (client) => send(client, groups.splice(0, GROUPS_MAX)))
     } catch (error) {
@@ -98,7 +106,12 @@ async function withLags(
   const problems: string[] = []
   await atCoordinators(cluster, listed, problems, async (coordinator, groups) => {
     const members = new Map(
-      (await describeAt(coordinator, groups)).map(({ group, members }) => [group, members.length]),
+      (
+        await describeAt(
+          coordinator,
+          groups.map(({ group }) => group),
+        )
+      ).map(({ group, members }) => [group, members.length]),
     )
     for (const [group, committed] of await committedAt(coordinator, groups, problems)) {
       const offsets = committed.filter((each) => topic === '' || each.topic === topic)
@@ -110,12 +123,17 @@ async function withLags(
   )
   const found = partitions.size === 0 ? [] : await cluster.offsets([...partitions.values()], LATEST)
   const ends = new Map(found.map((each) => [nameOf(each), each.offset]))
-  const rows = listed.map(({ group, state }): GroupRow => {
+  const lagOf = ({ offset, lag, ...each }: Committed) => {
+    const end = ends.get(nameOf(each))!
+    if (lag !== undefined) return lag
+    return end < 0 ? null : Math.max(0, end - offset)
+  }
+  const rows = listed.map(({ group, state, type }): GroupRow => {
     const { members = null, offsets } = described.get(group) ?? {}
-    const isLagUnknown = offsets === undefined || offsets.some((each) => ends.get(nameOf(each))! < 0)
-    const lags = isLagUnknown ? [] : offsets.map((each) => Math.max(0, ends.get(nameOf(each))! - each.offset))
+    const isLagUnknown = offsets === undefined || offsets.some((each) => lagOf(each) === null)
+    const lags = isLagUnknown ? [] : offsets.map((each) => lagOf(each)!)
     return {
-      ...{ group, state, members, isLagUnknown },
+      ...{ group, state, type, members, isLagUnknown },
       topics: offsets === undefined ? null : new Set(offsets.map(({ topic }) => topic)).size,
       lag: lags.length === 0 ? null : lags.reduce((sum, lag) => sum + lag, 0),
     }
@@ -125,28 +143,39 @@ async function withLags(
 
 async function committedAt(
   coordinator: Client,
-  groups: string[],
+  listed: readonly Listed[],
   problems: string[],
 ): Promise<Map<string, Committed[]>> {
+  const idsOf = (isShare: boolean) => listed.flatMap(({ group, type }) => ((type === 'share') === isShare ? group : []))
+  const [shared, others] = [idsOf(true), idsOf(false)]
   const committed = new Map<string, Committed[]>()
+  const add = (groupId: string, errorCode: number, offsets: Committed[]) => {
+    if (errorCode === ErrorCode.None) committed.set(groupId, offsets)
+    else problems.push(`the committed offsets of ${groupId} are unknown: ${errorName(errorCode)}`)
+  }
+  for (const { groupId, errorCode, offsets } of shared.length === 0 ? [] : await shareOffsetsAt(coordinator, shared)) {
+    const started = offsets.filter((each) => each.offset >= 0 || each.errorCode !== ErrorCode.None)
+    add(groupId, errorCode, started)
+  }
+  if (others.length === 0) return committed
   const fetched = await coordinator.request(offsetFetch, {
     groupId: '',
     topics: null,
-    groups: groups.map((groupId) => ({ groupId, memberId: null, memberEpoch: -1, topics: null })),
+    groups: others.map((groupId) => ({ groupId, memberId: null, memberEpoch: -1, topics: null })),
     requireStable: false,
   })
   for (const { groupId, errorCode, topics } of fetched.groups) {
     const offsets = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, committedOffset: offset }) => ({ topic, partition, offset })),
     )
-    if (errorCode === ErrorCode.None) committed.set(groupId, offsets)
-    else problems.push(`the committed offsets of ${groupId} are unknown: ${errorName(errorCode)}`)
+    add(groupId, errorCode, offsets)
   }
   return committed
 }
 
 export async function groupOf({ cluster }: Link, query: Query): Promise<GroupResponse> {
-  const { group, state, protocol, members, offsets, unknown } = await describeGroup(cluster, query.required('group'))
+  const described = await describeGroup(cluster, query.required('group'))
+  const { group, state, protocol, members, offsets, unknown, isShareGroup = false } = described
   const atMs = performance.now()
   const history = await historyOf(cluster, group).catch((error) => {
     if (error instanceof RefusedError) return null
@@ -158,11 +187,11 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupRes
   // A partition without a committed offset has no lag, and would look as if it had just been consumed.
   const read = offsets.filter(({ currentOffset, logEndOffset }) => currentOffset !== null && logEndOffset !== null)
   return {
-    ...{ group, state, protocol, atMs },
+    ...{ group, state, protocol, isShareGroup, atMs },
     problems: unknownLines(unknown),
     dataLoss: dataLossLines([{ group, offsets }]),
     lag: sumOf(read.map(({ lag }) => Math.max(0, lag ?? 0))),
-    committed: sumOf(read.map(({ currentOffset }) => currentOffset)),
+    committed: sumOf(read.map(progressOf)),
     written: sumOf(read.map(({ logEndOffset }) => logEndOffset)),
     members: members.slice(0, MEMBERS_MAX).map(({ memberId, instanceId, host, clientId, assignment }) => ({
       ...{ memberId, instanceId, host, clientId },
@@ -171,8 +200,8 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupRes
     memberCount: members.length,
     rebalances: history?.map(pastRebalance).reverse() ?? null,
     offsets: offsets
-      .map(({ topic, partition, currentOffset, logEndOffset, lag, member }) => ({
-        ...{ topic, partition, currentOffset, logEndOffset },
+      .map(({ topic, partition, currentOffset, logEndOffset, lag, member, records }) => ({
+        ...{ topic, partition, currentOffset, logEndOffset, ...(records && { records }) },
         lag: lag === null ? null : Math.max(0, lag),
         clientId: member?.clientId ?? null,
       }))

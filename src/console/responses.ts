@@ -159,6 +159,8 @@ export interface ConfigRow {
 export interface GroupRow {
   readonly group: string
   readonly state: string
+  /** `classic`, `consumer`, `streams` or `share`. */
+  readonly type: string
   /** It is null if the coordinator did not respond. */
   readonly members: number | null
   readonly topics: number | null
@@ -178,6 +180,8 @@ export interface GroupResponse {
   readonly group: string
   readonly state: string
   readonly protocol: string
+  /** In a share group the offsets are start offsets, and `committed` counts the settled records. */
+  readonly isShareGroup: boolean
   readonly atMs: number
   /** It is null if a partition's end offset is unknown, and `problems` says why. */
   readonly lag: number | null
@@ -205,6 +209,8 @@ export interface GroupResponse {
     readonly logEndOffset: number | null
     readonly lag: number | null
     readonly clientId: string | null
+    /** Only a share group has these. Null is unknown. */
+    readonly records?: Readonly<Record<'inFlight' | 'waiting' | 'redeliveries' | 'deadLetters', number | null>>
   }[]
   readonly offsetCount: number
 }

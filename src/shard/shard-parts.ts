@@ -303,9 +303,10 @@ export abstract class ShardParts {
       takeProducerId: () => this.takeProducerId(),
       trustedMs,
     })
+    const shareCoordinators = new ShareCoordinators({ ...common, deletions: this.deletions })
     this.coordinators = new Coordinators({
       ...common,
-      kinds: [groups, this.transactions.coordinators, new ShareCoordinators({ ...common, deletions: this.deletions })],
+      kinds: [groups, this.transactions.coordinators, shareCoordinators],
       crc32c,
       scan: new BatchScan(drainer, files, holds, fileChanges),
       pieces: new Pieces(arena),
@@ -348,6 +349,7 @@ export abstract class ShardParts {
       ...common,
       logs,
       coordinators: groups,
+      shareCoordinators,
       transactions,
       brokerRequests,
       settingsOf: (topic) => manager.configOf(topic),

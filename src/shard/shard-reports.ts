@@ -40,6 +40,7 @@ export interface ShardReportsOptions {
   routes: Routes
   logs: LocalLogs
   coordinators: GroupCoordinators
+  shareCoordinators: GroupLagsOptions['shareCoordinators']
   transactions: Transactions
   brokerRequests: BrokerRequests
   settingsOf: GroupLagsOptions['settingsOf']

@@ -72,7 +72,9 @@ test('configs of a topic are set and deleted; a static broker config is read-onl
     expect.stringMatching(/^! millrace: 1: Cannot update .* log.dir \(INVALID_REQUEST\)$/),
   ])
   expect((await millrace('config set --topic trails retention.ms')).at(-1)).toContain('It is not name=value.')
-  expect((await millrace('config delete retention.ms'))[1]).toContain("'--topic <name>' and '--broker <id>'")
+  expect((await millrace('config delete retention.ms'))[1]).toContain(
+    "'--topic <name>', '--broker <id>' and '--group <group>'",
+  )
 })
 
 test('the oldest records of partitions are deleted, or all', async () => {
@@ -155,7 +157,7 @@ test('each error is one line and exit code 1, and the rest succeeds', async () =
 test('invalid arguments are rejected without a broker', async () => {
   expect(await millrace('config describe')).toEqual([
     'exit 1',
-    "! error: one of '--topic <name>' and '--broker <id>' must be given",
+    "! error: one of '--topic <name>', '--broker <id>' and '--group <group>' must be given",
   ])
   expect((await millrace('topic create a -p none')).at(-1)).toContain('It is not a count.')
   expect((await millrace('topic list', 'nowhere'))[1]).toContain('nowhere is not host:port.')

@@ -33,6 +33,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['scripts/verify/hosts/migration.ts', ({ page }) => page === 'docs/migration.md'],
   ['scripts/verify/secure-hosts.ts', ({ page }) => page === 'docs/security.md'],
   ['scripts/verify/secure-rolling.ts', ({ page }) => page === 'docs/securing.md'],
+  ['scripts/verify/queue-worker.ts', ({ heading }) => heading === 'Write a worker'],
   ['test/docs/authentication.test.ts', ({ page }) => page === 'docs/authentication.md'],
   ['test/docs/security.test.ts', ({ page, heading }) => /acls|quotas/.test(page) || heading === 'Security'],
   ['scripts/verify/controller-changes.ts', ({ heading }) => heading === 'Add and remove controllers'],

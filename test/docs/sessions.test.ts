@@ -113,6 +113,12 @@ test.concurrent('a restore brings back records, configs and committed offsets as
   expect(await records('orders-restored')).toBe(before)
 })
 
+test.concurrent('a queue delivers, rejects and delays records', async () => {
+  const { type, play } = await session('docs/queues.md')
+  await type('millrace start')
+  await play()
+})
+
 test.runIf(hasTools).concurrent('the console takes its token and serves its API', async () => {
   await (await session('docs/console.md')).play()
 })

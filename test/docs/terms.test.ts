@@ -18,7 +18,7 @@ const TERMS: readonly (readonly [page: string, heading: string, ...terms: string
   ['console', 'Use the web console and its HTTP API', 'consumer lag', 'committed offset', 'under-replicated'],
   ['console', 'Authentication', 'authentication'],
   ['install', 'Requirements', 'macOS', 'Windows', 'WSL'],
-  ['kafka', 'Not supported', 'Schema Registry', 'MirrorMaker', 'streams groups'],
+  ['kafka', 'Not supported', 'Schema Registry', 'MirrorMaker'],
   ['listeners', 'Configure listeners for Docker, NAT and DNS', 'advertised.listeners'],
   ['listeners', 'Kubernetes', 'Helm'],
   ['migration', 'Migrate from Apache Kafka, and back', 'migration', 'MirrorMaker'],

@@ -57,6 +57,7 @@ function faultyNode(): Promise<string> {
       lags: [
         { ...at, group: 'readers', committedOffset: 3, endOffset: { unknown: 'offline' }, secondsToLoss: Number.NaN },
         { ...at, group: 'slow', committedOffset: 3, endOffset: 9, secondsToLoss: 600 },
+        { ...at, group: 'workers', committedOffset: 3, settledCount: 2, endOffset: 9, secondsToLoss: Number.NaN },
       ],
       leftOut: 0,
     }),

@@ -31,6 +31,7 @@ function stage(committed: readonly Committed[], ends: readonly (number | null)[]
         for (const each of committed) visit(...each, 0)
       },
     },
+    shareCoordinators: { forEachStarted: () => undefined },
     clock: { nowMs: () => 0, wallMs: () => 0 },
     wake: () => undefined,
     settingsOf: () => ({ cleanupPolicy: { delete: false } }) as TopicSettings,

@@ -455,16 +455,20 @@ export class BrokerMetrics {
     const known: Sample[] = []
     const unknown: Sample[] = []
     for (const lag of shown) {
-      const { committedOffset, endOffset } = lag
+      const { committedOffset, endOffset, settledCount = 0 } = lag
+      const cause = typeof endOffset === 'number' ? 'the settled records are not counted' : endOffset.unknown
       // A group that was reset past the end, or whose partition was truncated, is not behind.
-      if (typeof endOffset === 'number')
-        known.push({ labels: labelled(lag), value: Math.max(0, endOffset - committedOffset) })
-      else unknown.push({ labels: { ...labelled(lag), cause: endOffset.unknown }, value: 1 })
+      if (typeof endOffset === 'number' && settledCount >= 0)
+        known.push({ labels: labelled(lag), value: Math.max(0, endOffset - committedOffset - settledCount) })
+      else unknown.push({ labels: { ...labelled(lag), cause }, value: 1 })
     }
+    const committed = shown.filter(({ settledCount }) => settledCount === undefined)
+    const shared = shown.filter(({ settledCount }) => settledCount !== undefined)
+    const offsetOf = (lag: GroupLag) => ({ labels: labelled(lag), value: lag.committedOffset })
     return [
       gauge(
         'group_lag',
-        'Consumer lag: records between the committed offset of the group and the end of the partition.',
+        'Consumer lag: records between the committed offset of the group and the end of the partition. In a share group: records that are not settled.',
         known,
       ),
       gauge(
@@ -475,14 +479,15 @@ export class BrokerMetrics {
       gauge(
         'group_data_loss_seconds',
         'Time until retention may delete a record that the group has not consumed, at its current pace. It is absent if that never happens, and NaN if it is unknown.',
-        shown.flatMap((lag) =>
+        committed.flatMap((lag) =>
           lag.secondsToLoss === Number.POSITIVE_INFINITY ? [] : { labels: labelled(lag), value: lag.secondsToLoss },
         ),
       ),
+      gauge('group_committed_offset', 'Committed offset of the group for the partition.', committed.map(offsetOf)),
       gauge(
-        'group_committed_offset',
-        'Committed offset of the group for the partition.',
-        shown.map((lag) => ({ labels: labelled(lag), value: lag.committedOffset })),
+        'share_start_offset',
+        'First offset of the partition that the share group has not settled.',
+        shared.map(offsetOf),
       ),
       gauge('group_lags_left_out', 'Committed offsets whose lag metrics are omitted, to limit the number of series.', [
         { value: leftOut },

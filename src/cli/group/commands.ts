@@ -53,11 +53,12 @@ interface ResetOptions extends TopicOptions {
   readonly toOffset?: number
   readonly shiftBy?: number
   readonly toDatetime?: number
+  readonly share?: boolean
 }
 
 export function addGroupCommands(parent: Command, terminal: Terminal): void {
   const group = parent.command('group').description('Inspect consumer groups, and manage their committed offsets.')
-  remote(group.command('list').description('List consumer groups.'))
+  remote(group.command('list').description('List groups of every type.'))
     .option('-s, --state <state,...>', 'list only groups in these states', parseList)
     .option('-t, --type <type,...>', 'list only groups of these types', parseList)
     .action((options: ListOptions) => runInView(options, terminal, (cluster) => listAll(cluster, options)))
@@ -93,6 +94,7 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
       'reset to the first record at or after this time (ISO 8601, UTC by default)',
       parseDatetime,
     )
+    .option('--share', 'if the group does not exist, create it as a share group')
     .option('--dry-run', 'show the new offsets without committing them')
     .action((groupId: string, options: ResetOptions) => {
       const [to, ...others] = newOffsetsOf(options)
@@ -102,10 +104,10 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
             "'--to-datetime <datetime>' must be given",
         )
       }
-      const { topic, dryRun = false } = options
+      const { topic, dryRun = false, share } = options
       // The table of a dry run is the same as that of a reset.
       return runInCluster({ ...options, dryRun: false }, terminal, async (cluster) =>
-        resultOf(await resetOffsets(cluster, groupId, topic, to, dryRun), resetTable),
+        resultOf(await resetOffsets(cluster, groupId, topic, to, dryRun, share), resetTable),
       )
     })
   changing(group.command('delete').description('Delete groups that have no members, with their committed offsets.'))

@@ -17,7 +17,7 @@ export async function describeGroupsOf(
   const unknown = results.flatMap((result) => result.unknown)
   const tables = [
     ...(offsets
-      ? [[offsetsTable(results), ...unknownLines(unknown), ...dataLossLines(results).map(shownText)].join('\n')]
+      ? [[offsetsTables(results), ...unknownLines(unknown), ...dataLossLines(results).map(shownText)].join('\n')]
       : []),
     ...(members ? [membersTable(results)] : []),
   ]
@@ -29,6 +29,29 @@ export async function describeGroupsOf(
     text: tables.join('\n\n'),
     errors: [...errors, ...connectionFailuresOf(unknown)],
   }
+}
+
+/** Share groups have a table of their own. */
+function offsetsTables(groups: readonly GroupDescription[]): string {
+  const shared = groups.filter(({ isShareGroup }) => isShareGroup)
+  const others = groups.filter(({ isShareGroup }) => !isShareGroup)
+  if (shared.length === 0) return offsetsTable(others)
+  return others.length === 0 ? shareTable(shared) : `${offsetsTable(others)}\n\n${shareTable(shared)}`
+}
+
+function shareTable(groups: readonly GroupDescription[]): string {
+  return table(
+    ['GROUP', 'TOPIC', 'PARTITION', 'START OFFSET', 'LAG', 'IN FLIGHT', 'WAITING', 'REDELIVERIES', 'DEAD LETTERS'],
+    groups.flatMap(({ group, offsets }) =>
+      offsets.map(({ topic, partition, currentOffset, lag, problem, records }) => [
+        ...[group, topic, partition],
+        ...[currentOffset, lag].map((value) => value ?? (problem === undefined ? NONE : UNKNOWN)),
+        ...[records!.inFlight, records!.waiting, records!.redeliveries, records!.deadLetters].map(
+          (count) => count ?? UNKNOWN,
+        ),
+      ]),
+    ),
+  )
 }
 
 function offsetsTable(groups: readonly GroupDescription[]): string {

@@ -3,6 +3,7 @@ import { type Cluster, chosenPartitions } from '../../client/admin/cluster.ts'
 import { groupErrorLines, throwIfGroupError } from '../../client/admin/errors.ts'
 import { describeGroup } from '../../client/admin/groups.ts'
 import { nameOf, type TopicChoice } from '../../client/admin/partitions.ts'
+import { deleteShareOffsets } from '../../client/admin/share-groups.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 
 /** Throws the `RefusedError` that DeleteGroups would cause. */
@@ -12,7 +13,11 @@ export async function checkGroupDeletion(cluster: Cluster, groupId: string): Pro
 
 /** Works like `deleteOffsets`. The assignments of the members stand for their subscriptions. */
 export async function expectedOffsetDeletion(cluster: Cluster, groupId: string, choices: readonly TopicChoice[]) {
-  const { members } = await describeGroup(cluster, groupId)
+  const { members, isShareGroup } = await describeGroup(cluster, groupId)
+  if (isShareGroup) {
+    if (members.length > 0) throwIfGroupError(ErrorCode.NonEmptyGroup)
+    return deleteShareOffsets(await cluster.coordinatorOf(groupId), groupId, choices, true)
+  }
   const { partitions, errors } = await chosenPartitions(cluster, choices)
   const isRead = (topic: string) =>
     members.some(({ assignment }) => assignment?.some((each) => each.topic === topic) ?? true)

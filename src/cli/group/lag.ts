@@ -1,5 +1,5 @@
 // Computes how consumer lag changes between two samples. Pure.
-import type { GroupDescription, GroupOffset } from '../../client/admin/groups.ts'
+import { type GroupDescription, type GroupOffset, progressOf } from '../../client/admin/groups.ts'
 import { nameOf } from '../../client/admin/partitions.ts'
 
 export interface Sample {
@@ -39,7 +39,7 @@ export function lagsOf(now: Sample, before: Sample | null): Lag[] {
 function lagOf(group: string, offset: GroupOffset, before: GroupOffset | undefined, seconds: number): Lag {
   const { topic, partition, lag, member } = offset
   const inPerSecond = rateOf(offset.logEndOffset, before?.logEndOffset, seconds)
-  const outPerSecond = rateOf(offset.currentOffset, before?.currentOffset, seconds)
+  const outPerSecond = rateOf(progressOf(offset), before && progressOf(before), seconds)
   return {
     group,
     topic,

@@ -1,6 +1,7 @@
 // `millrace consume`: prints the records of topics, one per line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { TopicChoice } from '../../client/admin/partitions.ts'
+import { AcknowledgeType } from '../../share/contract.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { showingProgress } from '../progress.ts'
@@ -13,6 +14,7 @@ import { ISOLATION_LEVELS, type IsolationLevel, parseStart, type Start } from '.
 import { type OutputOptions, RecordOutput } from './record-output.ts'
 import { type Reading, RecordReader } from './record-reader.ts'
 import { FIELDS, type Field } from './record-text.ts'
+import { ShareReading } from './share-reading.ts'
 import { TopicLeaders } from './topic-leaders.ts'
 
 interface ConsumeOptions extends RemoteOptions, OutputOptions {
@@ -20,6 +22,9 @@ interface ConsumeOptions extends RemoteOptions, OutputOptions {
   readonly until?: Start
   readonly untilEnd?: boolean
   readonly group?: string
+  readonly share?: string
+  readonly release?: boolean
+  readonly reject?: boolean
   readonly isolationLevel: IsolationLevel
 }
 
@@ -40,6 +45,15 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
     .option('-u, --until <place>', 'exit before an offset, -N or a time, or at the current end', parseStart)
     .option('-s, --show <field,...>', `fields to print before the value: ${FIELDS.join(', ')}`, parseFields)
     .option('-g, --group <group>', 'join this consumer group, and resume at its committed offsets')
+    .addOption(
+      new Option('--share <group>', 'join this share group, and accept each printed record').conflicts([
+        'group',
+        'until',
+        'isolationLevel',
+      ]),
+    )
+    .addOption(new Option('--release', 'with --share, release each record instead').conflicts('reject'))
+    .option('--reject', 'with --share, reject each record instead')
     .addOption(
       new Option(
         '--isolation-level <level>',
@@ -67,9 +81,8 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
 
 async function consume(choices: readonly TopicChoice[], options: ConsumeOptions, terminal: Terminal): Promise<void> {
   const streams = terminal.streams!
-  const { bootstrap, group, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
-  if (group !== undefined && choices.some(({ partitions }) => partitions !== null))
-    throw new InputError('partitions cannot be chosen with --group: the group assigns them')
+  const { bootstrap, group, share, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
+  validate(choices, options)
   const notify = (message: string) => terminal.writeError(`millrace: ${message}`)
   const all = choices.map(({ topic }) => new TopicLeaders(bootstrap, topic, 'consumer', notify))
   const closeAll = () => {
@@ -94,22 +107,40 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
     }
     if ((options.count ?? options.maxMessages) === 0) return
     streams.onInterrupt(interrupt)
-    const start = from ?? (untilEnd || group !== undefined ? 'beginning' : 'end')
-    const reading = { start, until, untilEnd, isolation, take: output.take }
-    const member = group === undefined ? null : new GroupReading(group, all, reading)
-    const readers = member === null ? all.map((leaders, i) => readerOf(leaders, reading, choices[i]!.partitions)) : []
-    // On a terminal the records show the progress themselves.
-    await showingProgress<unknown>(
-      streams.isShown ? {} : terminal,
-      () => RecordReader.amountOf(member?.readers ?? readers),
-      () => member?.run(stopping.signal) ?? RecordReader.runAll(readers, stopping.signal),
-    )
+    if (share !== undefined) {
+      const { Accept, Release, Reject } = AcknowledgeType
+      const acknowledgeType = options.release ? Release : options.reject ? Reject : Accept
+      await new ShareReading(share, all, { output, acknowledgeType, untilEnd }).run(stopping.signal)
+    } else {
+      const start = from ?? (untilEnd || group !== undefined ? 'beginning' : 'end')
+      const reading = { start, until, untilEnd, isolation, take: output.take }
+      const member = group === undefined ? null : new GroupReading(group, all, reading)
+      const readers = member === null ? all.map((leaders, i) => readerOf(leaders, reading, choices[i]!.partitions)) : []
+      // On a terminal the records show the progress themselves.
+      await showingProgress<unknown>(
+        streams.isShown ? {} : terminal,
+        () => RecordReader.amountOf(member?.readers ?? readers),
+        () => member?.run(stopping.signal) ?? RecordReader.runAll(readers, stopping.signal),
+      )
+    }
   } catch (error) {
     failure ??= error
   } finally {
     closeAll()
   }
   if (failure !== null) throw failure
+}
+
+function validate(choices: readonly TopicChoice[], { group, share, from, release, reject }: ConsumeOptions): void {
+  if ((group ?? share) !== undefined && choices.some(({ partitions }) => partitions !== null))
+    throw new InputError(
+      `partitions cannot be chosen with --${share === undefined ? 'group' : 'share'}: the group assigns them`,
+    )
+  if (share === undefined && (release || reject)) throw new InputError('--release and --reject need --share')
+  if (share !== undefined && from !== undefined)
+    throw new InputError(
+      '--from cannot be used with --share: `millrace group reset-offsets --share` sets where the group begins',
+    )
 }
 
 function collectTopic(text: string, earlier: readonly TopicChoice[] = []): TopicChoice[] {

@@ -5,7 +5,7 @@
 import { ConnectionError } from '../../client/connection.ts'
 import { GroupMember } from './group-member.ts'
 import { type Reading, RecordReader } from './record-reader.ts'
-import { Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
+import { Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
 /** The heartbeat and commit interval. It bounds the wait of a new member, and what is read twice after a crash. */
@@ -148,8 +148,4 @@ export class GroupReading {
 
 function uncommittedOf({ reader, committed }: Share): Map<number, number> {
   return new Map([...reader.offsets].filter(([partition, offset]) => offset !== committed.get(partition)))
-}
-
-function ignoreTransient(error: unknown): void {
-  if (!isTransient(error)) throw error
 }

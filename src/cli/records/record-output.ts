@@ -49,6 +49,11 @@ export class RecordOutput {
     this.#leftCount = count
   }
 
+  /** The number of records that are still wanted, or Infinity. */
+  get leftCount(): number {
+    return this.#leftCount
+  }
+
   /** Resolves to how many of the records are written. */
   readonly take = async (topic: string, partition: number, records: readonly FetchedRecord[]): Promise<number> => {
     const wanted = records.slice(0, this.#leftCount)

@@ -19,6 +19,10 @@ export function isTransient(error: unknown): error is Error {
   return error instanceof ConnectionError || (error instanceof RefusedError && isRetriable(error.code))
 }
 
+export function ignoreTransient(error: unknown): void {
+  if (!isTransient(error)) throw error
+}
+
 /** Resolves after `ms`, or as soon as the signal is aborted. */
 export function pause(ms: number, signal: AbortSignal): Promise<void> {
   return sleep(ms, undefined, { signal }).catch(() => undefined)

@@ -76,6 +76,10 @@ export class TopicLeaders {
     return this.#closing.signal
   }
 
+  get topicId(): string {
+    return this.#identity!.topicId
+  }
+
   get partitionCount(): number {
     return this.#leaderships.length
   }

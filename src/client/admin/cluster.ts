@@ -24,7 +24,7 @@ const TIMEOUT_MS = 30_000
 const PARTITIONS_PER_REQUEST = 2000
 
 /** A partition's part of its leader's response. */
-interface PartitionResult extends TopicPartition {
+export interface PartitionResult extends TopicPartition {
   readonly errorCode: number
   /** The reason why the leader did not respond to a view. */
   readonly connectionFailure?: string
@@ -134,7 +134,7 @@ export class Cluster extends Brokers {
       )
     }
     // A search by time may read from a slow disk.
-    return this.#callLeaders<FoundOffset>(wanted, { offset: -1 }, send, timestamp < 0 ? this.timeoutMs : NO_TIMEOUT)
+    return this.callLeaders<FoundOffset>(wanted, { offset: -1 }, send, timestamp < 0 ? this.timeoutMs : NO_TIMEOUT)
   }
 
   /** Resolves to a look-up of replica lag in records. It gives null if the lag is unknown, and undefined if the leader is Apache Kafka. */
@@ -170,7 +170,7 @@ export class Cluster extends Brokers {
   /** Deletes the records before `offset`, or all. Resolves to the new log start offsets, in the order of `wanted`. */
   deleteRecords(wanted: readonly TopicPartition[], offset: number | 'everything'): Promise<FoundOffset[]> {
     const before = offset === 'everything' ? HIGH_WATERMARK : offset
-    return this.#callLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
+    return this.callLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
       const { topics } = await leader.request(deleteRecords, {
         topics: byTopic(partitions).map(({ topic, partitions }) => ({
           name: topic,
@@ -188,7 +188,7 @@ export class Cluster extends Brokers {
 
   /** Resolves to the producer states of the partitions (KIP-664), in the order of `wanted`. */
   producers(wanted: readonly TopicPartition[]): Promise<FoundProducers[]> {
-    return this.#callLeaders<FoundProducers>(wanted, { producers: [] }, async (leader, partitions) => {
+    return this.callLeaders<FoundProducers>(wanted, { producers: [] }, async (leader, partitions) => {
       const { topics } = await leader.request(describeProducersApi, { topics: namedTopics(partitions) })
       return topics.flatMap(({ name: topic, partitions }) =>
         partitions.map(({ partitionIndex: partition, errorCode, activeProducers: producers }) => {
@@ -200,20 +200,16 @@ export class Cluster extends Brokers {
 
   /** Writes a transaction marker to one partition, bypassing the coordinator. Resolves to the leader's error code. */
   async writeMarker({ topic, partition }: TopicPartition, marker: Marker): Promise<number> {
-    const [result] = await this.#callLeaders<PartitionResult>(
-      [{ topic, partition }],
-      {},
-      async (leader, partitions) => {
-        const markers = [{ ...marker, topics: namedTopics(partitions) }]
-        const result = await leader.request(writeTxnMarkersApi, { markers })
-        return [{ topic, partition, errorCode: result.markers[0]!.topics[0]!.partitions[0]!.errorCode }]
-      },
-    )
+    const [result] = await this.callLeaders<PartitionResult>([{ topic, partition }], {}, async (leader, partitions) => {
+      const markers = [{ ...marker, topics: namedTopics(partitions) }]
+      const result = await leader.request(writeTxnMarkersApi, { markers })
+      return [{ topic, partition, errorCode: result.markers[0]!.topics[0]!.partitions[0]!.errorCode }]
+    })
     return result!.errorCode
   }
 
   /** Sends each partition to its leader once. A partition without a reachable leader gets an error code and the values of `nothing`. */
-  async #callLeaders<Found extends PartitionResult>(
+  async callLeaders<Found extends PartitionResult>(
     wanted: readonly TopicPartition[],
     nothing: Omit<Found, keyof PartitionResult>,
     send: (leader: Client, partitions: readonly TopicPartition[]) => Promise<Found[]>,

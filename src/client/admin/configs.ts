@@ -1,4 +1,4 @@
-// Describes and alters the configs of topics and brokers.
+// Describes and alters the configs of topics, brokers and groups.
 import { factsOf } from '../../config/given.ts'
 import type { DescribeConfigsResult } from '../../wire/generated/32-describe-configs.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
@@ -8,6 +8,7 @@ import { errorLines, type Outcome } from './errors.ts'
 /** Kafka's config resource types. */
 export const TOPIC = 2
 const BROKER = 4
+const GROUP = 32
 
 /** The names of Kafka's config sources. */
 const SOURCES: Readonly<Record<number, string>> = {
@@ -25,10 +26,11 @@ const SOURCES: Readonly<Record<number, string>> = {
 export const SET = 0
 export const DELETE = 1
 
-/** Exactly one of the two is set. */
+/** Exactly one of these is set. */
 export interface Resource {
   readonly topic?: string
   readonly broker?: string
+  readonly group?: string
 }
 
 export interface NamedValue {
@@ -73,11 +75,8 @@ export function setConfigs(client: Client, resource: Resource, configs: readonly
 }
 
 /** As in DescribeConfigs, a broker's config of unknown type counts as a secret. */
-export function withoutSecret(
-  { topic }: Resource,
-  { name, value }: NamedValue,
-): { name: string; value: string | null } {
-  const isSecret = topic === undefined && (factsOf(name)?.type ?? 'PASSWORD') === 'PASSWORD'
+export function withoutSecret(resource: Resource, { name, value }: NamedValue): { name: string; value: string | null } {
+  const isSecret = resourceOf(resource).resourceType === BROKER && (factsOf(name)?.type ?? 'PASSWORD') === 'PASSWORD'
   return { name, value: isSecret ? null : value }
 }
 
@@ -100,10 +99,12 @@ async function alter(
   })
   const { errorCode, errorMessage } = responses[0]!
   if (errorCode !== 0) return { value: null, errors: errorLines(resourceName, errorCode, errorMessage) }
-  return { value: { [resourceType === TOPIC ? 'topic' : 'broker']: resourceName, ...done }, errors: [] }
+  const kind = { [TOPIC]: 'topic', [BROKER]: 'broker', [GROUP]: 'group' }[resourceType]!
+  return { value: { [kind]: resourceName, ...done }, errors: [] }
 }
 
-function resourceOf({ topic, broker = '' }: Resource): { resourceType: number; resourceName: string } {
+function resourceOf({ topic, group, broker = '' }: Resource): { resourceType: number; resourceName: string } {
+  if (group !== undefined) return { resourceType: GROUP, resourceName: group }
   return topic === undefined
     ? { resourceType: BROKER, resourceName: broker }
     : { resourceType: TOPIC, resourceName: topic }

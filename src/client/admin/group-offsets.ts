@@ -3,11 +3,12 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { offsetCommit, offsetDelete } from '../apis.ts'
-import { RefusedError } from '../client.ts'
+import { type Client, RefusedError } from '../client.ts'
 import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
 import { committedOffsetsAt, describeAt } from './groups.ts'
 import { byTopic, nameOf, type TopicChoice, type TopicPartition } from './partitions.ts'
+import { alterShareOffsets, deleteShareOffsets, shareOffsetsOf } from './share-groups.ts'
 
 /** `timestamp` is a time, or a special value of ListOffsets such as EARLIEST. */
 export type NewOffset = { readonly timestamp: number } | { readonly offset: number } | { readonly shift: number }
@@ -18,55 +19,76 @@ export interface OffsetReset extends TopicPartition {
   readonly newOffset: number
 }
 
+/** With `createsShareGroup`, a group that does not exist becomes a share group. */
 export async function resetOffsets(
   cluster: Cluster,
   groupId: string,
   choices: readonly TopicChoice[],
   to: NewOffset,
   isDryRun: boolean,
+  createsShareGroup = false,
 ) {
   const coordinator = await cluster.coordinatorOf(groupId)
-  const { state, errorCode } = (await describeAt(coordinator, [groupId]))[0]!
+  const { state, errorCode, isShareGroup } = (await describeAt(coordinator, [groupId]))[0]!
   // A group that does not exist is created by its first commit.
   if (errorCode !== ErrorCode.GroupIdNotFound) throwIfGroupError(errorCode)
   if (state !== 'Empty' && state !== 'Dead') {
     const message = `${groupId}: the group is ${state}: its offsets can be reset when all of its members have left`
     throw new RefusedError(ErrorCode.NonEmptyGroup, message)
   }
+  if (createsShareGroup && !isShareGroup && state !== 'Dead')
+    throw new RefusedError(ErrorCode.GroupIdNotFound, `${groupId}: it is not a share group`)
   const { partitions, errors } = await chosenPartitions(cluster, choices)
-  const committed = new Map((await committedOffsetsAt(coordinator, groupId)).map((each) => [nameOf(each), each.offset]))
+  const offsets = isShareGroup
+    ? await startOffsetsAt(coordinator, groupId)
+    : await committedOffsetsAt(coordinator, groupId)
+  const committed = new Map(offsets.map((each) => [nameOf(each), each.offset]))
   const current = partitions.map((each) => ({ ...each, currentOffset: committed.get(nameOf(each)) ?? null }))
   const planned = await planOf(cluster, current, to)
   errors.push(...planned.errors)
   let { resets } = planned
   if (!isDryRun && resets.length > 0) {
-    const newOffsets = new Map(resets.map((reset) => [nameOf(reset), reset.newOffset]))
-    const { topics } = await coordinator.request(offsetCommit, {
-      groupId,
-      generationIdOrMemberEpoch: -1,
-      memberId: '',
-      groupInstanceId: null,
-      retentionTimeMs: -1,
-      topics: byTopic(resets).map(({ topic, partitions }) => ({
-        name: topic,
-        topicId: ZERO_UUID,
-        partitions: partitions.map((partition) => ({
-          partitionIndex: partition,
-          committedOffset: newOffsets.get(nameOf({ topic, partition }))!,
-          committedLeaderEpoch: -1,
-          committedMetadata: '',
-        })),
-      })),
-    })
-    const failed = failuresIn(topics)
+    const store = isShareGroup || createsShareGroup ? alterShareOffsets : commitOffsets
+    const failed = failuresIn(await store(coordinator, groupId, resets))
     errors.push(...failed.lines)
     resets = resets.filter((reset) => !failed.names.has(nameOf(reset)))
   }
   return { value: { group: groupId, isDryRun, partitions: resets }, errors }
 }
 
+/** A start offset that is unknown must not pass for none, so it throws. */
+async function startOffsetsAt(coordinator: Client, groupId: string) {
+  const offsets = await shareOffsetsOf(coordinator, groupId)
+  for (const { offset, errorCode } of offsets) if (offset < 0) throwIfGroupError(errorCode)
+  return offsets.filter(({ offset }) => offset >= 0)
+}
+
+async function commitOffsets(coordinator: Client, groupId: string, resets: readonly OffsetReset[]) {
+  const newOffsets = new Map(resets.map((reset) => [nameOf(reset), reset.newOffset]))
+  const { topics } = await coordinator.request(offsetCommit, {
+    groupId,
+    generationIdOrMemberEpoch: -1,
+    memberId: '',
+    groupInstanceId: null,
+    retentionTimeMs: -1,
+    topics: byTopic(resets).map(({ topic, partitions }) => ({
+      name: topic,
+      topicId: ZERO_UUID,
+      partitions: partitions.map((partition) => ({
+        partitionIndex: partition,
+        committedOffset: newOffsets.get(nameOf({ topic, partition }))!,
+        committedLeaderEpoch: -1,
+        committedMetadata: '',
+      })),
+    })),
+  })
+  return topics
+}
+
 export async function deleteOffsets(cluster: Cluster, groupId: string, choices: readonly TopicChoice[]) {
   const coordinator = await cluster.coordinatorOf(groupId)
+  if ((await describeAt(coordinator, [groupId]))[0]!.isShareGroup)
+    return deleteShareOffsets(coordinator, groupId, choices, false)
   const { partitions, errors } = await chosenPartitions(cluster, choices)
   const { errorCode, topics } = await coordinator.request(offsetDelete, {
     groupId,

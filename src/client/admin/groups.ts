@@ -10,6 +10,10 @@ import {
   type DescribedConsumerGroup,
   type Rebalance,
 } from '../../wire/generated/69-consumer-group-describe.ts'
+import {
+  type DescribedGroup as DescribedShareGroup,
+  shareGroupDescribeApi,
+} from '../../wire/generated/77-share-group-describe.ts'
 import { type DescribedStreamsGroup, streamsGroupDescribeApi } from '../../wire/generated/89-streams-group-describe.ts'
 import { describeGroups, listGroups, offsetFetch } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
@@ -18,6 +22,13 @@ import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
 import { configsOf } from './configs.ts'
 import { throwIfGroupError } from './errors.ts'
 import { inOrder, nameOf, type TopicPartition } from './partitions.ts'
+import {
+  type ShareOffset,
+  type ShareRecordCounts,
+  shareCountsOf,
+  shareOffsetsOf,
+  UNKNOWN_COUNTS,
+} from './share-groups.ts'
 
 const CONSUMER = 'consumer'
 /** Older versions of DescribeGroups report an unknown group in this state, without an error. */
@@ -33,7 +44,7 @@ export interface GroupMember {
 }
 
 export interface GroupOffset extends TopicPartition {
-  /** It is null if the group has no committed offset. */
+  /** It is null if the group has no committed offset. In a share group it is the start offset. */
   readonly currentOffset: number | null
   /** It is null if the partition's leader gave no offset. */
   readonly logEndOffset: number | null
@@ -45,6 +56,8 @@ export interface GroupOffset extends TopicPartition {
   readonly member: GroupMember | null
   /** The time until retention may delete unread records, at the group's pace. It is absent for never, and null if it is unknown. */
   readonly secondsToDataLoss?: number | null
+  /** Only a share group has these. */
+  readonly records?: ShareRecordCounts
 }
 
 export interface GroupDescription {
@@ -52,10 +65,17 @@ export interface GroupDescription {
   readonly state: string
   readonly protocolType: string
   readonly protocol: string
+  readonly isShareGroup?: true
   readonly members: readonly GroupMember[]
   readonly offsets: readonly GroupOffset[]
   /** The partitions whose end offset is unknown. */
   readonly unknown: readonly FoundOffset[]
+}
+
+/** Returns a number that grows by one for each record that the group is done with. A share group settles records out of order. */
+export function progressOf({ currentOffset, logEndOffset, lag, records }: GroupOffset): number | null {
+  if (records === undefined) return currentOffset
+  return logEndOffset === null || lag === null ? null : logEndOffset - lag
 }
 
 /** Resolves to the groups of all coordinators, and a line for each reason why some may be missing. Empty filters match all groups. */
@@ -71,11 +91,10 @@ export async function listAllGroups(cluster: Cluster, statesFilter: string[] = [
 
 /** Throws a `RefusedError`, also if the group does not exist. */
 export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
-  const { group, committed } = await cluster.callGroupCoordinator(groupId, async (coordinator) => {
-    const group = (await describeAt(coordinator, [groupId]))[0]!
-    throwIfGroupError(group.state === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
-    return { group, committed: await committedOffsetsAt(coordinator, groupId) }
-  })
+  const group = await cluster.callGroupCoordinator(groupId, async (broker) => (await describeAt(broker, [groupId]))[0]!)
+  throwIfGroupError(group.state === DEAD ? ErrorCode.GroupIdNotFound : group.errorCode)
+  if (group.isShareGroup) return describeShareGroup(cluster, group)
+  const committed = await cluster.callGroupCoordinator(groupId, (broker) => committedOffsetsAt(broker, groupId))
   const { state, protocolType, protocol, members } = group
   const owners = new Map(
     members.flatMap((member) =>
@@ -125,6 +144,33 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
   }
 }
 
+/** A partition has any number of members, so its row names none. */
+async function describeShareGroup(
+  cluster: Cluster,
+  { errorCode: _, ...group }: DescribedMembers,
+): Promise<GroupDescription> {
+  const starts = await cluster.callGroupCoordinator(group.group, (broker) => shareOffsetsOf(broker, group.group))
+  starts.sort(inOrder)
+  const [found, counts] = await Promise.all([
+    cluster.offsets(starts, LATEST),
+    shareCountsOf(cluster, group.group, starts),
+  ])
+  const ends = found.map((end, i) => ({ ...end, errorCode: end.errorCode || starts[i]!.errorCode }))
+  const offsetOf = ({ topic, partition, offset, lag }: ShareOffset, end: FoundOffset): GroupOffset => {
+    const problem = causeOf(end)
+    return {
+      ...{ topic, partition, currentOffset: offset < 0 ? null : offset },
+      ...(problem === null ? { logEndOffset: end.offset, lag } : { logEndOffset: null, lag: null, problem }),
+      ...{ isWaitedFor: false, member: null, records: counts.get(nameOf(end)) ?? UNKNOWN_COUNTS },
+    }
+  }
+  return {
+    ...group,
+    unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
+    offsets: starts.map((start, i) => offsetOf(start, ends[i]!)),
+  }
+}
+
 /** Resolves to seconds by partition. Apache Kafka has no forecasts. */
 async function forecastsAt(coordinator: Client, groupId: string): Promise<Map<string, number>> {
   if (!coordinator.serves(consumerGroupDescribeApi)) return new Map()
@@ -145,7 +191,7 @@ async function topicsWithHold(client: Client, groupId: string, topics: ReadonlyS
 }
 
 /** A group of any kind. Where the coordinator assigns, `protocol` is the assignor. */
-export type DescribedMembers = Pick<GroupDescription, 'group' | 'state' | 'protocolType' | 'protocol' | 'members'> & {
+export type DescribedMembers = Omit<GroupDescription, 'offsets' | 'unknown'> & {
   readonly errorCode: number
 }
 
@@ -169,6 +215,8 @@ export async function describeAt(coordinator: Client, groupIds: string[]): Promi
   if (others().groupIds.length > 0 && coordinator.serves(streamsGroupDescribeApi))
     for (const group of (await coordinator.request(streamsGroupDescribeApi, others())).groups)
       add(ofStreamsGroup(group))
+  if (others().groupIds.length > 0 && coordinator.serves(shareGroupDescribeApi))
+    for (const group of (await coordinator.request(shareGroupDescribeApi, others())).groups) add(ofShareGroup(group))
   return groups.map((group) => found.get(group.groupId) ?? ofClassicGroup(group))
 }
 
@@ -234,9 +282,36 @@ function ofConsumerGroup({
     ...{ errorCode, group: groupId, state: groupState, protocolType: CONSUMER, protocol: assignorName },
     members: members.map(({ memberId, instanceId, clientHost, clientId, assignment }) => ({
       ...{ memberId, instanceId, host: clientHost, clientId },
-      assignment: assignment.topicPartitions.map(({ topicName, partitions }) => ({ topic: topicName, partitions })),
+      assignment: assignment.topicPartitions.map(assignedTopic),
     })),
   }
+}
+
+function ofShareGroup({
+  errorCode,
+  groupId,
+  groupState,
+  assignorName,
+  members,
+}: DescribedShareGroup): DescribedMembers {
+  return {
+    ...{
+      errorCode,
+      group: groupId,
+      state: groupState,
+      protocolType: 'share',
+      protocol: assignorName,
+      isShareGroup: true,
+    },
+    members: members.map(({ memberId, clientHost, clientId, assignment }) => ({
+      ...{ memberId, instanceId: null, host: clientHost, clientId },
+      assignment: assignment.topicPartitions.map(assignedTopic),
+    })),
+  }
+}
+
+function assignedTopic({ topicName, partitions }: { topicName: string; partitions: number[] }): AssignedTopic {
+  return { topic: topicName, partitions }
 }
 
 /** A member's partitions are those of the source topics of its active tasks. */

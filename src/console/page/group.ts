@@ -6,7 +6,7 @@ import { button, element, fill, linkTo, problemList } from './dom.ts'
 import { count, NONE, plural, rounded, UNKNOWN } from './format.ts'
 import { Plot } from './plot.ts'
 import { Samples } from './samples.ts'
-import { table } from './table.ts'
+import { type Column, table } from './table.ts'
 import { filterNote, keepPolling, type ViewContext } from './view.ts'
 
 const POLL_MS = 5000
@@ -47,7 +47,12 @@ export function showGroup(context: ViewContext): void {
     if (signal.aborted) return
     samples.add(group)
     const behind = group.lag === null ? `lag ${UNKNOWN}` : `${plural(group.lag, 'record')} behind`
-    const parts = [group.state, plural(group.memberCount, 'member'), behind]
+    const parts = [
+      ...(group.isShareGroup ? ['Share group'] : []),
+      group.state,
+      plural(group.memberCount, 'member'),
+      behind,
+    ]
     fill(
       state,
       element('p', { class: 'quiet' }, parts.join(' · ')),
@@ -62,7 +67,10 @@ export function showGroup(context: ViewContext): void {
       ...{ title: 'Records', timesMs, format: (value) => `${rounded(value)}/s` },
       lines: [
         { name: 'produced', valueAt: (sample) => samples.rateAt(sample, ({ written }) => written) },
-        { name: 'committed', valueAt: (sample) => samples.rateAt(sample, ({ committed }) => committed) },
+        {
+          name: group.isShareGroup ? 'settled' : 'committed',
+          valueAt: (sample) => samples.rateAt(sample, ({ committed }) => committed),
+        },
       ],
     })
     drawOffsets(offsets, group)
@@ -84,8 +92,21 @@ function topicsOf(samples: Samples<GroupResponse>): string[] {
   return [...new Set(last?.offsets.map(({ topic }) => topic))].sort()
 }
 
-function drawOffsets(section: HTMLElement, { offsets, offsetCount }: GroupResponse): void {
+function drawOffsets(section: HTMLElement, { offsets, offsetCount, isShareGroup }: GroupResponse): void {
+  type Row = (typeof offsets)[number]
   const left = offsetCount - offsets.length
+  const counted = (title: string, name: keyof NonNullable<Row['records']>): Column<Row> => ({
+    ...{ title, isNumber: true, isMinor: name !== 'inFlight' },
+    cell: ({ records }) => count(records![name], UNKNOWN),
+  })
+  const lastColumns: Column<Row>[] = isShareGroup
+    ? [
+        counted('In flight', 'inFlight'),
+        counted('Waiting', 'waiting'),
+        counted('Redeliveries', 'redeliveries'),
+        counted('Dead letters', 'deadLetters'),
+      ]
+    : [{ title: 'Client ID', isMinor: true, cell: ({ clientId }) => clientId ?? NONE }]
   fill(
     section,
     element('h2', {}, left > 0 ? `Partitions: the ${count(offsets.length)} furthest behind` : 'Partitions'),
@@ -94,7 +115,12 @@ function drawOffsets(section: HTMLElement, { offsets, offsetCount }: GroupRespon
       [
         { title: 'Topic', cell: ({ topic }) => element('a', { href: linkTo('topic', { name: topic }) }, topic) },
         { title: 'Partition', isNumber: true, cell: ({ partition }) => partition },
-        { title: 'Committed offset', isNumber: true, isMinor: true, cell: ({ currentOffset }) => count(currentOffset) },
+        {
+          title: isShareGroup ? 'Start offset' : 'Committed offset',
+          isNumber: true,
+          isMinor: true,
+          cell: ({ currentOffset }) => count(currentOffset),
+        },
         {
           title: 'End offset',
           isNumber: true,
@@ -106,7 +132,7 @@ function drawOffsets(section: HTMLElement, { offsets, offsetCount }: GroupRespon
           isNumber: true,
           cell: ({ lag, logEndOffset }) => (logEndOffset === null ? UNKNOWN : count(lag)),
         },
-        { title: 'Client ID', isMinor: true, cell: ({ clientId }) => clientId ?? NONE },
+        ...lastColumns,
       ],
       offsets,
     ),

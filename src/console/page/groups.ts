@@ -46,6 +46,7 @@ function groupListing(context: ViewContext, topic: string | null): Listing {
         cell: ({ group }) => element('a', { href: linkTo('group', { name: group }) }, group),
       },
       { title: 'State', sort: 'state', cell: ({ state }) => element('span', { class: 'word' }, state) },
+      { title: 'Type', isMinor: true, cell: ({ type }) => type },
       { title: 'Members', isNumber: true, cell: ({ members }) => count(members, UNKNOWN) },
       ...(topic === null ? [topics] : []),
       { title: 'Consumer lag', isNumber: true, cell: ({ lag, isLagUnknown }) => (isLagUnknown ? UNKNOWN : count(lag)) },

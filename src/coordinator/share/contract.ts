@@ -2,6 +2,7 @@
 import type { Uuid } from '../../model/uuid.ts'
 import type { CoordinatorEffects } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
+import type { SharePartitionKey } from './state-apis.ts'
 
 export interface ShareStateEffects extends CoordinatorEffects {
   /** Deletes the log before `offset`, which is committed. No event follows. */
@@ -27,3 +28,6 @@ export interface ShareStateOptions {
   /** Returns the end of the machine's log. No record that is still to be appended gets a lower offset. */
   readonly logEndOffset: () => number
 }
+
+/** `settledCount` is the number of settled records after the start offset, or -1 if their leader has not stored it. */
+export type VisitShareState = (key: SharePartitionKey, startOffset: number, settledCount: number) => void

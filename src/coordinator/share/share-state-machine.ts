@@ -19,7 +19,7 @@ import { appendError } from '../append-error.ts'
 import type { CoordinatorEvent, CoordinatorMachine } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
-import type { ShareStateEffects, ShareStateOptions } from './contract.ts'
+import type { ShareStateEffects, ShareStateOptions, VisitShareState } from './contract.ts'
 import { type PartitionState, UNSET } from './partition-state.ts'
 import { PartitionStates } from './partition-states.ts'
 import { Pruning } from './pruning.ts'
@@ -83,6 +83,12 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
 
   nextDeadlineMs(): number {
     return this.#turn.nextDeadlineMs()
+  }
+
+  /** Visits the share partitions that have a start offset. */
+  forEachStarted(visit: VisitShareState): void {
+    for (const { key, startOffset, deliveryCompleteCount } of this.#states.all())
+      if (startOffset !== UNSET) visit(key, startOffset, deliveryCompleteCount)
   }
 
   close(): void {

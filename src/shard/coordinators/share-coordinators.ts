@@ -4,7 +4,7 @@
 import type { Settings } from '../../config/settings.ts'
 import type { CoordinatorEvent } from '../../coordinator/contract.ts'
 import { CoordinatorMemory } from '../../coordinator/memory.ts'
-import type { ShareStateEffects } from '../../coordinator/share/contract.ts'
+import type { ShareStateEffects, VisitShareState } from '../../coordinator/share/contract.ts'
 import { ShareStateMachine } from '../../coordinator/share/share-state-machine.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { SHARE_STATE_TOPIC } from '../../model/ids.ts'
@@ -26,6 +26,7 @@ export class ShareCoordinators implements CoordinatorKind {
   readonly loadBytesMax: number
   readonly #options: ShareCoordinatorsOptions
   readonly #memory: CoordinatorMemory
+  readonly #coordinators = new Set<ShareCoordinator>()
 
   constructor(options: ShareCoordinatorsOptions) {
     this.#options = options
@@ -49,13 +50,22 @@ export class ShareCoordinators implements CoordinatorKind {
       partitionCountOf: (topicId) => image.topics.byId(topicId)?.partitions.length ?? 0,
       logEndOffset: () => route.log?.endOffset ?? 0,
     })
-    return new ShareCoordinator(route, host, machine, deletions)
+    const coordinator = new ShareCoordinator(route, host, machine, deletions)
+    this.#coordinators.add(coordinator)
+    return coordinator
   }
 
-  onRemoved(): void {}
+  onRemoved(coordinator: ShareCoordinator): void {
+    this.#coordinators.delete(coordinator)
+  }
+
+  forEachStarted(visit: VisitShareState): void {
+    for (const coordinator of this.#coordinators) coordinator.forEachStarted(visit)
+  }
 }
 
 class ShareCoordinator extends Coordinator<CoordinatorEvent, ShareStateEffects> implements ShareStateEffects {
+  readonly #machine: ShareStateMachine
   readonly #deletions: ShareCoordinatorsOptions['deletions']
 
   constructor(
@@ -65,7 +75,12 @@ class ShareCoordinator extends Coordinator<CoordinatorEvent, ShareStateEffects> 
     deletions: ShareCoordinatorsOptions['deletions'],
   ) {
     super(route, host, machine)
+    this.#machine = machine
     this.#deletions = deletions
+  }
+
+  forEachStarted(visit: VisitShareState): void {
+    if (this.isReady) this.#machine.forEachStarted(visit)
   }
 
   protected override get effects(): ShareStateEffects {

@@ -1,0 +1,160 @@
+// Consumes topics as a member of a share group. Each leader has a loop that acquires records, prints them and acknowledges them.
+//
+// Invariant: a record gets its acknowledgement only after it is written. Any other is released.
+import { throwIfError } from '../../client/client.ts'
+import { batchesIn } from '../../client/records.ts'
+import { acquiredRecords, type ShareFetched, type SharePartitionRequest } from '../../client/share-requests.ts'
+import { Limited } from '../../lib/limited.ts'
+import { AcknowledgeType } from '../../share/contract.ts'
+import { InputError } from '../terminal.ts'
+import type { RecordOutput } from './record-output.ts'
+import { BACKOFF_MS, Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
+import { ShareMember } from './share-member.ts'
+import { ShareSession } from './share-session.ts'
+import { NO_LEADER, type TopicLeaders } from './topic-leaders.ts'
+
+const RECORDS_MAX = 500
+const WAIT_MS = 500
+
+export interface ShareReadingOptions {
+  readonly output: RecordOutput
+  /** The acknowledgement of each printed record. */
+  readonly acknowledgeType: number
+  /** The reading ends when the group has no lag. */
+  readonly untilEnd: boolean
+}
+
+export class ShareReading {
+  readonly #all: readonly TopicLeaders[]
+  readonly #options: ShareReadingOptions
+  readonly #member: ShareMember
+  readonly #loops = new Map<number, Promise<void>>()
+  /** With a count the leaders take turns, so that no record is acquired, and its delivery counted, that is not printed. */
+  readonly #turns: Limited | null
+  readonly #stopping = new AbortController()
+  #failure: unknown = null
+
+  constructor(group: string, all: readonly TopicLeaders[], options: ShareReadingOptions) {
+    this.#all = all
+    this.#options = options
+    this.#member = new ShareMember(group, all)
+    this.#turns = Number.isFinite(options.output.leftCount) ? new Limited(1) : null
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const stopped = this.#stopping.signal
+    signal.addEventListener('abort', () => this.#stopping.abort(), { signal: stopped })
+    if (signal.aborted) return
+    const ofGroup = `group ${this.#member.groupId}`
+    const others = [this.#repeat(ofGroup, async () => pause(await this.#member.heartbeat(), stopped))]
+    if (this.#options.untilEnd) others.push(this.#repeat(ofGroup, () => this.#stopWithoutLag()))
+    while (!stopped.aborted) {
+      for (const { leaderId, leaders } of this.#assigned()) {
+        if (leaderId === NO_LEADER || this.#loops.has(leaderId)) continue
+        this.#loops.set(leaderId, this.#readLeader(leaderId, leaders))
+      }
+      await pause(BACKOFF_MS, stopped)
+    }
+    await Promise.all([...others, ...this.#loops.values()])
+    // If leaving fails, the session timeout removes the member.
+    await this.#member.leave().catch(ignoreTransient)
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  #assigned() {
+    return this.#all.flatMap((leaders) => {
+      const { topicId } = leaders
+      const partitions = this.#member.assignment.find((each) => each.topicId === topicId)?.partitions ?? []
+      return partitions.map((partition) => ({ topicId, partition, leaders, ...leaders.leadershipOf(partition) }))
+    })
+  }
+
+  /** Repeats the step until the reading stops. An error that is not retriable stops it, and so does one that lasts with `untilEnd`. */
+  async #repeat(subject: string, step: () => Promise<void>): Promise<void> {
+    const stopped = this.#stopping.signal
+    const timeoutMs = this.#options.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY
+    const failures = new Failures(subject, this.#all[0]!.notify, timeoutMs)
+    try {
+      while (!stopped.aborted) await failures.retry(stopped, step)
+    } catch (error) {
+      if (!stopped.aborted || !isTransient(error)) this.#failure ??= error
+      this.#stopping.abort()
+    }
+  }
+
+  async #stopWithoutLag(): Promise<void> {
+    await pause(2 * BACKOFF_MS, this.#stopping.signal)
+    if (this.#loops.size > 0 && (await this.#member.hasNoLag())) this.#stopping.abort()
+  }
+
+  async #readLeader(leaderId: number, leaders: TopicLeaders): Promise<void> {
+    const session = new ShareSession(this.#member, leaders, leaderId)
+    const round = () => this.#round(session, leaderId)
+    await this.#repeat(`broker ${leaderId}`, () =>
+      (this.#turns?.run(round) ?? round()).catch((error) => {
+        for (const each of this.#all) each.refreshSoon()
+        throw error
+      }),
+    )
+    // A session also ends with its connection.
+    await session.close().catch(() => undefined)
+  }
+
+  async #round(session: ShareSession, leaderId: number): Promise<void> {
+    const { output, untilEnd } = this.#options
+    const partitions = this.#assigned().filter((each) => each.leaderId === leaderId)
+    if (partitions.length === 0 || this.#stopping.signal.aborted) return pause(BACKOFF_MS, this.#stopping.signal)
+    const isExact = this.#turns !== null
+    const maxWaitMs = isExact || untilEnd ? BACKOFF_MS : WAIT_MS
+    const maxRecords = Math.min(RECORDS_MAX, output.leftCount)
+    const fetched = await session.fetch(partitions, { maxWaitMs, maxRecords, isExact })
+    const printed: SharePartitionRequest[] = []
+    try {
+      for (const each of fetched) if (each.acquired.length > 0) printed.push(await this.#print(each))
+    } finally {
+      if (printed.length > 0) await session.acknowledge(printed).catch((error) => this.#onUnacknowledged(error))
+    }
+    for (const { errorCode } of fetched) throwIfError(errorCode)
+  }
+
+  /** Resolves to the acknowledgements of everything that the partition's response has acquired. */
+  async #print(fetched: ShareFetched): Promise<SharePartitionRequest> {
+    const { output, acknowledgeType } = this.#options
+    const { topicId, partition, acquired } = fetched
+    const { topic } = this.#all.find((each) => each.topicId === topicId)!
+    const records = recordsOf(topic, fetched)
+    const writtenCount = records.length === 0 ? 0 : await output.take(topic, partition, records)
+    const acknowledgements: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
+    let next = 0
+    // An acquired offset without a record is a marker, or was compacted.
+    for (const { firstOffset, lastOffset } of acquired) {
+      for (let offset = firstOffset; offset <= lastOffset; ) {
+        const isRecord = records[next]?.offset === offset
+        const end = isRecord ? offset : Math.min(lastOffset, (records[next]?.offset ?? Number.POSITIVE_INFINITY) - 1)
+        const type = !isRecord ? AcknowledgeType.Gap : next++ < writtenCount ? acknowledgeType : AcknowledgeType.Release
+        const last = acknowledgements.at(-1)
+        if (last?.lastOffset === offset - 1 && last.acknowledgeTypes[0] === type) last.lastOffset = end
+        else acknowledgements.push({ firstOffset: offset, lastOffset: end, acknowledgeTypes: [type] })
+        offset = end + 1
+      }
+    }
+    return { topicId, partition, acknowledgements }
+  }
+
+  #onUnacknowledged({ message }: Error): void {
+    this.#all[0]!.notify(`group ${this.#member.groupId}: printed records may be delivered again: ${message}`)
+  }
+}
+
+/** A corrupt batch must not pass for a gap, whose records would never be delivered again. */
+function recordsOf(topic: string, fetched: ShareFetched) {
+  try {
+    // `acquiredRecords` throws only for its first batch.
+    return Array.from(batchesIn(fetched.batches)).flatMap(({ batch }) =>
+      acquiredRecords({ ...fetched, batches: batch }),
+    )
+  } catch (error) {
+    const batch = `${topic}-${fetched.partition}: a batch from offset ${fetched.acquired[0]!.firstOffset} on`
+    throw new InputError(`${batch} cannot be read: ${(error as Error).message}`)
+  }
+}
