@@ -118,7 +118,12 @@ function subtestsOf(folder: string, name: string): string[] {
   return [...names]
 }
 
-async function runTest(broker: OpenBroker, test: Test, isQuick = !values.thorough): Promise<TestResult> {
+/** In quick mode most tests of share consumers skip every subtest, and pass. */
+function isQuickFor({ name }: Test): boolean {
+  return !values.thorough && !name.includes('share_consumer')
+}
+
+async function runTest(broker: OpenBroker, test: Test, isQuick = isQuickFor(test)): Promise<TestResult> {
   const { name, subtest, title, scenario } = test
   const startedAt = performance.now()
   // The flags mean: one at a time, no local tests, and no known failures.

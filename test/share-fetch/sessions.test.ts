@@ -109,3 +109,12 @@ test('a renewal must be announced, fetches nothing, and can be switched off', as
   await configure({ 'share.renew.acknowledge.enable': false })
   expect(errorsOf(await a.acknowledge(renewals, { isRenewAck: true }))).toEqual([ErrorCode.InvalidRecordState])
 })
+
+test('a limit of 0 bytes acquires nothing, and one of 1 byte a batch', async () => {
+  const { member, first, produce } = await newQueue(broker)
+  await untilSessions(0)
+  await produce(2)
+  const a = await member('a')
+  expect(allOf(await a.fetch([first], { ...WAIT, maxBytes: 0 }), Accept)).toEqual([])
+  expect(allOf(await a.fetch([], { ...WAIT, maxBytes: 1 }), Accept)).toHaveLength(1)
+})

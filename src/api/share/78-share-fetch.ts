@@ -54,7 +54,8 @@ export class ShareFetchCall extends ShareCall {
       partitions.map((partition) => ({ topicId, partition })),
     )
     const bytesMax = Math.min(maxBytes, context.fetchBytesMax)
-    this.#room = { recordsMax: maxRecords, bytesMax, rowsMax: RESPONSE_ROWS_MAX, isEmpty: true }
+    // As in Kafka, a limit of 0 bytes means no records, while any other lets the first batch exceed it.
+    this.#room = { recordsMax: maxBytes === 0 ? 0 : maxRecords, bytesMax, rowsMax: RESPONSE_ROWS_MAX, isEmpty: true }
     this.#isExact = request.shareAcquireMode === RECORD_LIMIT_MODE
     this.#bytesMin = Math.min(minBytes, bytesMax)
     this.#isValid = !request.isRenewAck || (maxWaitMs | minBytes | maxBytes | maxRecords) === 0
