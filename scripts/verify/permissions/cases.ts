@@ -133,6 +133,16 @@ const groups = [
   of('FindCoordinator', 'Describe TransactionalId', ({ name }) => ({ keyType: 1, coordinatorKeys: [name] }), {
     variant: 'of a transaction',
   }),
+  // An invalid key and an empty group reach no share coordinator, so the responses do not depend on whether one is loaded.
+  of('FindCoordinator', 'ClusterAction Cluster', () => ({ keyType: 2, coordinatorKeys: ['invalid'] }), {
+    variant: 'of a share partition',
+  }),
+  ...['Initialize%', 'Read%', 'Write%', 'Delete%', 'Read%Summary'].map((name) =>
+    of(name.replace('%', 'ShareGroupState'), 'ClusterAction Cluster', ({ topicId }) => ({
+      groupId: '',
+      topics: [{ topicId, partitions: [{}] }],
+    })),
+  ),
   of('JoinGroup', 'Read Group', ({ name }) => ({
     groupId: name,
     sessionTimeoutMs: 10_000,
