@@ -254,7 +254,10 @@ export class Requests {
             gate,
             readShareAcknowledgeRequest(reader, apiVersion, this.#shareAcknowledge),
           )
-    Object.assign(call, { apiKey, apiVersion, correlationId, caller })
+    call.caller = caller
+    call.apiKey = apiKey
+    call.apiVersion = apiVersion
+    call.correlationId = correlationId
     this.charged = caller
     this.#charge(call)
     connection.exclusive = call

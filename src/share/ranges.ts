@@ -8,7 +8,7 @@ export interface Range<Kind> extends AcquiredRecords {
 
 /** An offset extends the last range if it follows it, with the same count and kind. */
 export function addToRanges<Kind>(ranges: Range<Kind>[], offset: number, deliveryCount: number, kind: Kind): void {
-  const last = ranges[ranges.length - 1]
+  const last = ranges.at(-1)
   if (last?.lastOffset === offset - 1 && last.deliveryCount === deliveryCount && last.kind === kind)
     last.lastOffset = offset
   else ranges.push({ firstOffset: offset, lastOffset: offset, deliveryCount, kind })

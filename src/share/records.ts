@@ -59,7 +59,7 @@ export class Records {
   enter(facts: RecordFacts | null): void {
     const { window, settings } = this
     const offset = window.end
-    const stored = this.#ahead[this.#ahead.length - 1]
+    const stored = this.#ahead.at(-1)
     const deliveryCount = stored !== undefined && stored.firstOffset <= offset ? stored.deliveryCount : 0
     const page = window.enter(deliveryCount)
     if (stored !== undefined) this.skipTo(window.end)

@@ -144,7 +144,8 @@ test('a deleted topic ends a waiting fetch, and unknown partitions get their err
   const waiting = a.fetch([], { ...WAIT, forgotten: [{ ...first, partition: 7 }] })
   await deleteTopic(client, name)
   expect([ErrorCode.UnknownTopicOrPartition, ErrorCode.UnknownTopicId]).toContain(errorsOf(await waiting)[0])
-  expect(errorsOf(await a.fetch())).toEqual([ErrorCode.UnknownTopicId])
+  const gone = { errorCode: ErrorCode.UnknownTopicId, currentLeader: { leaderId: -1, leaderEpoch: -1 } }
+  expect((await a.fetch()).partitions).toMatchObject([gone])
 })
 
 test('a member over its quota acquires nothing, and still acknowledges', async () => {

@@ -96,6 +96,15 @@ test('the limit on sessions spans the shards, and is reported after the wait', a
   expect((await members[4]!.fetch([first])).errorCode).toBe(0)
 })
 
+test('a session with very many partitions crosses between shards in pieces', async () => {
+  const { member, first } = await newQueue(broker)
+  await untilSessions(0)
+  const a = await member('a')
+  await a.fetch(Array.from({ length: 5000 }, (_, i) => ({ ...first, partition: i + 1 })))
+  for (const other of [await member('a'), await member('a'), await member('a')])
+    expect((await other.fetch([], { epoch: a.epoch++ })).partitions.length).toBe(5000)
+})
+
 test('a renewal must be announced, fetches nothing, and can be switched off', async () => {
   const { member, first, produce, configure } = await newQueue(broker)
   await untilSessions(0)

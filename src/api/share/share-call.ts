@@ -159,15 +159,16 @@ export abstract class ShareCall extends Call {
     return groupBy(this.rows.values(), ({ topicId }) => topicId)
   }
 
-  /** Names the leader if the row has NOT_LEADER_OR_FOLLOWER. Without a known leader the client must get -1, since 0 is a broker. */
+  /** Names the leader if the row has NOT_LEADER_OR_FOLLOWER. Any other failed row gets -1, since the default of 0 is a broker. */
   protected fillLeader(
     { topicId, partition, error, acknowledgeError }: ShareRow,
     data: Parameters<typeof setCurrentLeader>[0],
     nodes: Parameters<typeof setCurrentLeader>[1],
   ): void {
-    if (error !== ErrorCode.NotLeaderOrFollower && acknowledgeError !== ErrorCode.NotLeaderOrFollower) return
+    if (error === ErrorCode.None && acknowledgeError === ErrorCode.None) return
+    const isStale = error === ErrorCode.NotLeaderOrFollower || acknowledgeError === ErrorCode.NotLeaderOrFollower
     const { routes, image } = this.context
-    const found = routes.topicById(topicId)?.image.partitions[partition]
+    const found = isStale ? routes.topicById(topicId)?.image.partitions[partition] : undefined
     if (found === undefined || found.leader < 0) Object.assign(data.currentLeader, { leaderId: -1, leaderEpoch: -1 })
     else setCurrentLeader(data, nodes, found, image.brokers, this.caller!.listenerName)
   }

@@ -6,6 +6,7 @@
 // A driver ends when no member with a session has fetched from it and its work is done. An empty group's offsets may be altered, and only
 // a new load shows that.
 import type { AcquiredPart, Room } from '../../api/share/contract.ts'
+import type { ShareCounts } from '../../client/share-requests.ts'
 import type { Timed } from '../../lib/deadlines.ts'
 import type { Clock } from '../../lib/env.ts'
 import { GrowthWatcher } from '../../log/growth-watchers.ts'
@@ -139,8 +140,9 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     return nextOffset >= 0 && nextOffset < this.limit
   }
 
-  get counts(): { inFlightCount: number; waitingCount: number } {
-    return { inFlightCount: this.#machine?.acquiredCount ?? 0, waitingCount: this.#machine?.waitingCount ?? -1 }
+  get counts(): ShareCounts {
+    const machine = this.#machine
+    return { inFlightCount: machine?.acquiredCount ?? 0, waitingCount: machine?.waitingCount ?? -1, ...this.#totals }
   }
 
   /** Estimates the bytes that could be acquired, up to `bytesMax`. */

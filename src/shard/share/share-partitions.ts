@@ -76,8 +76,8 @@ export class SharePartitions implements DriverOwner {
 
   /** Without a driver nothing is in flight, and only a load could tell what waits. */
   counts({ groupId, handle }: { groupId: string; handle: number }): ShareCounts {
-    const { counts } = this.#groups.get(groupId)?.get(handle) ?? { counts: { inFlightCount: 0, waitingCount: -1 } }
-    return { ...counts, redeliveryCount: 0, deadLetterCount: 0, ...this.#totals.get(totalsKey(groupId, handle)) }
+    const totals = this.#totals.get(totalsKey(groupId, handle)) ?? { redeliveryCount: 0, deadLetterCount: 0 }
+    return this.#groups.get(groupId)?.get(handle)?.counts ?? { inFlightCount: 0, waitingCount: -1, ...totals }
   }
 
   // --- for the drivers -----------------------------------------------------------------------------------------------

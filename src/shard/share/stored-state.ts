@@ -48,9 +48,10 @@ export class StateStore {
   }
 
   /** Resolves to the error for a client. */
-  async write(write: StateWrite): Promise<number> {
-    const epochs = { stateEpoch: this.#stateEpoch, leaderEpoch: this.#leaderEpoch }
-    return this.#errorOf(await this.#options.shareStates.write(this.#key, { ...write, ...epochs }))
+  async write({ startOffset, stateBatches, deliveryCompleteCount }: StateWrite): Promise<number> {
+    const [stateEpoch, leaderEpoch] = [this.#stateEpoch, this.#leaderEpoch]
+    const write = { stateEpoch, leaderEpoch, startOffset, stateBatches, deliveryCompleteCount }
+    return this.#errorOf(await this.#options.shareStates.write(this.#key, write))
   }
 
   /** The client learns no cause with UNKNOWN_SERVER_ERROR, so the log has it. */
