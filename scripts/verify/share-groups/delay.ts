@@ -2,6 +2,7 @@
 import { AcknowledgeType } from '../../../src/share/contract.ts'
 import { startCluster } from '../../../test/kit/cluster.ts'
 import { seededIntegers } from '../../../test/kit/random.ts'
+import { cpuSeconds } from '../lib/usage.ts'
 import type { Report } from '../lib/verify.ts'
 import { Queue, shareSettings } from './queue.ts'
 
@@ -37,6 +38,7 @@ export async function delay(report: Report, isSmall: boolean): Promise<void> {
   await queue.produce((count * 21) / 20, producingMs)
   await queue.produce(count / 5, dueOverMs)
   await queue.finish(report)
+  report.say(`the broker has used ${cpuSeconds(cluster.processOf(1).pid)} s of CPU`)
   const [delayed, other] = [lateMs.delayed, lateMs.other].map((all) => all.toSorted((a, b) => a - b)) as [
     number[],
     number[],

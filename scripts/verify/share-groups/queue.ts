@@ -7,7 +7,7 @@ import { RESOURCE_GROUP } from '../../../src/metadata/configs.ts'
 import { describeShareGroupOffsetsApi } from '../../../src/wire/generated/90-describe-share-group-offsets.ts'
 import type { Cluster } from '../../../test/kit/cluster.ts'
 import type { NodeSettings } from '../../../test/kit/settings.ts'
-import { retry, until } from '../../../test/kit/until.ts'
+import { retry } from '../../../test/kit/until.ts'
 import { coordinatorOf, createTopic, leadersBy } from '../lib/cluster-admin.ts'
 import { listed } from '../lib/parts.ts'
 import type { Report } from '../lib/verify.ts'
@@ -113,18 +113,14 @@ export class Queue {
     this.#workers.push(new Worker(this.#work))
   }
 
-  /** Resolves when the group's coordinator reports no lag. */
+  /** Resolves when the group's coordinator reports no lag. Rejects if what it reports stays the same for too long. */
   async untilSettled(): Promise<void> {
-    let lags: unknown
-    const isSettled = async () => {
-      await sleep(200)
-      const found = await this.#lags().catch((error: Error) => error.message)
-      lags = found
-      return Array.isArray(found) && found.length === this.ends.length && found.every((lag) => lag === 0)
+    for (let [before, sinceMs] = ['', performance.now()]; performance.now() < sinceMs + TIMEOUT_MS; await sleep(200)) {
+      const lags = await this.#lags().catch(() => [])
+      if (lags.length === this.ends.length && lags.every((lag) => lag === 0)) return
+      if (lags.length > 0 && `${lags}` !== before) [before, sinceMs] = [`${lags}`, performance.now()]
     }
-    await until(isSettled, TIMEOUT_MS).catch(() => {
-      throw new Error(`the lags stay at ${lags}, after ${this.#summary()}`)
-    })
+    throw new Error(`the lags stay at ${await this.#lags()}, after ${this.#summary()}`)
   }
 
   /** Waits for the last record, ends the workers, and checks the promises of every share group. */
