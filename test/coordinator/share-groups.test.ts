@@ -231,6 +231,14 @@ test('altering offsets creates the group, raises the epoch each time, and keeps 
   expect([told(beat(bench, 'a', 0)), shown(bench.shareCalls)]).toEqual([[4, [0]], ['initialize 1 at -1, epoch 4']])
 })
 
+test('altering only unknown topics creates no group', () => {
+  const bench = benchWith()
+  expect(bench.response(alter(bench, { 0: 1 }, 'missing')).responses[0].partitions[0].errorCode).toBe(
+    UnknownTopicOrPartition,
+  )
+  expect([bench.log, bench.memory.heldBytes]).toEqual([[], 0])
+})
+
 test('offsets and the group itself stay while it has members', () => {
   const bench = working()
   const [altered, deleted, removed] = [alter(bench, { 0: 1 }), deleteOffsets(bench, 'orders'), deleteGroup(bench)].map(

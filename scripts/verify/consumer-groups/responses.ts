@@ -15,6 +15,7 @@ import { Random } from '../../../test/kit/random.ts'
 import { UNCHANGED } from '../../../test/kit/scripted-member.ts'
 import { until } from '../../../test/kit/until.ts'
 import { openBroker } from '../../clients/lib/brokers.ts'
+import { outline } from '../lib/outline.ts'
 import type { Report } from '../lib/verify.ts'
 import { type KnownTasks, STREAMS_TOPICS, sendStreams } from './streams-requests.ts'
 
@@ -182,18 +183,4 @@ async function send(side: Side, groupId: string, random: Random): Promise<object
   if (response.errorCode === 0) all.set(memberId, next)
   // The broker need not repeat an assignment that the member has, so what counts is the member's assignment afterwards.
   return { request, response: { ...response, assignment: response.errorCode === 0 ? next.assigned : null } }
-}
-
-/** Leaves out messages and times, gives topics their names, and sorts every list. */
-function outline(value: object, { names }: Side): string {
-  const plain = (part: unknown): unknown => {
-    if (Array.isArray(part)) return part.map(plain).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
-    if (typeof part === 'string') return names.get(part) ?? part
-    if (typeof part !== 'object' || part === null) return part
-    const entries = Object.entries(part).filter(
-      ([key, each]) => each !== null && !/errorMessage|heartbeatIntervalMs|throttle/.test(key),
-    )
-    return Object.fromEntries(entries.map(([key, each]) => [key, plain(each)]))
-  }
-  return JSON.stringify(plain(value))
 }

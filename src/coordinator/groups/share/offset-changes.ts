@@ -16,7 +16,7 @@ import { Change } from '../change.ts'
 import { each, has, type Partition, partitionsOf } from '../modern/partitions.ts'
 import { BEING_DELETED, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
 import { ShareGroup } from './group.ts'
-import type { ShareParts, StateChanges } from './state-changes.ts'
+import type { Outcome, ShareParts, StateChanges } from './state-changes.ts'
 
 const NOT_EMPTY: Rejection = { code: ErrorCode.NonEmptyGroup, message: 'The group is not empty.' }
 const UNKNOWN_PARTITION = {
@@ -34,7 +34,7 @@ export class OffsetChanges {
     this.#stateChanges = stateChanges
   }
 
-  /** It creates the group if the id is unused. */
+  /** It creates the group if the id is unused, unless none of the partitions exists. */
   onAlter({ token, request }: RequestEvent<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>): void {
     const { turn, groups, membership, options } = this.#parts
     const reject = (rejection: Rejection) => turn.respond(token, offsetsFailure(rejection))
@@ -49,10 +49,7 @@ export class OffsetChanges {
             .map(({ partitionIndex, startOffset }): Partition => [shapes[i]!.id, partitionIndex, startOffset]),
         ),
       )
-      // The higher state epoch fences a partition leader that still has the old state.
-      const edit = membership.edit(group, change)
-      edit.raiseEpoch()
-      this.#stateChanges.initialize(edit, starts, (error, failed) => {
+      const respond: Outcome = (error, failed) => {
         const responses = request.topics.map(({ topicName, partitions }, i) => {
           const topicId = shapes[i]?.id ?? ZERO_UUID
           const resultOf = (index: number) =>
@@ -65,7 +62,15 @@ export class OffsetChanges {
         if (error !== ErrorCode.None) reject(writeRejection(error))
         else turn.respond(token, { ...resultWith(), responses })
         done()
-      })
+      }
+      if (starts.size === 0) {
+        change.undo()
+        return respond(ErrorCode.None, starts)
+      }
+      // The higher state epoch fences a partition leader that still has the old state.
+      const edit = membership.edit(group, change)
+      edit.raiseEpoch()
+      this.#stateChanges.initialize(edit, starts, respond)
     })
   }
 
