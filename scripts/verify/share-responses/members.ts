@@ -20,6 +20,12 @@ export const members: Part = {
     const group = new Group(side, groupId)
     return { send: (random) => group.send(random), end: () => {} }
   },
+  reasonOf(theirs, ours) {
+    const isOnlyNamed = ours.deleted?.responses[0]?.errorCode === ErrorCode.UnknownTopicOrPartition
+    return isOnlyNamed && theirs.deleted?.errorCode === ErrorCode.None && theirs.deleted.responses.length === 0
+      ? 'a group that never had state has no offsets to delete: Kafka leaves the topics out, and millrace says so for each'
+      : null
+  },
 }
 
 class Group {

@@ -89,6 +89,8 @@ export const records: Part = {
     const { InvalidRequest: invalid, UnknownTopicOrPartition: unknown } = ErrorCode
     if (theirErrors === `${[invalid, invalid]}` && ourErrors === `${[invalid, unknown]}`)
       return 'both refuse a malformed acknowledgement of an unknown partition: Kafka as malformed, millrace as unknown'
+    if (/^(\d+)-\1:4,\1-\1:4$/.test(theirs.request.acknowledged) && ours.results[0]?.errorCode === invalid)
+      return 'Kafka renews an offset that a request names twice, and millrace refuses all ranges that overlap'
     const rest = ({ request, errorCode, results }: Outline) =>
       JSON.stringify([request, errorCode, results.map((each: Outline) => [each.errorCode, each.acknowledgeErrorCode])])
     const [shorter, longer] = [theirs, ours].map(deliveriesOf).sort((a, b) => a.length - b.length) as [
