@@ -1,4 +1,4 @@
-// What a share partition (share-partition.ts) takes and gives. Times are those of the shard's monotonic clock.
+// The inputs and outputs of a share partition (share-partition.ts). Times are those of the shard's monotonic clock.
 
 /** These are the numbers in `__share_group_state`. Acquired is never stored. */
 export const DeliveryState = { Available: 0, Acknowledged: 2, Archived: 4 } as const

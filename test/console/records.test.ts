@@ -87,7 +87,12 @@ test('a search looks in keys, values and headers, in batches of every codec', as
 test('rare and frequent matches come once each from either end, and the progress adds up', async () => {
   await createTopic(client, 'long', 1)
   const valueAt = (i: number) => `${i % 2999 === 0 ? 'rare' : i % 97 === 0 ? 'often' : ''} ${'x'.repeat(100)}`
-  for (let at = 0; at < 20_000; at += 500) await append('long', 0, many(500, (i) => valueAt(at + i)))
+  for (let at = 0; at < 20_000; at += 500)
+    await append(
+      'long',
+      0,
+      many(500, (i) => valueAt(at + i)),
+    )
   for (const text of ['rare', 'often']) {
     const expected = Array.from({ length: 20_000 }, (_, i) => i).filter((i) => valueAt(i).startsWith(text))
     for (const from of ['oldest', 'newest']) {
@@ -164,7 +169,13 @@ test('produce writes keys, headers and tombstones, and needs the token from this
   const partition = partitionOfKey(Buffer.from('ké'), 5)
   expect(await api('produce', record)).toEqual({ status: 200, partition, offset: 0 })
   expect(await api('produce', { topic: 'made', tombstone: 'yes', partition })).toMatchObject({ offset: 1 })
-  const wrong = [{}, { value: 'v', tombstone: 'yes' }, { value: 1 }, { value: '', partition: 5 }, { value: '', headers: [null] }]
+  const wrong = [
+    {},
+    { value: 'v', tombstone: 'yes' },
+    { value: 1 },
+    { value: '', partition: 5 },
+    { value: '', headers: [null] },
+  ]
   for (const each of wrong) expect((await api('produce', { topic: 'made', ...each })).status).toBe(400)
   expect((await api('produce', { ...record, topic: 'nowhere' })).status).toBe(409)
   for (const what of ['produce', 'replay']) {
@@ -186,16 +197,25 @@ test('a replay and an export as JSON lines keep every byte, in portions', async 
     ...Array.from({ length: 6 }, (_, i) => ({ key: null, value: Buffer.alloc(900_000, `${i}`), headers: [] })),
   ]
   for (const record of records) await append('source', 0, [record])
-  const all = records.map((_, offset) => `0:${offset}`).reverse().join()
+  const all = records
+    .map((_, offset) => `0:${offset}`)
+    .reverse()
+    .join()
   const first = await api('replay', { topic: 'source', to: 'copy', records: all })
   expect([first.written.length, first.rest]).toEqual([7, '0:7'])
   expect(await api('replay', { topic: 'source', to: 'copy', records: first.rest })).toMatchObject({ rest: null })
   const text = (await api(`export?topic=copy&records=${all}`)).text + (await api('export?topic=copy&records=0:7')).text
-  const read = text.trimEnd().split('\n').map((line: string) => recordFromJson(Buffer.from(line)))
+  const read = text
+    .trimEnd()
+    .split('\n')
+    .map((line: string) => recordFromJson(Buffer.from(line)))
   const exactly = (list: typeof records) =>
     list.map(({ key, value, headers }) => [key?.toString('hex'), value?.toString('latin1'), headers])
   expect(exactly(read)).toEqual(exactly(records))
-  expect(await api('export?topic=copy&records=0:1,0:8')).toMatchObject({ status: 409, error: expect.stringContaining('offset 8') })
+  expect(await api('export?topic=copy&records=0:1,0:8')).toMatchObject({
+    status: 409,
+    error: expect.stringContaining('offset 8'),
+  })
 })
 
 test('hostile text stays text in a CSV file', async () => {

@@ -65,7 +65,10 @@ test('rejected records reach the dead-letter topic, and so do those at the limit
   expect(rangesOf(await a.fetch([acknowledged(first, 0, 1, Reject, Release)], WAIT))).toEqual(['1-1x2'])
   a.client.close()
   await until(async () => (await storedStart()) === 2)
-  expect((await fetchRecords(client, 'dlq.jobs', 0, 0)).map(({ value }) => Buffer.from(value!).toString())).toEqual(['rejected', 'poison'])
+  expect((await fetchRecords(client, 'dlq.jobs', 0, 0)).map(({ value }) => Buffer.from(value!).toString())).toEqual([
+    'rejected',
+    'poison',
+  ])
   await until(async () => (await observer.counts([first]))[0]!.waitingCount === -1)
   expect(await observer.counts([first])).toMatchObject([{ inFlightCount: 0, redeliveryCount: 1, deadLetterCount: 2 }])
   expect(await broker.metric('millrace_share_dead_letters_total')).toBe(2)

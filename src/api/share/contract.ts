@@ -1,4 +1,4 @@
-// What the shard of a connection asks of the shards that own its share partitions. All of it is plain data, since it crosses threads as JSON.
+// The shard of a connection sends these requests to the shards that own its share partitions. All of it is plain data, since it crosses threads as JSON.
 import type { ShareCounts } from '../../client/share-requests.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { AcknowledgementBatch, AcquiredRecords } from '../../share/contract.ts'

@@ -1,4 +1,4 @@
-// What ShareFetch and ShareAcknowledge have in common: the checks of the request, its acknowledgements, and the rows of its response.
+// ShareFetch and ShareAcknowledge share this: the checks of the request, its acknowledgements, and the rows of its response.
 //
 // Owner: the connection's shard. Such a call has the connection to itself, as in Kafka.
 import { SHARE_FEATURE } from '../../controller/features.ts'

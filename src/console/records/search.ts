@@ -36,7 +36,7 @@ export interface SearchOptions {
 
 export interface SearchResult {
   readonly messages: Message[]
-  /** What is still to be searched of each range, including the matches that were not returned. */
+  /** The unsearched part of each range, including the matches that were not returned. */
   readonly left: readonly Range[]
   readonly searched: number
   readonly problems: readonly string[]

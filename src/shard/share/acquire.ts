@@ -33,7 +33,7 @@ export interface AcquirerOptions {
   counters: Counters
 }
 
-/** What the acquirer needs of a share partition. */
+/** The acquirer uses this part of a share partition. */
 export interface Source {
   readonly handle: number
   readonly cursor: BatchCursor
@@ -44,7 +44,7 @@ export interface Source {
 
 export class Acquirer {
   readonly #options: AcquirerOptions
-  /** What is left of this tick's budget. */
+  /** The rest of this tick's budget. */
   #leftBytes = TICK_BYTES
 
   constructor(options: AcquirerOptions) {
