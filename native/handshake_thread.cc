@@ -9,17 +9,28 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "clock.h"
 
 namespace millrace {
 
 constexpr uint64_t PATIENCE_MS = 500;
+constexpr uint64_t EXIT_WAIT_MS = 2000;
 constexpr int EVENTS_MAX = 16;
 /** Established connections come first when cores are short. */
 constexpr int NICENESS = 5;
 
 static uint64_t now_ms() { return now_ns() / 1'000'000; }
+
+/** OpenSSL frees its state when the process exits, and `process.exit` joins no thread. So the exit waits for those that are at work. */
+static std::atomic<bool> is_exiting{false};
+static std::atomic<int> working_count{0};
+
+static void stop_for_exit() {
+  is_exiting = true;
+  for (const uint64_t end_ms = now_ms() + EXIT_WAIT_MS; working_count > 0 && now_ms() < end_ms;) usleep(100);
+}
 
 HandshakeJob::~HandshakeJob() {
   if (descriptor >= 0) close(descriptor);
@@ -27,6 +38,8 @@ HandshakeJob::~HandshakeJob() {
 
 HandshakeThread::HandshakeThread(uint64_t timeout_ms, OnEnded on_ended)
     : timeout_ms_(timeout_ms), on_ended_(std::move(on_ended)) {
+  // Node has initialized OpenSSL by now, so this handler runs before OpenSSL's.
+  [[maybe_unused]] static const int registered = std::atexit(stop_for_exit);
   epoll_ = epoll_create1(EPOLL_CLOEXEC);
   doorbell_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   epoll_event event{};
@@ -55,13 +68,18 @@ void HandshakeThread::run() {
   const auto self = static_cast<id_t>(syscall(SYS_gettid));
   setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICENESS);
   epoll_event ready[EVENTS_MAX];
-  while (!is_stopping_) {
-    const int count = epoll_wait(epoll_, ready, EVENTS_MAX, keep_order());
-    for (int index = 0; index < count; index++) {
+  working_count++;
+  while (!is_stopping_ && !is_exiting) {
+    const int wait_ms = keep_order();
+    working_count--;
+    const int count = epoll_wait(epoll_, ready, EVENTS_MAX, wait_ms);
+    working_count++;
+    for (int index = 0; index < count && !is_exiting; index++) {
       if (ready[index].data.ptr == nullptr) take_submitted();
       else on_ready(*static_cast<Entry*>(ready[index].data.ptr));
     }
   }
+  working_count--;
 }
 
 void HandshakeThread::take_submitted() {
