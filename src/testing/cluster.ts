@@ -46,7 +46,12 @@ export interface ClusterOptions {
 }
 
 /** A group's id, or a transactional id. */
-export type Coordinated = string | { readonly transactionalId: string }
+export type Coordinated =
+  | string
+  | {
+      /** The producer's `transactional.id`. */
+      readonly transactionalId: string
+    }
 
 const OPTIONS: OptionKinds = { nodes: ['number'], memory: ['boolean'], topics: null, settings: ['object'], scram: null }
 

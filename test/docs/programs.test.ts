@@ -53,7 +53,9 @@ beforeAll(() => {
   writeFileSync(join(directory, 'package.json'), '{"name":"reader"}')
   mkdirSync(join(directory, 'node_modules'))
   symlinkSync(ROOT, join(directory, 'node_modules', 'millrace'))
-  symlinkSync(join(ROOT, 'node_modules', 'pino'), join(directory, 'node_modules', 'pino'))
+  for (const name of ['pino', 'kafkajs']) {
+    symlinkSync(join(ROOT, 'node_modules', name), join(directory, 'node_modules', name))
+  }
   for (const [index, { program }] of examples.entries()) writeFileSync(join(directory, files[index]!), program)
 })
 

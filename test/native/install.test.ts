@@ -69,8 +69,13 @@ describe('the install', () => {
 
   test('compiles nothing when the package has an add-on for this machine, or none is wanted', () => {
     expect(install({ MILLRACE_NATIVE: 'off' })).toMatchObject({ status: 0, stdout: '', stderr: '' })
-    put(prebuiltPath(folder))
+    cpSync(addonPath({}, repository), prebuiltPath(folder))
     expect(install()).toMatchObject({ status: 0, stdout: '', stderr: '' })
+  })
+
+  test('compiles when the add-on of the package does not load on this machine', () => {
+    put(prebuiltPath(folder))
+    expect(install().stdout).toBe('compiles\n')
   })
 
   test('compiles on other machines, and says what to do when it cannot', () => {
