@@ -192,10 +192,10 @@ export class Connection {
   }
 
   #onData(bytes: Buffer): void {
+    const isAlert = this.#responseCount === 0 && TLS_ALERT.equals(bytes.subarray(0, TLS_ALERT.length))
     try {
       this.#responses.take(bytes, (frame) => this.#onFrame(frame))
     } catch (error) {
-      const isAlert = this.#responseCount === 0 && TLS_ALERT.equals(bytes.subarray(0, TLS_ALERT.length))
       if (isAlert) this.#end(new AuthenticationError(`the listener requires ${EXPECTS_TLS}`))
       else this.#end(new ConnectionError(`the broker's response cannot be read: ${reasonOf(error)}`))
     }

@@ -1,10 +1,11 @@
 // The framing of requests and responses on a client's connection: a 4-byte length, followed by that many bytes.
+import { joinAndFree } from '../lib/free-now.ts'
 import { requestHeaderVersion, responseHeaderVersion } from '../wire/generated/apis.ts'
 import { Reader } from '../wire/reader.ts'
 import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../wire/request-header.ts'
 import { Writer } from '../wire/writer.ts'
 
-const SIZE_BYTES = 4
+export const SIZE_BYTES = 4
 /** The limit for a response frame, and for its decoded size. */
 const RESPONSE_BYTES_MAX = 256 << 20
 
@@ -44,7 +45,7 @@ export class Frames {
     this.bytesMax = bytesMax
   }
 
-  /** Calls `onFrame` for every complete frame, without its length prefix. Throws on an invalid length. */
+  /** Calls `onFrame` for every complete frame, without its length prefix. Throws on an invalid length. It may free `bytes`. */
   take(bytes: Buffer, onFrame: (frame: Buffer) => void): void {
     this.#chunks.push(bytes)
     this.#byteLength += bytes.length
@@ -55,14 +56,14 @@ export class Frames {
       const frameEnd = SIZE_BYTES + length
       if (this.#byteLength < frameEnd) return
       const all = this.#join()
-      this.#chunks = [all.subarray(frameEnd)]
+      this.#chunks = frameEnd === all.length ? [] : [all.subarray(frameEnd)]
       this.#byteLength -= frameEnd
       onFrame(all.subarray(SIZE_BYTES, frameEnd))
     }
   }
 
   #join(): Buffer {
-    if (this.#chunks.length > 1) this.#chunks = [Buffer.concat(this.#chunks)]
+    if (this.#chunks.length > 1) this.#chunks = [joinAndFree(this.#chunks)]
     return this.#chunks[0]!
   }
 }

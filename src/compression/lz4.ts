@@ -8,6 +8,7 @@
 // dictionary, or a wrong checksum of its header or of a block. Bytes after its end are ignored, and so is the content
 // checksum.
 import { createRequire } from 'node:module'
+import { joinAndFree } from '../lib/free-now.ts'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
 import { xxhash32 } from './xxhash32.ts'
 
@@ -64,7 +65,7 @@ export function decompressLz4(bytes: Uint8Array, bytesMax: number): Uint8Array {
     const head = input.readUInt32LE(at)
     if (head === 0) {
       if ((flags & HAS_CONTENT_CHECKSUM) !== 0 && at + 8 > input.length) throw corrupt('a frame without its checksum')
-      return blocks.length === 1 ? blocks[0]! : Buffer.concat(blocks)
+      return joinAndFree(blocks)
     }
     const length = head & LENGTH_MASK
     const end = at + 4 + length

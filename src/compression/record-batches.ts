@@ -1,5 +1,6 @@
 // Compresses and decompresses the records of a batch.
 import type { Crc32c } from '../lib/crc32c.ts'
+import { freeNow } from '../lib/free-now.ts'
 import { Codec } from '../model/codec.ts'
 import {
   BATCH_CRC_FROM,
@@ -20,7 +21,11 @@ import { compress, decompress } from './codecs.ts'
 export function decompressedBatch(batch: Uint8Array, bytesMax: number): Uint8Array<ArrayBuffer> {
   const codec = batchCompression(new DataView(batch.buffer, batch.byteOffset, batch.byteLength), 0)
   const records = batch.subarray(BATCH_HEADER_BYTES)
-  return withRecords(batch, codec === Codec.None ? records : decompress(codec, records, bytesMax), Codec.None)
+  if (codec === Codec.None) return withRecords(batch, records, Codec.None)
+  const plain = decompress(codec, records, bytesMax)
+  const result = withRecords(batch, plain, Codec.None)
+  freeNow(plain)
+  return result
 }
 
 /**

@@ -5,6 +5,7 @@
 //
 // The two versions are ignored, because clients have written them in either byte order.
 import { createRequire } from 'node:module'
+import { joinAndFree } from '../lib/free-now.ts'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
 
 const MAGIC = Buffer.from([0x82, ...Buffer.from('SNAPPY'), 0])
@@ -43,7 +44,7 @@ export function decompressSnappy(bytes: Uint8Array, bytesMax: number): Uint8Arra
     blocks.push(block)
     at += length
   }
-  return blocks.length === 1 ? blocks[0]! : Buffer.concat(blocks)
+  return joinAndFree(blocks)
 }
 
 export function compressSnappy(bytes: Uint8Array): Uint8Array {

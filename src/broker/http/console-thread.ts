@@ -13,6 +13,8 @@ import type { ConsoleNode, ConsoleRoutes } from './console-node.ts'
 
 const IDLE_MS = 60_000
 const HEAP_MEGABYTES_MAX = 256
+/** Frequent scavenges free the buffers of a search before they add up to a full collection: see lib/free-now.ts. */
+const YOUNG_MEGABYTES_MAX = 3
 
 /** The `workerData` of the console's thread. */
 export interface ConsoleStart {
@@ -69,7 +71,7 @@ export class ConsoleThread implements Console {
     const worker = new Worker(consoleWorker, {
       ...threadFlags,
       workerData: { node: this.#node, routes: this.#routes() } satisfies ConsoleStart,
-      resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX },
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX, maxYoungGenerationSizeMb: YOUNG_MEGABYTES_MAX },
     })
     const calls = new ThreadCalls<ConsoleApi>(worker, {})
     const onEnd = (error: Error) => {

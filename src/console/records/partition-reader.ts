@@ -1,6 +1,8 @@
 // Reads a partition one small fetch at a time, and copies only the records that are wanted out of their batches.
+import { SIZE_BYTES } from '../../client/frames.ts'
 import { type FetchedRecord, recordAt } from '../../client/records.ts'
 import { decompressedBatch } from '../../compression/record-batches.ts'
+import { freeIfAlone, freeNow } from '../../lib/free-now.ts'
 import {
   batchBaseOffset,
   batchCompression,
@@ -56,7 +58,7 @@ export class PartitionReader {
   /** Fetches once, and visits the matches from `from` up to, but not including, `to`. Resolves to the offset to continue at. */
   async read(from: number, to: number, visit: Visit): Promise<number> {
     const wanted = FETCHED_BYTES_MIN + Math.ceil(this.#bytesPerOffset * (to - from))
-    const batches = await fetchBatches(this.#source, from, Math.min(FETCHED_BYTES_MAX, wanted))
+    const { batches, response } = await fetchBatches(this.#source, from, Math.min(FETCHED_BYTES_MAX, wanted))
     // The records are gone, or not visible yet.
     if (batches.length === 0) return to
     const bytesMax = this.bytes + READ_BYTES_MAX
@@ -77,6 +79,7 @@ export class PartitionReader {
       }
       next = end
     }
+    freeIfAlone(response, SIZE_BYTES)
     return Math.min(next, to)
   }
 
@@ -89,6 +92,7 @@ export class PartitionReader {
     if (this.#filter?.mayMatch(bytes) === false) {
       const offsets = Math.min(to, batchLastOffset(stored, 0) + 1) - Math.max(from, base)
       this.searched += Math.max(0, Math.min(offsets, batchRecordCount(stored, 0)))
+      if (plain !== batch) freeNow(plain)
       return null
     }
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

@@ -12,7 +12,7 @@ const SEARCH_MS_MAX = 1000
 /** Without a filter, this many partitions are fetched at a time. Each may return a whole batch, however long. */
 const AT_ONCE = 8
 /** A search rests this many times as long as it has worked. */
-const REST_FACTOR = 1
+const REST_FACTOR = 2
 const REST_MS_MAX = 50
 /** A backward search with a filter first steps back this many offsets, and then as many as have about `STEP_BYTES`. */
 const FIRST_STEP = 1000

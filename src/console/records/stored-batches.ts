@@ -27,11 +27,17 @@ export interface StoredBatch {
   transaction: Uncommitted | null
 }
 
+export interface Fetched {
+  readonly batches: readonly StoredBatch[]
+  /** The batches are views of these bytes. */
+  readonly response: Uint8Array
+}
+
 /** The first batch comes whole, also if it is larger than `maxBytes`. */
-export async function fetchBatches(source: Source, offset: number, maxBytes: number): Promise<StoredBatch[]> {
+export async function fetchBatches(source: Source, offset: number, maxBytes: number): Promise<Fetched> {
   const stable = await fetchOnce(source, offset, maxBytes, READ_COMMITTED)
-  if (stable.batches.length > 0 || offset >= stable.highWatermark) return stable.batches
-  const { batches } = await fetchOnce(source, offset, maxBytes, READ_UNCOMMITTED)
+  if (stable.batches.length > 0 || offset >= stable.highWatermark) return stable
+  const { batches, response } = await fetchOnce(source, offset, maxBytes, READ_UNCOMMITTED)
   const outcomes = new Map<number, Uncommitted | null>()
   for (const each of batches.toReversed()) {
     const { batch, view } = each
@@ -42,7 +48,7 @@ export async function fetchBatches(source: Source, offset: number, maxBytes: num
   }
   const undecided = batches.filter(({ transaction }) => transaction === 'unknown')
   if (undecided.length > 0) await markOpen(source, undecided)
-  return batches
+  return { batches, response }
 }
 
 async function fetchOnce({ topic, partition, leader }: Source, offset: number, maxBytes: number, isolation: number) {
@@ -58,7 +64,7 @@ async function fetchOnce({ topic, partition, leader }: Source, offset: number, m
     batchesIn(bytes.subarray(recordsOffset, recordsOffset + Math.max(0, recordsLength))),
     ({ batch, view }): StoredBatch => ({ batch, view, transaction: aborts.isAborted(batch, view) ? 'aborted' : null }),
   )
-  return { batches, highWatermark }
+  return { batches, response: bytes, highWatermark }
 }
 
 async function markOpen({ topic, partition, leader }: Source, batches: readonly StoredBatch[]): Promise<void> {
