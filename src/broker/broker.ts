@@ -283,6 +283,10 @@ class LocalBroker implements EngineBroker {
     await this.#unlessFailed(Promise.all(this.#shards.all.map((shard) => shard.call.state())))
   }
 
+  get isHandingOver(): boolean {
+    return this.#failure === null && this.#listeners.isHandingOver
+  }
+
   unref(): void {
     this.#hold.release()
   }

@@ -99,6 +99,10 @@ export class Listeners {
     this.#acceptors?.directTo(shard)
   }
 
+  get isHandingOver(): boolean {
+    return this.#acceptors?.isHandingOver === true
+  }
+
   /** Stops accepting connections. */
   close(): void {
     this.#acceptors?.close()

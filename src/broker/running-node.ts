@@ -11,6 +11,8 @@ export interface RunningNode {
   readonly failed: Promise<Error>
   /** The counters of each thread: the shards in order, then the control thread. */
   counters(): CounterSnapshot[]
+  /** An accepted socket is on its way to a shard. It would stay open if the threads were terminated now. */
+  readonly isHandingOver?: boolean
   /** Lets the process end while the node runs. Without it a node keeps its process alive until it is shut down. */
   unref(): void
   /**

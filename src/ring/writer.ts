@@ -31,6 +31,10 @@ export class RingWriter {
     return this.freeSlots() === 0
   }
 
+  isEmpty(): boolean {
+    return this.freeSlots() > this.#mask
+  }
+
   freeSlots(): number {
     return this.#mask + 1 - ((this.#claimed - Atomics.load(this.words, HEAD_WORD)) | 0)
   }

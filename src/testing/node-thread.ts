@@ -60,7 +60,7 @@ export class NodeThread {
   }
 
   async pause(): Promise<void> {
-    if (this.isPaused) return
+    if (this.isPaused || this.#worker.threadId < 0) return
     this.#gate = new Int32Array(new SharedArrayBuffer(4))
     this.#calls.notify.pause(this.#gate)
     await this.#holding(new Promise<void>((resolve) => (this.#onPaused = resolve)))
@@ -75,11 +75,12 @@ export class NodeThread {
 
   async stop(): Promise<void> {
     this.resume()
-    await this.#holding(this.#calls.call.stop()).finally(() => this.kill())
+    await this.#holding(this.#calls.call.stop()).finally(() => this.#holding(this.#worker.terminate()))
   }
 
-  /** Node closes the thread's sockets and files, and so does the add-on. */
+  /** Node closes the thread's sockets and files, and so does the add-on. The pause makes sure that each socket has one of these owners. */
   async kill(): Promise<void> {
+    await this.pause()
     await this.#holding(this.#worker.terminate())
   }
 

@@ -5,6 +5,7 @@ import { formatNode } from '../broker/directories/formatting.ts'
 import type { RunningNode } from '../broker/running-node.ts'
 import { loadSettings } from '../config/settings.ts'
 import { ThreadCalls } from '../lib/thread-calls.ts'
+import { nextTurn } from '../lib/timers.ts'
 import { createLog } from '../observe/log.ts'
 import { Faults } from './faults.ts'
 import type { NodeApi, TestApi } from './node-thread.ts'
@@ -22,7 +23,8 @@ const node: NodeApi = {
   },
   stop: () => running!.shutDown(),
   addFault: (order) => faults.add(order),
-  pause(gate) {
+  async pause(gate) {
+    while (running?.isHandingOver) await nextTurn()
     test.notify.onPaused()
     Atomics.wait(gate, 0, 0)
   },

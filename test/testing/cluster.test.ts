@@ -1,5 +1,6 @@
 // `Cluster.start` as a test uses it, with kafkajs.
 import { existsSync, readdirSync } from 'node:fs'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -237,4 +238,22 @@ test('a single broker has its topics at once too', async () => {
   await expect(Broker.start({ memory: true, topics: [{ name: 'a', partitons: 1 } as never] })).rejects.toThrow(
     /did you mean partitions/,
   )
+})
+
+test('a kill closes the connections that the node is just accepting', async () => {
+  const cluster = await Cluster.start({ nodes: 1, memory: true })
+  onTestFinished(() => cluster.close())
+  for (let round = 0; round < 3; round++) {
+    await cluster.pause(1)
+    const sockets = Array.from({ length: 40 }, () =>
+      connect(addressOf(cluster, 1))
+        .on('error', () => undefined)
+        .resume(),
+    )
+    await until(() => sockets.every(({ connecting }) => !connecting))
+    cluster.resume(1)
+    await cluster.kill(1)
+    await expect.poll(() => sockets.filter(({ closed }) => !closed).length, { timeout: 10_000 }).toBe(0)
+    await cluster.restart(1)
+  }
 })

@@ -99,6 +99,11 @@ export class Acceptors {
     this.#targetShard = shard
   }
 
+  /** Whether a socket is in a ring, where no thread's end would close it. */
+  get isHandingOver(): boolean {
+    return this.#writers.some((writer) => !writer.isEmpty())
+  }
+
   close(): void {
     this.#acceptor.close()
     this.#tls.close()
