@@ -1,6 +1,6 @@
 // Does the console show a broker with 2,000 topics in a real browser, keep the text of clients as text, and leave the broker undisturbed?
 //
-//   npm run verify -- console [--images] [--only PART,…]     needs Chromium: apt-get install chromium
+//   npm run verify -- console [--images] [--only PART,…]     needs apt-get install chromium libreoffice-calc-nogui
 //
 // `--images` also writes the screenshots in docs/images/.
 import { once } from 'node:events'

@@ -1,4 +1,5 @@
 // Checks the views of records on three secured nodes: search, tail, transactions, the JSON tree, produce, replay, export and ACLs.
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { batchOf, produceBatch, produceRecords } from '../../../src/client/records.ts'
@@ -11,6 +12,7 @@ import { endTransaction, initProducer, write } from '../../../test/kit/transacti
 import { ROOT } from '../lib/verify.ts'
 import type { Page } from './browser.ts'
 import { isUntouched, type Secured } from './secured.ts'
+import { checkInSpreadsheet } from './spreadsheet.ts'
 import { MARKUP } from './world.ts'
 
 const FORMULA = '=HYPERLINK("http://example.invalid","x")\r\n=1+1;=2+2'
@@ -66,7 +68,8 @@ async function producerAt(node: Client, order: number) {
   }
 }
 
-async function checkReading({ logIn, check, cluster }: Secured): Promise<void> {
+async function checkReading(secured: Secured): Promise<void> {
+  const { logIn, check, cluster } = secured
   const { page, show } = await logIn('admin')
   await show('topic?name=orders&from=oldest', '6 messages')
   const marks = await page.locator('.messages mark').allTextContents()
@@ -92,6 +95,7 @@ async function checkReading({ logIn, check, cluster }: Secured): Promise<void> {
   const csv = await download(page, 'CSV')
   const quoted = `"'=HYPERLINK(""http://example.invalid"",""x"")\r\n'=1+1;'=2+2"`
   check(csv.startsWith('\ufefftopic,') && csv.includes(`${quoted},${quoted}`), 'formulas in the CSV file stay text')
+  await checkInSpreadsheet(csv, secured)
   const [line] = (await download(page, 'JSON lines')).split('\n')
   check(JSON.parse(line!).value === FORMULA, 'JSON lines are exact')
 
