@@ -74,15 +74,21 @@ export const records: Part = {
       end: () => [first!, ...sessions].map(({ client }) => client.close()),
     }
   },
-  reasonOf(theirs: Outline, ours: Outline) {
+  reasonOf(theirs: Outline, ours: Outline): string | null {
     // Kafka knows the unacquired rest of a batch, and finds an offset that is named twice only when it applies it.
     const offsets = [...theirs.request.acknowledged.matchAll(/(\d+)[-:]/g)].map(([, offset]) => Number(offset))
     const refusedAlike = JSON.stringify(theirs).replaceAll(
       `Code":${ErrorCode.InvalidRecordState}`,
       `Code":${ErrorCode.InvalidRequest}`,
     )
-    if (refusedAlike === JSON.stringify(ours) && (offsets.length > 2 || offsets[1]! > theirs.end))
-      return 'both refuse an offset that was never acquired or is named twice: Kafka with INVALID_RECORD_STATE, millrace with INVALID_REQUEST'
+    if (refusedAlike !== JSON.stringify(theirs) && (offsets.length > 2 || offsets[1]! > theirs.end)) {
+      const reason =
+        'both refuse an offset that was never acquired or is named twice: Kafka with INVALID_RECORD_STATE, millrace with INVALID_REQUEST'
+      if (refusedAlike === JSON.stringify(ours)) return reason
+      // The records of the same fetch may differ too, and then need a reason of their own.
+      const other = records.reasonOf!(JSON.parse(refusedAlike), ours)
+      if (other !== null) return `${reason}; and ${other}`
+    }
     const [theirErrors, ourErrors] = [theirs, ours].map(
       ({ results }) => `${results.map((each: Outline) => each.errorCode)}`,
     )
