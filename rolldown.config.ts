@@ -19,6 +19,7 @@ const PROGRAMS = [
   'raft/snapshot-thread-driver',
   'shard/background-thread',
   'console/console-worker',
+  'registry/registry-worker',
   'testing/node-worker',
 ]
 /** What programs load when they need it, from dist/esm/ if it is no program. */
@@ -28,6 +29,7 @@ const LOADED_APART = [
   'cli/offline/dump',
   'cli/offline/rescuing',
   'native/load',
+  'registry/record-codecs',
   'broker/threads/shard-thread',
 ]
 
@@ -127,7 +129,7 @@ const required = defineConfig({
 const PAGE = 'src/console/page'
 const PAGE_FILES = {
   'index.html': ['index.html'],
-  'console.css': ['console.css', 'plot.css', 'records/records.css'],
+  'console.css': ['console.css', 'plot.css', 'records/records.css', 'schemas/schemas.css'],
   'icon.svg': ['icon.svg'],
 }
 const page = defineConfig({

@@ -1,6 +1,6 @@
 // Batches that are rejected because of some of their records, and the errors of those records (KIP-467).
 //
-// The two codes below replace Kafka's between shards, and never reach the wire. The connection's shard still holds the
+// The codes below replace Kafka's between shards, and never reach the wire. The connection's shard still holds the
 // records when it gets one, so it can find the invalid ones for the response.
 import { decompressedBatch } from '../compression/record-batches.ts'
 import type { TopicSettings } from '../config/topic-configs.ts'
@@ -20,18 +20,29 @@ import { RecordCursor } from '../wire/record-cursor.ts'
 export const RECORDS_WITHOUT_KEY = -100
 /** INVALID_TIMESTAMP: a timestamp is outside the allowed range. */
 export const RECORDS_WITH_INVALID_TIMESTAMP = -101
+/** INVALID_RECORD: the topic has schema validation, which the batch fails, or which this broker cannot do. */
+export const RECORDS_WITH_UNKNOWN_SCHEMA = -102
+export const NO_SCHEMA_REGISTRY = -103
+
+const MESSAGES: Readonly<Record<number, string>> = {
+  [RECORDS_WITHOUT_KEY]: 'The topic is compacted, and records of the batch have no key.',
+  [RECORDS_WITH_INVALID_TIMESTAMP]: 'The batch has records with an invalid timestamp.',
+  [RECORDS_WITH_UNKNOWN_SCHEMA]:
+    "The topic validates schemas, and a record has no schema id that is registered under the topic's subject.",
+  [NO_SCHEMA_REGISTRY]: 'The topic validates schemas, and its leader has no millrace.schema.registry.listener.',
+}
 
 /** The limit on decompressing a batch to find its invalid records, which blocks the shard. */
 const DECOMPRESSED_BYTES_MAX = 1 << 20
 
 export function isRecordError(error: number): boolean {
-  return error === RECORDS_WITHOUT_KEY || error === RECORDS_WITH_INVALID_TIMESTAMP
+  return error <= RECORDS_WITHOUT_KEY && error >= NO_SCHEMA_REGISTRY
 }
 
 /** Maps an internal code to the one that the client gets. */
 export function errorOnWire(error: number): number {
-  if (error === RECORDS_WITHOUT_KEY) return ErrorCode.InvalidRecord
-  return error === RECORDS_WITH_INVALID_TIMESTAMP ? ErrorCode.InvalidTimestamp : error
+  if (!isRecordError(error)) return error
+  return error === RECORDS_WITH_INVALID_TIMESTAMP ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord
 }
 
 /** The location of a batch. */
@@ -57,9 +68,8 @@ export function addRecordErrors(
   countMax: number,
 ): void {
   const isKeyless = error === RECORDS_WITHOUT_KEY
-  response.errorMessage = isKeyless
-    ? 'The topic is compacted, and records of the batch have no key.'
-    : 'The batch has records with an invalid timestamp.'
+  response.errorMessage = MESSAGES[error]!
+  if (!isKeyless && error !== RECORDS_WITH_INVALID_TIMESTAMP) return
   const plain = decompressed(batch)
   if (plain === null) return
   const { bytes, view, at, end } = plain

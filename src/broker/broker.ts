@@ -2,7 +2,7 @@
 //
 // Thread: control.
 // Start:    log directories, metadata log, registration, shards (all recover, then all write a checkpoint, then all open their
-//           journals), listeners, unfencing.
+//           journals), listeners, unfencing, schema registry.
 // Shutdown: leadership moves to other brokers, listeners, shards (appends in flight become durable), metadata log.
 import { segmentFilesWithin } from '../config/limits.ts'
 import { brokerListeners, type Settings } from '../config/settings.ts'
@@ -40,6 +40,7 @@ import { DataDirectories, type DataDirectory } from './directories/data-director
 import { Strays } from './directories/strays.ts'
 import type { newTopics } from './given-topics.ts'
 import { openMetricsPort } from './http/metrics-port.ts'
+import { RegistryThread } from './http/registry-thread.ts'
 import { ClusterMembership } from './lifecycle/cluster-membership.ts'
 import { LoneMembership } from './lifecycle/lone-membership.ts'
 import type { Membership } from './lifecycle/membership.ts'
@@ -139,6 +140,7 @@ class LocalBroker implements EngineBroker {
   #strays: Strays | null = null
   #warnOfStored: (() => void) | null = null
   #http: HttpPort | null = null
+  #registry: RegistryThread | null = null
   #failure: Error | null = null
   readonly #hold = new ProcessHold()
   readonly failed: Promise<Error>
@@ -224,6 +226,10 @@ class LocalBroker implements EngineBroker {
     return this.#http?.port ?? null
   }
 
+  get schemaRegistryUrl(): string | null {
+    return this.#registry?.url ?? null
+  }
+
   counters(): CounterSnapshot[] {
     return this.#counters.map((counters) => counters.snapshot())
   }
@@ -233,6 +239,11 @@ class LocalBroker implements EngineBroker {
   async start(): Promise<void> {
     this.#hold.take()
     this.#shards.load()
+    if (this.#settings['millrace.schema.registry.listener'] !== null) {
+      if (this.#engine !== null)
+        throw new Error('millrace.schema.registry.listener needs a broker: the engine has no listeners')
+      this.#registry = new RegistryThread(this.#security)
+    }
     const directories = await this.#openDirectories()
     const run = new BrokerRun(this.#env, this.#settings, directories, this.#log)
     this.#run = run
@@ -257,6 +268,7 @@ class LocalBroker implements EngineBroker {
       directories,
       requests: this.#controlRequests(plane, directories),
       security: this.#security,
+      areRegistered: (subject, ids) => this.#registry!.areRegistered(subject, ids),
       runEpoch,
       recoveryPoints,
       lossMs: run.lossMs,
@@ -268,6 +280,7 @@ class LocalBroker implements EngineBroker {
     plane.forgetDeletions()
     if (this.#engine === null) await this.#listeners.open(this.#shards.all[0]!)
     await this.#unlessFailed(this.#membership.serve())
+    await this.#registry?.open(this.listeners, plane.image)
     this.#http = await this.#openHttp(plane, directories)
     this.#env.disk.isPatient = true
     this.#shards.balance((shard) => this.#listeners.directTo(shard))
@@ -313,6 +326,7 @@ class LocalBroker implements EngineBroker {
     // Clients are served until other brokers have taken over the leaderships.
     await Promise.race([this.#membership.leave(), this.failed])
     this.#stopServing()
+    await this.#registry?.close()
     let closed: readonly ClosedLogs[]
     try {
       closed = await this.#shards.close()
@@ -335,6 +349,7 @@ class LocalBroker implements EngineBroker {
 
   async #abandon(): Promise<void> {
     this.#stopServing()
+    await this.#registry?.close()
     await this.#shards.terminate()
     await this.#plane?.halt()
     await this.#controllers?.close()
@@ -476,7 +491,7 @@ class LocalBroker implements EngineBroker {
       plane,
       shards: this.#shards.all,
       shared: this.shared,
-      served: listeners.length === 0 ? null : { listeners, counters: this.shared.counters },
+      served: listeners.length === 0 ? null : { listeners, registry: this.#registry, counters: this.shared.counters },
       counters: this.#counters,
       listenerNames: this.#listenerNames,
       directories,

@@ -71,6 +71,8 @@ class ControllerNode implements RunningNode {
     return this.#listeners?.bound ?? []
   }
 
+  readonly schemaRegistryUrl = null
+
   get httpPort(): number | null {
     return this.#http?.port ?? null
   }

@@ -31,6 +31,8 @@ export interface BrokerOptions {
    * time. The default is 0 in memory, and one less than the number of cores on disk.
    */
   readonly shards?: number
+  /** Serves a schema registry on a free port: see `schemaRegistryUrl`. */
+  readonly schemaRegistry?: boolean
   /** Settings by Kafka's names, as in server.properties. `millrace.log.level` is `error` if not set. */
   readonly settings?: GivenSettings
   /** These topics exist when `start` resolves. One that is in `log.dirs` already stays as it is. */
@@ -42,6 +44,7 @@ const OPTIONS: Record<keyof BrokerOptions, readonly OptionKind[] | null> = {
   host: ['string'],
   memory: ['boolean'],
   shards: ['number', 'string'],
+  schemaRegistry: ['boolean'],
   settings: ['object'],
   topics: null,
 }
@@ -62,6 +65,8 @@ export class Broker {
   readonly port: number
   /** The bootstrap server for clients: `host:port`. */
   readonly bootstrap: string
+  /** The URL of the schema registry, or null if there is none. */
+  readonly schemaRegistryUrl: string | null
   /** Resolves with the fatal error that ended the broker; clients are no longer served then. It stays pending after `close`. */
   readonly failed: Promise<Error>
   readonly #running: RunningNode
@@ -75,6 +80,7 @@ export class Broker {
     this.#removeDirectory = removeDirectory
     this.port = listener!.port
     this.bootstrap = formatAddress(listener!)
+    this.schemaRegistryUrl = running.schemaRegistryUrl
     this.failed = running.failed
     running.failed.then(() => {
       this.#hasFailed = true
@@ -127,13 +133,14 @@ export class Broker {
 
 /** The caller's settings come last, so that they win. */
 function overrides(
-  { host = '127.0.0.1', port = 0, settings = {} }: BrokerOptions,
+  { host = '127.0.0.1', port = 0, schemaRegistry, settings = {} }: BrokerOptions,
   directory: ScratchDirectory | null,
   shards: number | undefined,
 ): string[] {
   const all = {
     listeners: `PLAINTEXT://${formatAddress({ host, port })}`,
     'millrace.log.level': 'error',
+    ...(schemaRegistry && { 'millrace.schema.registry.listener': formatAddress({ host, port: 0 }) }),
     ...(shards && { 'millrace.shards': shards }),
     ...(directory !== null && memorySettings(directory.path, settings)),
     ...settings,

@@ -1,5 +1,5 @@
-// The partition counts, replication factors and configs of the internal topics `__consumer_offsets`, `__transaction_state` and
-// `__share_group_state`. Pure.
+// The partition counts, replication factors and configs of the internal topics `__consumer_offsets`, `__transaction_state`,
+// `__share_group_state` and `_schemas`. Pure.
 import type { InternalTopic, InternalTopics } from '../api/define-api.ts'
 import type { ReplicaCount } from '../config/resolve.ts'
 import type { Settings } from '../config/settings.ts'
@@ -64,6 +64,25 @@ function shareStateTopic(settings: Settings, replicasOf: ReplicasOf): InternalTo
       { name: 'min.insync.replicas', value: `${replicasOf('share.coordinator.state.topic.min.isr')}` },
       { name: 'retention.ms', value: '-1' },
       { name: 'retention.bytes', value: '-1' },
+      ...millraceConfigs(settings),
+    ],
+  }
+}
+
+/** It has as many replicas as `__consumer_offsets`, up to three. A lost record would let an id be given twice. */
+export function schemasTopic(settings: Settings, brokerCount: number): InternalTopic {
+  const replicationFactor = Math.min(
+    3,
+    internalTopics(settings, () => brokerCount).get(OFFSETS_TOPIC)!.replicationFactor,
+  )
+  return {
+    partitionCount: 1,
+    replicationFactor,
+    configs: [
+      { name: 'cleanup.policy', value: 'compact' },
+      { name: 'compression.type', value: 'producer' },
+      { name: 'min.insync.replicas', value: replicationFactor < 3 ? '1' : '2' },
+      { name: 'unclean.leader.election.enable', value: 'false' },
       ...millraceConfigs(settings),
     ],
   }

@@ -7,6 +7,8 @@ export interface RunningNode {
   readonly listeners: readonly BoundListener[]
   /** The port of /metrics and /healthz, or null if there is none. */
   readonly httpPort: number | null
+  /** The URL of the schema registry, or null if there is none. */
+  readonly schemaRegistryUrl: string | null
   /** Resolves with the error that ended the node. It stays pending after `shutDown`. */
   readonly failed: Promise<Error>
   /** The counters of each thread: the shards in order, then the control thread. */

@@ -15,6 +15,7 @@ import { addPerfCommands } from './perf/commands.ts'
 import { addProfileCommands } from './profile/commands.ts'
 import { addConsumeCommand } from './records/consume.ts'
 import { addProduceCommand } from './records/produce.ts'
+import { addSchemaCommands } from './schema/commands.ts'
 import { addAclCommands } from './security/acl.ts'
 import { addQuotaCommands } from './security/quota.ts'
 import { addTlsCommands } from './security/tls.ts'
@@ -35,6 +36,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addApplyCommand(command, terminal)
   addGroupCommands(command, terminal)
   addTransactionCommands(command, terminal)
+  addSchemaCommands(command, terminal)
   addAclCommands(command, terminal)
   addUserCommands(command, terminal)
   addQuotaCommands(command, terminal)

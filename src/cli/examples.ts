@@ -139,6 +139,15 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'cluster remove': ['millrace cluster remove 3'],
   'cluster rescue': ['millrace cluster rescue server.properties'],
   'cluster moves': ['millrace cluster moves', 'millrace cluster moves --wait'],
+  schema: ['millrace schema list', 'millrace schema register orders-value order.avsc'],
+  'schema list': ['millrace schema list', 'millrace schema list orders-value --deleted'],
+  'schema get': ['millrace schema get orders-value:1', 'millrace schema get --id 1'],
+  'schema register': [
+    'millrace schema register orders-value order.avsc',
+    'millrace schema register sales-value sale.proto --reference money.proto=money',
+  ],
+  'schema check': ['millrace schema check orders-value order.avsc'],
+  'schema delete': ['millrace schema delete orders-value:1', 'millrace schema delete orders-value --permanent'],
   feature: ['millrace feature list', 'millrace feature set eligible.leader.replicas.version=1'],
   'feature list': ['millrace feature list', 'millrace feature list --json'],
   'feature set': [

@@ -59,15 +59,18 @@ export function runRemote(
   return reportingErrors(terminal, async () => {
     const client = await connectToFirst(bootstrap, timeoutMs)
     try {
-      const result = dryRun ? asDryRun(await action(client)) : await action(client)
-      const out = json ? JSON.stringify(result.json, null, 2) : result.text
-      if (out !== '') terminal.writeOut(out)
-      for (const line of result.errors ?? []) terminal.writeError(`millrace: ${line}`)
-      if (result.errors?.length) terminal.setExitCode(1)
+      printResult(dryRun ? asDryRun(await action(client)) : await action(client), json, terminal)
     } finally {
       client.close()
     }
   })
+}
+
+export function printResult(result: Result, asJson: boolean, terminal: Terminal): void {
+  const out = asJson ? JSON.stringify(result.json, null, 2) : result.text
+  if (out !== '') terminal.writeOut(out)
+  for (const line of result.errors ?? []) terminal.writeError(`millrace: ${line}`)
+  if (result.errors?.length) terminal.setExitCode(1)
 }
 
 /** Reports error responses, connection failures and invalid input as a line on stderr. Any other error is a bug, and is rethrown. */

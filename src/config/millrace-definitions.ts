@@ -1,6 +1,7 @@
 // Defines millrace's own settings, which begin with `millrace.`. Those of security are in security/definitions.ts.
 //
 // Pure data.
+import { COMPATIBILITY_LEVELS } from '../model/compatibility.ts'
 import type { KeyFacts } from './values.ts'
 
 export const MILLRACE_DEFINITIONS = {
@@ -124,6 +125,18 @@ export const MILLRACE_DEFINITIONS = {
     default: null,
     documentation:
       'Bearer token for the console, 16 or more printable characters. Needed for all changes, and for reading when the listener is not on loopback or is behind a proxy.',
+  },
+  'millrace.schema.registry.listener': {
+    type: 'STRING',
+    default: null,
+    documentation: 'The address of the schema registry, as `host:port`. If not set, the broker has none.',
+  },
+  'millrace.schema.registry.compatibility': {
+    type: 'STRING',
+    default: 'BACKWARD',
+    values: COMPATIBILITY_LEVELS,
+    documentation:
+      'The compatibility level of subjects, unless one is set through the registry. Give every broker the same.',
   },
   'millrace.first.request.timeout.ms': {
     type: 'INT',

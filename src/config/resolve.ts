@@ -32,6 +32,7 @@ export interface Resolved {
   readonly 'millrace.shards': number
   readonly 'millrace.journal.bytes.max': number
   readonly 'millrace.http.listener': Pick<Endpoint, 'host' | 'port'> | null
+  readonly 'millrace.schema.registry.listener': Pick<Endpoint, 'host' | 'port'> | null
   readonly 'millrace.http.token': string | null
   readonly 'max.connections.per.ip.overrides': readonly { readonly host: string; readonly count: number }[]
 }
@@ -75,7 +76,8 @@ export function resolveSettings(
     'millrace.journal.bytes': journalBytes,
     'millrace.journal.bytes.max': resolveJournalBytesMax(values, journalBytes, report),
     ...fitToMachine(values, journalBytes, machine, report),
-    'millrace.http.listener': resolveHttp(values, report),
+    'millrace.http.listener': resolveHttp('millrace.http.listener', values, report),
+    'millrace.schema.registry.listener': resolveHttp('millrace.schema.registry.listener', values, report),
     'millrace.http.token': resolveToken('millrace.http.token', values, report),
     'millrace.http.metrics.token': resolveToken('millrace.http.metrics.token', values, report),
     // Kafka trims the key too, and both must compute the same HMACs.
@@ -134,8 +136,11 @@ function resolveSelector(values: Values, report: Report): string | null {
   return null
 }
 
-function resolveHttp(values: Values, report: Report): Resolved['millrace.http.listener'] {
-  const key = 'millrace.http.listener'
+function resolveHttp(
+  key: 'millrace.http.listener' | 'millrace.schema.registry.listener',
+  values: Values,
+  report: Report,
+): Resolved['millrace.http.listener'] {
   const text = values[key]
   if (text === null || text === '') return null
   const endpoint = parseEndpoint(`HTTP://${text}`)

@@ -35,6 +35,8 @@ const VALUE_BYTES_MAX = 32_767
 const LONG_MAX = '9223372036854775807'
 /** The number is limited because the committed offsets of each group are fetched. */
 const HOLD_GROUPS_MAX = 16
+const RECORD_PARTS = ['key', 'value'] as const
+const TOPIC_NAME_STRATEGY = 'io.confluent.kafka.serializers.subject.TopicNameStrategy'
 const minutes = 60_000
 const hours = 3_600_000
 
@@ -87,6 +89,20 @@ const definitions: readonly TopicConfig[] = [
     between(-131072, 22),
     'compression.zstd.level',
   )('The zstd level when the broker itself compresses.'),
+  ...RECORD_PARTS.flatMap((part) => [
+    define(
+      `confluent.${part}.schema.validation`,
+      'BOOLEAN',
+      'false',
+      null,
+    )(`Whether each ${part} must be null, or have a schema id of the subject TOPIC-${part}.`),
+    define(
+      `confluent.${part}.subject.name.strategy`,
+      'STRING',
+      TOPIC_NAME_STRATEGY,
+      oneOf(TOPIC_NAME_STRATEGY),
+    )('How schema validation finds the subject. No other strategy is supported.'),
+  ]),
   define(
     'delete.retention.ms',
     'LONG',
@@ -424,6 +440,8 @@ export interface TopicSettings {
   readonly retentionBytes: number
   readonly retentionHold: HoldLimits & { readonly groups: readonly string[] }
   readonly retentionMs: number
+  /** The parts of a record that need a registered schema id, or null if none does. */
+  readonly schemaParts: readonly (typeof RECORD_PARTS)[number][] | null
   readonly segmentBytes: number
   readonly segmentIndexBytes: number
   readonly segmentJitterMs: number
@@ -441,6 +459,7 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
   const policies = listOf(text('cleanup.policy'))
   const compact = policies.includes('compact')
   const compressionType = text('compression.type')
+  const schemaParts = RECORD_PARTS.filter((part) => text(`confluent.${part}.schema.validation`) === 'true')
   const hasLevel = topicConfigs.has(`compression.${compressionType}.level`)
   return {
     // Compaction needs a key in every record, so a compacted topic is always validated in full.
@@ -468,6 +487,7 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
       ms: number('millrace.retention.hold.ms'),
     },
     retentionMs: limit('retention.ms'),
+    schemaParts: schemaParts.length === 0 ? null : schemaParts,
     segmentBytes: number('segment.bytes'),
     segmentIndexBytes: number('segment.index.bytes'),
     segmentJitterMs: number('segment.jitter.ms'),

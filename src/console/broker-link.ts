@@ -8,12 +8,15 @@ import { Cluster } from '../client/admin/cluster.ts'
 import { Connections, VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import type { Client } from '../client/client.ts'
 import type { Address } from '../client/connection.ts'
+import type { RegistryLink } from './registry-link.ts'
 
 export const CLIENT = { clientId: 'millrace-console', timeoutMs: 10_000 }
 
 export interface Link {
   readonly client: Client
   readonly cluster: Cluster
+  /** Only a view has it, on a node with a schema registry. */
+  readonly registry?: RegistryLink | undefined
 }
 
 export class BrokerLink {

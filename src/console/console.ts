@@ -11,14 +11,16 @@ import type { ConsoleApi, ConsoleStart } from '../broker/http/console-thread.ts'
 import { LoginError } from '../client/login.ts'
 import { bearerOf, hasToken } from '../observe/bearer.ts'
 import type { ConsoleRequest, ConsoleResponse } from '../observe/http.ts'
+import { isForeign, isForHost, isProxied } from '../observe/http-guard.ts'
+import type { RegistryApi } from '../registry/contract.ts'
 import { CHANGES } from './changes.ts'
 import { ENDPOINTS } from './endpoints.ts'
-import { isForeign, isForHost, isProxied } from './guard.ts'
 import { errorResponse, json, responseOf, responseToError, responseToLines } from './http-responses.ts'
 import { loadOf } from './load.ts'
-import { logIn, methodsOf } from './login.ts'
+import { authorizationOf, logIn, methodsOf } from './login.ts'
 import { pageFile } from './page-files.ts'
 import { BadRequest, Body, Query } from './query.ts'
+import { RegistryLink } from './registry-link.ts'
 import type { Access, LoggedIn, LoginMethods } from './responses.ts'
 import { type Session, Sessions } from './sessions.ts'
 import { type Workspace, Workspaces } from './workspaces.ts'
@@ -39,10 +41,12 @@ export class ConsolePages implements ConsoleApi {
   readonly #node: ConsoleNode
   readonly #sessions: Sessions
   readonly #workspaces = new Workspaces()
+  readonly #askRegistry: RegistryApi['get']
   #routes: ConsoleRoutes
   #loginsInFlight = 0
 
-  constructor({ node, routes }: ConsoleStart) {
+  constructor({ node, routes }: ConsoleStart, askRegistry: RegistryApi['get']) {
+    this.#askRegistry = askRegistry
     this.#node = node
     this.#routes = routes
     this.#sessions = new Sessions(node.sessions)
@@ -115,15 +119,19 @@ export class ConsolePages implements ConsoleApi {
   }
 
   async #show(name: string, query: Query, { session, mayChange }: Caller): Promise<ConsoleResponse> {
-    const { nodeId, token } = this.#node
+    const { nodeId, token, hasRegistry } = this.#node
     if (name === 'access') {
-      return json(200, { nodeId, hasToken: token !== null, mayChange, user: session?.user ?? null } satisfies Access)
+      const access = { nodeId, hasToken: token !== null, mayChange, user: session?.user ?? null }
+      return json(200, { ...access, ...(hasRegistry && { hasRegistry }) } satisfies Access)
     }
     if (name === 'load' && session === null) return json(200, loadOf(this.#node))
     const endpoint = Object.hasOwn(ENDPOINTS, name) ? ENDPOINTS[name] : undefined
     if (endpoint === undefined) return errorResponse(404, 'there is no such endpoint')
+    const registry = hasRegistry
+      ? new RegistryLink(this.#askRegistry, session && authorizationOf(session.credentials))
+      : undefined
     return this.#as(session, async (workspace) =>
-      json(200, await endpoint(await workspace.link.view(), query, workspace, this.#node)),
+      json(200, await endpoint({ ...(await workspace.link.view()), registry }, query, workspace, this.#node)),
     )
   }
 

@@ -12,6 +12,7 @@ import type { Query } from './query.ts'
 import { exportOf, messageOf } from './records/chosen.ts'
 import { messagesOf, tailOf } from './records/messages.ts'
 import type { HotSpots, Load, Status } from './responses.ts'
+import { subjectOf, subjectsOf } from './schemas.ts'
 import { aclPage, quotaPage, userPage } from './security.ts'
 import { partitionsOf, topicConfigsOf, topicOf } from './topics.ts'
 import type { Workspace } from './workspaces.ts'
@@ -48,6 +49,8 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   message: messageOf,
   tail: tailOf,
   export: exportOf,
+  subjects: subjectsOf,
+  subject: subjectOf,
   groups: groupsOf,
   group: groupOf,
 }

@@ -3,7 +3,7 @@ import { isDenial } from '../client/admin/health/rights.ts'
 import { RefusedError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
 import type { ConsoleResponse } from '../observe/http.ts'
-import { SAFE_HEADERS } from './guard.ts'
+import { SAFE_HEADERS } from '../observe/http-guard.ts'
 import { BadRequest } from './query.ts'
 import type { ErrorResponse } from './responses.ts'
 

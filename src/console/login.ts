@@ -35,6 +35,12 @@ export async function logIn(route: LoginRoute, body: Body): Promise<{ user: stri
   return null
 }
 
+/** Returns the credentials as an Authorization header. */
+export function authorizationOf(credentials: Credentials): string {
+  if ('token' in credentials) return `Bearer ${credentials.token}`
+  return `Basic ${Buffer.from(`${credentials.username}:${credentials.password}`).toString('base64')}`
+}
+
 function candidatesOf({ mechanisms, plainUsers }: LoginRoute, body: Body): Credentials[] {
   const token = body.textOrNull('jwt')
   // Each failed attempt is a warning in the audit log, so the likely mechanism comes first. A wrong password tries all, and so tells no names.

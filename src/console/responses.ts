@@ -29,6 +29,8 @@ export interface LoggedIn {
 /** The permissions of the page's user. */
 export interface Access {
   readonly nodeId: number
+  /** It is absent on a node without a schema registry. */
+  readonly hasRegistry?: true
   /** millrace.http.token is set. */
   readonly hasToken: boolean
   /** The request carried the token or a session. The ACLs may still deny a change. */
@@ -213,4 +215,27 @@ export interface GroupResponse {
     readonly records?: Readonly<Record<'inFlight' | 'waiting' | 'redeliveries' | 'deadLetters', number | null>>
   }[]
   readonly offsetCount: number
+}
+
+export interface SubjectRow {
+  readonly subject: string
+  readonly version: number
+  readonly id: number
+  readonly schemaType: string
+}
+
+export interface SchemaLine {
+  readonly change: 'same' | 'added' | 'removed'
+  readonly text: string
+}
+
+export interface SubjectVersion extends SubjectRow {
+  readonly versions: readonly number[]
+  readonly compatibilityLevel: string
+  readonly references: readonly { readonly name: string; readonly subject: string; readonly version: number }[]
+  /** The lines are marked as changed since this version. */
+  readonly against: number
+  readonly lines: readonly SchemaLine[]
+  /** It exceeds the length of `lines` if those are truncated. */
+  readonly lineCount: number
 }

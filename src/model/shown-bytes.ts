@@ -8,4 +8,6 @@ export interface ShownBytes {
   readonly text?: string
   /** The first bytes, if they are not text. */
   readonly hex?: string
+  /** The schema that the bytes name. Without a problem, `text` and `bytes` are those of the decoded JSON. */
+  readonly schema?: { readonly id: number | string; readonly problem?: string }
 }

@@ -107,7 +107,10 @@ export class HttpPort {
   }
 }
 
-function serverOf({ tls, onRefused }: HttpOptions, onRequest: RequestListener): Server {
+export function serverOf(
+  { tls, onRefused }: Pick<HttpOptions, 'tls' | 'onRefused'>,
+  onRequest: RequestListener,
+): Server {
   const timeouts = { requestTimeout: REQUEST_TIMEOUT_MS }
   if (tls === null) return createServer(timeouts, onRequest)
   const https = process.getBuiltinModule('node:https')

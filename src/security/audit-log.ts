@@ -34,7 +34,7 @@ export class AuditLog {
   }
 }
 
-type Who = Pick<Caller, 'principal' | 'clientHost' | 'listenerName'> & Partial<Caller>
+export type Who = Pick<Caller, 'principal' | 'clientHost' | 'listenerName'> & Partial<Caller>
 
 function fieldsOf({ principal, clientHost, listenerName, clientId }: Who): Fields {
   const client = clientId === undefined ? {} : { clientId: shown(clientId) }

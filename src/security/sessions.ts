@@ -3,9 +3,10 @@ import type { ListenerSecurity } from '../config/security/security-settings.ts'
 import type { Clock, Random } from '../lib/env.ts'
 import type { SecurityImage } from '../metadata/security.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
-import type { Credentials, JwtVerdict } from '../sasl/server/exchange.ts'
+import { type Credentials, type Identity, type JwtVerdict, LoginError } from '../sasl/server/exchange.ts'
+import { httpLogin } from '../sasl/server/http-login.ts'
 import { Login, type LoginResult } from '../sasl/server/login.ts'
-import { type AuditLog, shown } from './audit-log.ts'
+import { type AuditLog, shown, type Who } from './audit-log.ts'
 import type { TokenSecrets } from './delegation-tokens.ts'
 import { Session } from './session.ts'
 
@@ -28,6 +29,8 @@ export interface SessionsOptions {
   readonly clock: Clock
   readonly random: Random
 }
+
+type Failure = Pick<LoginError, 'message' | 'user'>
 
 export class Sessions {
   readonly #options: SessionsOptions
@@ -60,17 +63,31 @@ export class Sessions {
       const { mechanism, isByToken } = result
       audit.allowed(session, { mechanism, isByToken }, `${shown(result.principal)} has logged in`)
     }
-    const onFailure = (mechanism: string | null, { message, user }: { message: string; user: string | null }) => {
-      counters.add(COUNTER.loginFailures, 1)
-      audit.denied(
-        session,
-        { mechanism, user: user === null ? null : shown(user) },
-        `authentication failed: ${message}`,
-      )
-    }
+    const onFailure = (mechanism: string | null, failure: Failure) => this.#onFailure(session, mechanism, failure)
     const credentials = this.#credentialsOf(listenerName)
     session.login = new Login({ settings, credentials, clock, random, onSuccess, onFailure }, known.login)
     return session
+  }
+
+  /** Resolves to null if the SASL listener would reject the credentials in this Authorization header. */
+  async authenticateHttp(listenerName: string, authorization: string, who: Who): Promise<Identity | null> {
+    const { listeners, counters, clock, random } = this.#options
+    const context = { credentials: this.#credentialsOf(listenerName), wallMs: clock.wallMs, randomBytes: random.bytes }
+    try {
+      const identity = await httpLogin(authorization, listeners[listenerName]!.sasl!.mechanisms, context)
+      counters.add(COUNTER.logins, 1)
+      return identity
+    } catch (error) {
+      if (!(error instanceof LoginError)) throw error
+      this.#onFailure(who, 'HTTP', error)
+      return null
+    }
+  }
+
+  #onFailure(who: Who, mechanism: string | null, { message, user }: Failure): void {
+    const { audit, counters } = this.#options
+    counters.add(COUNTER.loginFailures, 1)
+    audit.denied(who, { mechanism, user: user === null ? null : shown(user) }, `authentication failed: ${message}`)
   }
 
   #credentialsOf(listenerName: string): Credentials {

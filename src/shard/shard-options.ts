@@ -9,6 +9,7 @@ import type { ShardDirectories } from '../storage/disk/shard-directory.ts'
 import type { UpkeepSetup } from '../upkeep/upkeep.ts'
 import type { Background } from './background.ts'
 import type { BrokerLinks } from './inter-broker/broker-links.ts'
+import type { AreRegistered } from './produce/schema-validation.ts'
 import type { SharedMemory } from './shared-memory.ts'
 
 export interface ShardOptions extends UpkeepSetup {
@@ -64,6 +65,8 @@ export interface ShardOptions extends UpkeepSetup {
   createInternalTopic?: (name: string) => Promise<unknown>
   /** Creates a topic that takes dead letters, and resolves to the error. If omitted, none is created. */
   createDeadLetterTopic?: (name: string) => Promise<number>
+  /** Asks the node's schema registry. If omitted, topics with schema validation reject every batch. */
+  areRegistered?: AreRegistered
   /** Schedules a tick of a thread, which may be this one. */
   wake: (thread: number) => void
   /** Called when the broker cannot go on. */

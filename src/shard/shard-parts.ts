@@ -195,6 +195,7 @@ export abstract class ShardParts {
       directory,
       storage,
       settingsOf: (topic) => manager.configOf(topic),
+      areRegistered: options.areRegistered,
       verificationRequests: { addPartition: (request) => this.transactions.verificationRequests.addPartition(request) },
       relieve: () => this.relieveMemory(),
     })

@@ -41,6 +41,8 @@ export interface ClusterOptions {
   readonly topics?: readonly GivenTopic[]
   /** The settings of every node, by Kafka's names. `listeners` names the listeners for clients, each with port 0. */
   readonly settings?: GivenSettings
+  /** Every node serves a schema registry: see `schemaRegistryUrls`. */
+  readonly schemaRegistry?: boolean
   /** SCRAM credentials, as `millrace format --add-scram` takes them: `SCRAM-SHA-256=[name=alice,password=secret]`. */
   readonly scram?: readonly string[]
 }
@@ -53,7 +55,14 @@ export type Coordinated =
       readonly transactionalId: string
     }
 
-const OPTIONS: OptionKinds = { nodes: ['number'], memory: ['boolean'], topics: null, settings: ['object'], scram: null }
+const OPTIONS: OptionKinds = {
+  nodes: ['number'],
+  memory: ['boolean'],
+  topics: null,
+  settings: ['object'],
+  scram: null,
+  schemaRegistry: ['boolean'],
+}
 
 /**
  * A whole cluster in this process.
@@ -72,6 +81,8 @@ export class Cluster {
   readonly brokers: readonly string[]
   /** The same addresses, separated by commas. */
   readonly bootstrap: string
+  /** The URL of each node's schema registry, in the order of their ids. It is empty without `schemaRegistry`. */
+  readonly schemaRegistryUrls: readonly string[]
   /** Resolves with the first fatal error of a node. A kill is none. */
   readonly failed: Promise<Error>
   readonly #planned: readonly PlannedNode[]
@@ -95,6 +106,7 @@ export class Cluster {
     this.#leaders = new Leaders(() => planned.filter(({ id }) => this.#threads.get(id)?.isPaused === false), login)
     this.brokers = planned.map(({ port }) => `${HOST}:${port}`)
     this.bootstrap = this.brokers.join()
+    this.schemaRegistryUrls = planned.flatMap(({ registryUrl }) => registryUrl ?? [])
     this.failed = new Promise((resolve) => (this.#fail = resolve))
   }
 
@@ -121,12 +133,13 @@ export class Cluster {
     memory = false,
     settings = {},
     scram = [],
+    schemaRegistry = false,
   }: ClusterOptions & { nodes: number; topics: readonly GivenTopic[] }): Promise<Cluster> {
     const directory = await ScratchDirectory.make(memory)
     let cluster: Cluster | undefined
     try {
       const login = nodeLogin(settings)
-      const planned = await nodeSettings(nodes, directory.path, settings, login)
+      const planned = await nodeSettings(nodes, directory.path, settings, login, schemaRegistry)
       directory.requireRoom(loadSettings({ overrides: planned[0]!.overrides }).settings, nodes)
       const started = new Cluster(planned, directory, scram, login)
       cluster = started

@@ -33,6 +33,7 @@ export interface PlannedNode {
   /** The port of the test's first listener. */
   readonly port: number
   readonly nodesPort: number
+  readonly registryUrl: string | null
   readonly overrides: readonly string[]
 }
 
@@ -48,16 +49,18 @@ export async function nodeSettings(
   directory: string,
   given: GivenSettings,
   login: PasswordLogin | undefined,
+  hasRegistry: boolean,
 ): Promise<PlannedNode[]> {
   const own = OWN.find((name) => name in given)
   if (own !== undefined)
     throw new TypeError(`Cluster.start: settings cannot have ${own}, which the cluster sets for each node`)
   const names = [...listenerNames(`${given.listeners ?? `PLAINTEXT://${HOST}:0`}`), NODES_LISTENER, CONTROLLER]
-  const free = await freePorts(count * names.length)
+  const free = await freePorts(count * (names.length + Number(hasRegistry)))
   const ports = Array.from({ length: count }, () => free.splice(0, names.length))
   const replicas = Math.min(count, 3)
   const minInSync = count < 3 ? 1 : 2
   return ports.map((ofNode, i) => {
+    const registry = hasRegistry ? `${HOST}:${free[i]}` : null
     const all = {
       ...memorySettings(`${directory}/node-${i + 1}`, given),
       ...QUICK,
@@ -74,6 +77,7 @@ export async function nodeSettings(
       'share.coordinator.state.topic.min.isr': minInSync,
       ...given,
       ...securitySettings(given, login),
+      ...(registry && { 'millrace.schema.registry.listener': registry }),
       'node.id': i + 1,
       'process.roles': 'broker,controller',
       listeners: names.map((name, j) => `${name}://${HOST}:${ofNode[j]}`).join(),
@@ -82,7 +86,14 @@ export async function nodeSettings(
       'controller.quorum.voters': ports.map((each, j) => `${j + 1}@${HOST}:${each.at(-1)}`).join(),
     }
     const overrides = Object.entries(all).map(([name, value]) => `${name}=${value}`)
-    return { id: i + 1, port: ofNode[0]!, nodesPort: ofNode.at(-2)!, overrides }
+    const scheme = `${given['millrace.http.ssl']}`.toLowerCase() === 'true' ? 'https' : 'http'
+    return {
+      id: i + 1,
+      registryUrl: registry && `${scheme}://${registry}`,
+      port: ofNode[0]!,
+      nodesPort: ofNode.at(-2)!,
+      overrides,
+    }
   })
 }
 

@@ -131,7 +131,7 @@ function pidOfNode(node: number): number {
   return Number(/their pids: ([ \d]+)/.exec(terminal.node.output)![1]!.split(' ')[node - 1])
 }
 
-test('the page has an example of every command', () => {
-  const lines = parseBlocks('docs/command.md').flatMap((block) => block.lines)
+test('the page, or that of a feature, has an example of every command', () => {
+  const lines = ['command', 'schemas'].flatMap((page) => parseBlocks(`docs/${page}.md`)).flatMap((block) => block.lines)
   expect([...leafCommands().keys()].filter((name) => !lines.some((line) => line.includes(name)))).toEqual([])
 })

@@ -6,7 +6,7 @@ import { freePort } from '../kit/ports.ts'
 import { Terminal } from './terminal.ts'
 
 /** Each port of the manual becomes the free port at this distance from the first. */
-const DISTANCES: Readonly<Record<string, number>> = { 9092: 0, 9644: 10, 19092: 20 }
+const DISTANCES: Readonly<Record<string, number>> = { 9092: 0, 9644: 10, 8081: 11, 19092: 20 }
 
 /** These parts of an output differ from run to run, and are compared by their placeholders. */
 const VOLATILE: readonly (readonly [pattern: RegExp, placeholder: string])[] = [
@@ -50,7 +50,7 @@ export class LocalTerminal extends Terminal {
 
   localize(text: string): string {
     return text
-      .replace(/(?<=127\.0\.0\.1:)(?:9092|9644|19092)\b/g, (port) => `${this.port + DISTANCES[port]!}`)
+      .replace(/(?<=127\.0\.0\.1:)(?:9092|9644|8081|19092)\b/g, (port) => `${this.port + DISTANCES[port]!}`)
       .replaceAll('/var/lib', this.directory)
       .replace(/millrace cluster try/, `$& --port ${this.port}`)
   }

@@ -91,6 +91,12 @@ test.concurrent('the kafkajs programs produce, consume and commit', async () => 
   await play()
 })
 
+test.concurrent('a schema is registered, used by a Node program and the command, and evolved', async () => {
+  const { terminal, play } = await session('docs/schemas.md')
+  symlinkSync(join(ROOT, 'node_modules'), join(terminal.directory, 'node_modules'))
+  await play()
+})
+
 test.concurrent('a restore brings back records, configs and committed offsets as they were at the backup', async () => {
   const { type, play } = await session('docs/backup.md')
   const records = (topic: string) =>

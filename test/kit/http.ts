@@ -8,9 +8,13 @@ export interface HttpResponse {
   readonly text: string
 }
 
-export interface RequestOptions extends Pick<NodeOptions, 'host' | 'servername' | 'rejectUnauthorized' | 'signal'> {
+export interface RequestOptions
+  extends Pick<
+    NodeOptions,
+    'host' | 'servername' | 'rejectUnauthorized' | 'signal' | 'method' | 'agent' | 'localAddress'
+  > {
   readonly headers?: Readonly<Record<string, string>>
-  /** With a body the request is a POST. */
+  /** With a body the request is a POST by default. */
   readonly body?: string
   /** With an authority the request is HTTPS. */
   readonly ca?: string

@@ -88,6 +88,7 @@ export class TwoShards {
             createTopics: unused,
             takeProducerId: unused,
             createDeadLetterTopic: unused,
+            areRegistered: unused,
             cleanLog: unused,
           },
           ...{ onApplied: ignore, onTimeTrusted: ignore, onDisk: ignore, onDirectoryLost: ignore },

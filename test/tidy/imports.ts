@@ -9,7 +9,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
   ['metadata', 'raft', 'controller', 'coordinator', 'share', 'security', 'quota', 'telemetry'],
-  ['storage'],
+  ['storage', 'registry'],
   ['api'],
   ['upkeep'],
   ['shard'],
@@ -25,6 +25,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   log: ['producers', 'segment', 'read'],
   raft: ['machine', 'messages', 'store'],
   coordinator: ['groups', 'transactions', 'share'],
+  registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],
   storage: ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
   shard: [
     'cross-shard',

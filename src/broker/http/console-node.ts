@@ -6,6 +6,8 @@ import { isLoopback, isWildcard } from '../../config/listeners.ts'
 import type { SaslMechanism } from '../../config/security/security-settings.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { TlsOptions } from '../../native/tls-contract.ts'
+import { loopbackHosts } from '../../observe/http-guard.ts'
+import type { RegistryApi } from '../../registry/contract.ts'
 import { nodeTls } from '../../tls/node-tls.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
 import type { NodeTls } from '../security/certificates.ts'
@@ -15,6 +17,8 @@ const SESSIONS_MAX = 4096
 export interface Served {
   /** The broker's listeners. There is at least one. */
   readonly listeners: readonly BoundListener[]
+  /** It is null on a node without a schema registry. */
+  readonly registry: Pick<RegistryApi, 'get'> | null
   /** The counters of all threads. */
   readonly counters: SharedArrayBuffer
 }
@@ -28,6 +32,7 @@ export interface ConsoleNode {
   readonly hosts: readonly string[] | null
   /** The state of console/sessions.ts, which outlives the console's thread. */
   readonly sessions: { readonly key: Uint8Array; readonly slots: SharedArrayBuffer }
+  readonly hasRegistry: boolean
   readonly shards: number
   /** The shards' shared counters and histograms: see observe/. */
   readonly counters: SharedArrayBuffer
@@ -67,11 +72,12 @@ export function consoleNode(
     token: settings['millrace.http.token'],
     // Where clients must authenticate, HTTP must not offer a way around that.
     isOpen: isLocal && !isSecured(settings),
-    hosts: isLocal ? ['localhost', '127.0.0.1', '[::1]', host.toLowerCase()] : null,
+    hosts: isLocal ? loopbackHosts(host) : null,
     sessions: {
       key: new Uint8Array(randomBytes(32)),
       slots: new SharedArrayBuffer(SESSIONS_MAX * Float64Array.BYTES_PER_ELEMENT),
     },
+    hasRegistry: served.registry !== null,
     shards,
     counters: served.counters,
     histograms,
@@ -82,13 +88,17 @@ export function consoleRoutes(settings: Settings, listeners: readonly BoundListe
   if (!isSecured(settings))
     return { ofNode: { address: localAddress(listeners[0]!), tls: null, login: null }, ofUsers: null }
   const between = listeners.find(({ name }) => name === settings['inter.broker.listener.name']) ?? listeners[0]!
-  // The inter-broker listener is often hidden from users, and the console must not expose it.
-  const withSasl = listeners.filter(({ name }) => settings.security.listeners[name]!.sasl !== null)
-  const forUsers = withSasl.find((listener) => listener !== between) ?? withSasl[0]
+  const forUsers = usersListener(settings, listeners)
   return {
     ofNode: nodeRoute(settings, between, tls),
     ofUsers: forUsers === undefined ? null : loginRoute(settings, forUsers, tls),
   }
+}
+
+/** Returns the SASL listener whose users log in over HTTP. The inter-broker listener is often hidden from them, so it comes last. */
+export function usersListener(settings: Settings, listeners: readonly BoundListener[]): BoundListener | undefined {
+  const withSasl = listeners.filter(({ name }) => settings.security.listeners[name]!.sasl !== null)
+  return withSasl.find(({ name }) => name !== settings['inter.broker.listener.name']) ?? withSasl[0]
 }
 
 function isSecured({ listeners, security }: Settings): boolean {

@@ -9,7 +9,7 @@ import { threadFlags } from '../../lib/thread-flags.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import type { Console, ConsoleRequest, ConsoleResponse } from '../../observe/http.ts'
 import { consoleWorker } from '../thread-programs.ts'
-import type { ConsoleNode, ConsoleRoutes } from './console-node.ts'
+import type { ConsoleNode, ConsoleRoutes, Served } from './console-node.ts'
 
 const IDLE_MS = 60_000
 const HEAP_MEGABYTES_MAX = 256
@@ -34,11 +34,13 @@ interface Running {
 export class ConsoleThread implements Console {
   readonly #node: ConsoleNode
   readonly #routes: () => ConsoleRoutes
+  readonly #registry: Served['registry']
   #running: Running | null = null
   #idle: NodeJS.Timeout | undefined
   #isClosed = false
 
-  constructor(node: ConsoleNode, routes: () => ConsoleRoutes) {
+  constructor(node: ConsoleNode, registry: Served['registry'], routes: () => ConsoleRoutes) {
+    this.#registry = registry
     this.#node = node
     this.#routes = routes
   }
@@ -73,7 +75,7 @@ export class ConsoleThread implements Console {
       workerData: { node: this.#node, routes: this.#routes() } satisfies ConsoleStart,
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX, maxYoungGenerationSizeMb: YOUNG_MEGABYTES_MAX },
     })
-    const calls = new ThreadCalls<ConsoleApi>(worker, {})
+    const calls = new ThreadCalls<ConsoleApi>(worker, { get: this.#registry?.get })
     const onEnd = (error: Error) => {
       if (worker === this.#running?.worker) this.#end(error)
     }

@@ -76,7 +76,7 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
   })
   const consoleThread =
     served &&
-    new ConsoleThread(consoleNode(settings, served, histograms, shards.length), () =>
+    new ConsoleThread(consoleNode(settings, served, histograms, shards.length), served.registry, () =>
       consoleRoutes(settings, served.listeners, certificates.current),
     )
   const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)

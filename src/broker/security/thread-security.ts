@@ -35,6 +35,8 @@ export interface ThreadSecurity {
   readonly quotas: ClientQuotas
   readonly audit: AuditLog
   readonly tokens: TokenSecrets | null
+  /** Returns an authorizer whose verdicts are audited under this name of an API. */
+  authorizerOf(api: string): Authorizer
 }
 
 export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
@@ -60,10 +62,12 @@ export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
     clock,
     random,
   })
-  if (authorizer === null) return { gate: new Gate(allowAll, quotas), sessions, quotas, audit, tokens }
+  if (authorizer === null)
+    return { gate: new Gate(allowAll, quotas), sessions, quotas, audit, tokens, authorizerOf: () => allowAll }
 
   const standard = new StandardAuthorizer(authorizer, () => (isCurrent() ? metadata().acls : null))
   const audited = { authorizer: standard, audit, counters, clock }
-  const byApi = new Map<number, Authorizer>(apis.map(({ key, name }) => [key, new AuditedAuthorizer(audited, name)]))
-  return { gate: new Gate((apiKey) => byApi.get(apiKey)!, quotas), sessions, quotas, audit, tokens }
+  const authorizerOf = (api: string) => new AuditedAuthorizer(audited, api)
+  const byApi = new Map<number, Authorizer>(apis.map(({ key, name }) => [key, authorizerOf(name)]))
+  return { gate: new Gate((apiKey) => byApi.get(apiKey)!, quotas), sessions, quotas, audit, tokens, authorizerOf }
 }

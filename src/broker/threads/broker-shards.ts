@@ -12,6 +12,7 @@ import type { RequestFaults } from '../../net/requests.ts'
 import type { Log } from '../../observe/log.ts'
 import { packMetadata } from '../../raft/packed-metadata.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
+import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 import type { SharedMemory } from '../../shard/shared-memory.ts'
@@ -62,6 +63,7 @@ export interface RunStart {
   readonly directories: DataDirectories
   readonly requests: ControlRequests
   readonly security: NodeSecurity
+  readonly areRegistered: AreRegistered
   readonly runEpoch: number
   /** The recovery points of another broker, such as Apache Kafka, that ran on these directories before. */
   readonly recoveryPoints: readonly PartitionOffset[]
@@ -280,6 +282,7 @@ export class BrokerShards {
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
         createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
+        areRegistered: run.areRegistered,
         verifyJwt: security.verifyJwt,
         storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),
         storeCleanOffsets: (changes) => directory.cleanOffsets!.store(changes).catch(onDirectoryLost),

@@ -15,6 +15,7 @@ import type { ControlThreadRequests } from '../../net/cold-requests.ts'
 import type { PackedMetadata } from '../../raft/packed-metadata.ts'
 import type { IsrChange, IsrChangeResponse } from '../../replication/isr-tracker.ts'
 import type { JwtVerdict } from '../../sasl/server/exchange.ts'
+import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { GroupLags } from '../../shard/reports/group-lags.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
@@ -110,6 +111,8 @@ export interface ControlApi extends ControlThreadRequests {
   /** Resolves to -1 if no producer id is available now. */
   takeProducerId(): Promise<number>
   createDeadLetterTopic(name: string): Promise<number>
+  /** Only the shards of a node with a schema registry call it. */
+  areRegistered: AreRegistered
   verifyJwt(listenerName: string, token: string): Promise<JwtVerdict>
   /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
   storeLogStarts(changes: readonly OffsetChange[]): Promise<void>

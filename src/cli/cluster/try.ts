@@ -21,6 +21,7 @@ const FIRST_PORT = 9092
 const REPLICAS = 3
 const MIN_IN_SYNC = 2
 const HTTP_LISTENER = 'millrace.http.listener'
+const REGISTRY_LISTENER = 'millrace.schema.registry.listener'
 /** The distance from a broker's port to the port of its controller. */
 const CONTROLLER_PORTS = 1000
 /** With `--secure`, the distance to the port of its listener for mutual TLS. */
@@ -63,7 +64,7 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
     .option('--secure', 'require TLS, logins and ACLs, as `millrace tls init` sets them up')
     .option(
       '-o, --override <key=value>',
-      `override a setting on every node; may be repeated. With ${HTTP_LISTENER}, the nodes use consecutive ports`,
+      `override a setting on every node; may be repeated. With ${HTTP_LISTENER} or ${REGISTRY_LISTENER}, the nodes use consecutive ports`,
       collect,
       [],
     )
@@ -100,13 +101,14 @@ async function tryCluster(
         await format(options, settings)
       })
     }
-    const consoles = await consolesOf(settings)
-    for (const [i, address] of consoles.entries()) settings[i]!.push(`${HTTP_LISTENER}=${address}`)
+    const consoles = await spreadPorts(settings, HTTP_LISTENER)
+    const registries = await spreadPorts(settings, REGISTRY_LISTENER)
     cluster = new TriedCluster(program, settings, terminal)
     if ((await Promise.race([cluster.start().then(() => true), stopped])) !== true) return
     const brokers = settings.map((_, i) => `127.0.0.1:${options.port + i}`).join(',')
     const lines = [`${settings.length} nodes serve ${brokers} until Ctrl-C`]
     if (consoles.length > 0) lines.push(`their consoles: ${consoles.map((each) => `http://${each}`).join(' ')}`)
+    if (registries.length > 0) lines.push(`their schema registries: ${registries.join(' ')}`)
     if (secured !== null) lines.push(...adviceOf(join(directory, SECURE)))
     lines.push(`their pids: ${cluster.pids.join(' ')}${cluster.takeCommands() ? `; ${COMMANDS_HELP}` : ''}`)
     terminal.writeOut(lines.join('\n'))
@@ -178,12 +180,17 @@ function settingsOf(options: TryOptions, directory: string, secured: readonly No
   ])
 }
 
-/** Nodes on one machine cannot share the console's port, so each takes the next. Returns none if the system chooses the ports. */
-async function consolesOf(settings: readonly (readonly string[])[]): Promise<string[]> {
+/** Nodes on one machine cannot share an HTTP port, so each gets the next. Returns the addresses, or none if the system chooses the ports. */
+async function spreadPorts(
+  settings: readonly string[][],
+  key: typeof HTTP_LISTENER | typeof REGISTRY_LISTENER,
+): Promise<string[]> {
   const { loadSettings } = await import('../../config/settings.ts')
-  const first = loadSettings({ overrides: settings[0]!, environment: process.env }).settings[HTTP_LISTENER]
+  const first = loadSettings({ overrides: settings[0]!, environment: process.env }).settings[key]
   if (first === null || first.port === 0) return []
-  return settings.map((_, i) => formatAddress({ host: first.host, port: first.port + i }))
+  const addresses = settings.map((_, i) => formatAddress({ host: first.host, port: first.port + i }))
+  for (const [i, address] of addresses.entries()) settings[i]!.push(`${key}=${address}`)
+  return addresses
 }
 
 /** Formats the nodes with a dynamic quorum (KIP-853), so that controllers can be added and removed. */

@@ -1,5 +1,5 @@
-// A client.properties as Kafka's tools take it: the profile, or the file of --command-config. The commands use its brokers and its
-// security, and no other setting.
+// A client.properties as Kafka's tools take it: the profile, or the file of --command-config. The commands use its brokers, its
+// security and its schema registry, and no other setting.
 //
 // A typo in it must not silently send a command to the default broker, which may belong to another cluster, or send it unencrypted.
 import { statSync } from 'node:fs'
@@ -12,6 +12,7 @@ import { readSettingsFile } from '../../config/settings-file.ts'
 
 const BROKERS = 'bootstrap.servers'
 const PROTOCOL = 'security.protocol'
+const REGISTRY = 'schema.registry.url'
 const KNOWN_NAMES = new KnownNames([BROKERS, PROTOCOL])
 /** Other clients and frameworks use such names for the bootstrap brokers. */
 const OTHER_NAMES = /bootstrap|broker.?list|^brokers?$|^servers?$/i
@@ -38,10 +39,16 @@ export class Profile {
     return this.#lastOf(BROKERS)
   }
 
-  /** The settings of TLS and the login, with paths that hold in any working directory. */
+  get registry(): Given | undefined {
+    return this.#lastOf(REGISTRY)
+  }
+
+  /** The settings of TLS, the login and the registry, with paths that hold in any working directory. */
   get portableSecurity(): [key: string, value: string][] {
     return this.#settings
-      .filter(({ key }) => key === PROTOCOL || /^(ssl\.|sasl\.|config\.providers)[\w.-]*$/.test(key))
+      .filter(
+        ({ key }) => key === PROTOCOL || key === REGISTRY || /^(ssl\.|sasl\.|config\.providers)[\w.-]*$/.test(key),
+      )
       .map(({ key, text }) => [key, key.endsWith('.location') && /^[^$]+$/.test(text) ? resolve(text.trim()) : text])
   }
 

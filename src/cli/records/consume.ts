@@ -5,7 +5,9 @@ import { AcknowledgeType } from '../../share/contract.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { showingProgress } from '../progress.ts'
-import { type RemoteOptions, reportingErrors } from '../remote.ts'
+import { reportingErrors } from '../remote.ts'
+import { decoderOf } from '../schema/coding.ts'
+import { type RegistryOptions, withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { ENCODINGS } from './encodings.ts'
 import { GroupReading } from './group-reading.ts'
@@ -17,7 +19,8 @@ import { FIELDS, type Field } from './record-text.ts'
 import { ShareReading } from './share-reading.ts'
 import { TopicLeaders } from './topic-leaders.ts'
 
-interface ConsumeOptions extends RemoteOptions, OutputOptions {
+interface ConsumeOptions extends RegistryOptions, OutputOptions {
+  readonly decode?: boolean
   readonly from?: Start
   readonly until?: Start
   readonly untilEnd?: boolean
@@ -33,7 +36,7 @@ const FLUSH_MS = 1000
 const LEAVE_MS = 3000
 
 export function addConsumeCommand(parent: Command, terminal: Terminal): void {
-  bootstrapped(parent.command('consume').description('Print the records of topics, one per line.'))
+  withRegistry(bootstrapped(parent.command('consume').description('Print the records of topics, one per line.')))
     .argument('<topic[:partition,...]...>', 'topics, or some of their partitions', collectTopic)
     .option(
       '-f, --from <place>',
@@ -71,6 +74,11 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
     .addOption(
       new Option('--encoding <name>', 'print keys and values in this encoding').choices(ENCODINGS).conflicts('json'),
     )
+    .option(
+      '-d, --decode',
+      'print keys and values that have a schema as JSON (default: on a terminal, without --json, --format and --encoding)',
+    )
+    .option('--no-decode', 'print them as they are stored')
     // These aliases are for users of kafka-console-consumer.
     .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
     .addOption(new Option('--max-messages <number>').argParser(parseOffset).hideHelp())
@@ -84,24 +92,27 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
   const { bootstrap, group, share, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
   validate(choices, options)
   const notify = (message: string) => terminal.writeError(`millrace: ${message}`)
+  const { decode = streams.isShown && !(options.json || options.format || options.encoding) } = options
+  const decoder = decode ? await decoderOf(options, options.decode === true, notify) : null
   const all = choices.map(({ topic }) => new TopicLeaders(bootstrap, topic, 'consumer', notify))
   const closeAll = () => {
     for (const leaders of all) leaders.close()
   }
   const stopping = new AbortController()
-  const output = new RecordOutput(options, streams, () => stopping.abort())
   let failure: unknown = null
   const interrupt = () => {
     stopping.abort()
     setTimeout(() => output.abandon(), FLUSH_MS).unref()
     setTimeout(closeAll, LEAVE_MS).unref()
   }
+  const fail = (error: unknown) => {
+    failure = error
+    interrupt()
+  }
+  const output = new RecordOutput(options, streams, () => stopping.abort(), decoder && { decode: decoder, fail })
   try {
     for (const [i, leaders] of all.entries()) {
-      await leaders.open((error) => {
-        failure = error
-        interrupt()
-      })
+      await leaders.open(fail)
       const missing = choices[i]!.partitions?.find((partition) => partition >= leaders.partitionCount)
       if (missing !== undefined) throw new InputError(`${leaders.topic} has no partition ${missing}`)
     }

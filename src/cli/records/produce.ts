@@ -8,7 +8,9 @@ import { Codec, codecNamed } from '../../model/codec.ts'
 import { COMPRESSIONS, collect, collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { type Amount, progressText, showingProgress } from '../progress.ts'
-import { type RemoteOptions, reportingErrors } from '../remote.ts'
+import { reportingErrors } from '../remote.ts'
+import { type Encode, type EncodingOptions, encoderOf } from '../schema/coding.ts'
+import { withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
 import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
@@ -17,7 +19,7 @@ import { type GivenRecord, recordFromJson } from './record-json.ts'
 import { RecordSender } from './record-sender.ts'
 import { TopicLeaders } from './topic-leaders.ts'
 
-interface ProduceOptions extends RemoteOptions {
+interface ProduceOptions extends EncodingOptions {
   readonly keySeparator?: string
   readonly partition?: number
   readonly header?: readonly NamedValue[]
@@ -37,7 +39,7 @@ const FILES_BYTES_MAX = 256 << 20
 type ReadRecord = (line: Buffer) => GivenRecord | null
 
 export function addProduceCommand(parent: Command, terminal: Terminal): void {
-  bootstrapped(parent.command('produce').description('Produce each line of standard input as a record.'))
+  withRegistry(bootstrapped(parent.command('produce').description('Produce each line of standard input as a record.')))
     .argument('<topic>')
     .option(
       '-k, --key-separator <text>',
@@ -71,6 +73,12 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
         .conflicts(['json', 'file']),
     )
     .addOption(new Option('-z, --compression <codec>', 'compress the batches').choices(COMPRESSIONS))
+    .option(
+      '--schema [subject[:version]]',
+      'encode each value from JSON by a schema (default: the latest of TOPIC-value)',
+    )
+    .option('--key-schema [subject[:version]]', 'the same for keys (default: the latest of TOPIC-key)')
+    .option('--message <name>', "with --schema, the Protobuf message (default: the file's first)")
     .action((topic: string, options: ProduceOptions) =>
       reportingErrors(terminal, () => produceLines(topic, options, terminal)),
     )
@@ -83,7 +91,9 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
   )
   const failing = new AbortController()
   try {
-    const given = await recordsOfOptions(options)
+    const encode = await encoderOf(topic, options)
+    const given = (await recordsOfOptions(options))?.map((record) => encode?.(record) ?? record) ?? null
+    const readRecord = encode === null ? readerOf(options) : encodingReader(readerOf(options), encode)
     await leaders.open((error) => failing.abort(error))
     const sender = await RecordSender.start(leaders, failing, codecNamed(options.compression ?? '') ?? Codec.None)
     // A failure ends the command also while it waits for input.
@@ -100,7 +110,7 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
       await showingProgress(isTyped ? {} : terminal, sample, async () => {
         try {
           for (const record of given ?? []) sender.add(record)
-          if (given === null) await sendLines(input, new Lines(options.raw === true), sender, readerOf(options))
+          if (given === null) await sendLines(input, new Lines(options.raw === true), sender, readRecord)
         } finally {
           // The records before an invalid line are still produced.
           await sender.end()
@@ -192,6 +202,14 @@ function readerOf(options: ProduceOptions): ReadRecord {
       key: decoded(line.subarray(0, at), encoding),
       value: decoded(line.subarray(at + separator.length), encoding),
     })
+  }
+}
+
+/** A blank line is not JSON, and is skipped unless it stands for a tombstone. */
+function encodingReader(read: ReadRecord, encode: Encode): ReadRecord {
+  return (line) => {
+    const record = read(line)
+    return record === null || (record.value !== null && /^\s*$/.test(line.toString('latin1'))) ? null : encode(record)
   }
 }
 

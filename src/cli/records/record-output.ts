@@ -2,10 +2,13 @@
 
 import { recordToJson } from '../../client/record-to-json.ts'
 import type { FetchedRecord } from '../../client/records.ts'
+import type { Decode } from '../schema/coding.ts'
 import type { RecordStreams } from '../terminal.ts'
 import { type Encoding, encoded } from './encodings.ts'
 import type { OutputFormat } from './output-format.ts'
 import { type Field, recordToLine, safe } from './record-text.ts'
+
+const DECODED_MAX = 16
 
 export interface OutputOptions {
   readonly count?: number
@@ -16,16 +19,23 @@ export interface OutputOptions {
   readonly encoding?: Encoding
 }
 
+interface Decoding {
+  readonly decode: Decode
+  /** The registry has failed. That must not look like a broker's failure, which is retried. */
+  fail(error: unknown): void
+}
+
 export class RecordOutput {
   readonly #streams: RecordStreams
   readonly #lineOf: (topic: string, partition: number, record: FetchedRecord) => Uint8Array
+  readonly #decoding: Decoding | null
   readonly #onEnd: () => void
   /** Each ends the wait for one write. */
   readonly #waits = new Set<(isWritten: boolean) => void>()
   #leftCount: number
 
   /** `onEnd` is called when there are enough records, or the output is closed. */
-  constructor(options: OutputOptions, streams: RecordStreams, onEnd: () => void) {
+  constructor(options: OutputOptions, streams: RecordStreams, onEnd: () => void, decoding: Decoding | null = null) {
     const {
       maxMessages = Number.POSITIVE_INFINITY,
       count = maxMessages,
@@ -46,6 +56,7 @@ export class RecordOutput {
       )
     }
     this.#onEnd = onEnd
+    this.#decoding = decoding
     this.#leftCount = count
   }
 
@@ -59,7 +70,9 @@ export class RecordOutput {
     const wanted = records.slice(0, this.#leftCount)
     this.#leftCount -= wanted.length
     if (this.#leftCount === 0) this.#onEnd()
-    if (await this.#write(Buffer.concat(wanted.map((record) => this.#lineOf(topic, partition, record)))))
+    const write = (some: readonly FetchedRecord[]) =>
+      this.#write(Buffer.concat(some.map((record) => this.#lineOf(topic, partition, record))))
+    if (await (this.#decoding === null ? write(wanted) : writeDecoded(wanted, this.#decoding, write)))
       return wanted.length
     this.#onEnd()
     return 0
@@ -79,5 +92,22 @@ export class RecordOutput {
       this.#waits.add(end)
       this.#streams.output.write(bytes, (error) => end(!error))
     })
+  }
+}
+
+/** A small record can decode to megabytes, so only a few are held at a time. */
+async function writeDecoded(
+  records: readonly FetchedRecord[],
+  { decode, fail }: Decoding,
+  write: (records: readonly FetchedRecord[]) => Promise<boolean>,
+): Promise<boolean> {
+  const held: FetchedRecord[] = []
+  try {
+    for await (const record of decode(records))
+      if (held.push(record) === DECODED_MAX && !(await write(held.splice(0)))) return false
+    return await write(held)
+  } catch (error) {
+    fail(error)
+    return false
   }
 }

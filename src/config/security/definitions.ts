@@ -163,7 +163,7 @@ export const OWN_SECURITY_DEFINITIONS = {
     type: 'BOOLEAN',
     default: 'false',
     documentation:
-      'Whether the HTTP port speaks HTTPS, with the keystore of `listener.name.http.ssl.*`, or else of `ssl.*`.',
+      'Whether the HTTP port and the schema registry speak HTTPS, with the keystore of `listener.name.http.ssl.*`, or else of `ssl.*`.',
   },
   'millrace.http.metrics.token': {
     type: 'PASSWORD',

@@ -60,6 +60,30 @@ export function judgeHttp(values: ResolvedValues, report: Report): void {
   }
 }
 
+/** Where any broker listener authenticates its clients, the schema registry does too. */
+export function requiresLogins(brokerListeners: readonly ListenerSecurity[]): boolean {
+  return brokerListeners.some((listener) => strengthOf(listener) === AUTHENTICATING)
+}
+
+export function judgeRegistry(
+  values: ResolvedValues,
+  brokerListeners: readonly ListenerSecurity[],
+  report: Report,
+): void {
+  const address = values['millrace.schema.registry.listener']
+  if (address === null) return
+  const setting = `millrace.schema.registry.listener=${formatAddress(address)}`
+  const lacks = [
+    ...(values['millrace.http.ssl'] ? [] : ['encryption (millrace.http.ssl)']),
+    ...(requiresLogins(brokerListeners) ? [] : ['authentication']),
+  ].join(' or ')
+  if (brokerListeners.length === 0) report.warn(`${setting} has no effect on a node that is only a controller`)
+  else if (lacks === '' || isLoopback(address.host)) return
+  else if (values['millrace.security.required'])
+    report.problem('millrace.security.required', `forbids ${setting} without ${lacks}`)
+  else report.warn(`${setting} is open to the network without ${lacks}`)
+}
+
 function strengthOf({ tls, sasl }: ListenerSecurity): number {
   return sasl !== null || tls?.clientAuth === 'required' ? AUTHENTICATING : tls !== null ? ENCRYPTING : PLAINTEXT
 }

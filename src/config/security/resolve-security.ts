@@ -3,7 +3,7 @@ import type { Listener } from '../listeners.ts'
 import type { Report } from '../report.ts'
 import type { ResolvedValues } from '../resolve.ts'
 import { requireKnownClasses } from './classes.ts'
-import { judgeHttp, judgeListeners } from './exposure.ts'
+import { judgeHttp, judgeListeners, judgeRegistry } from './exposure.ts'
 import { isMechanism, resolveLogin, resolveSasl, serverSections, unknownMechanism } from './resolve-sasl.ts'
 import { resolveClientTls, resolvePrincipalRules, resolveServerTls } from './resolve-tls.ts'
 import type { Scope } from './scope.ts'
@@ -40,8 +40,15 @@ export function resolveSecurity(values: ResolvedValues, scope: Scope, report: Re
     .filter(({ name }) => values.cluster !== null || !controllerNames.includes(name))
     .map((listener) => ({ ...listener, ...listeners[listener.name]! }))
   const toBroker = values['process.roles'].includes('broker') ? values['inter.broker.listener.name'] : undefined
-  const hasHttps = values['millrace.http.ssl'] && values['millrace.http.listener'] !== null
+  const hasHttps =
+    values['millrace.http.ssl'] &&
+    (values['millrace.http.listener'] ?? values['millrace.schema.registry.listener']) !== null
   judgeHttp(values, report)
+  judgeRegistry(
+    values,
+    opened.filter(({ name }) => !controllerNames.includes(name)),
+    report,
+  )
   return {
     listeners,
     toBrokers: resolveConnection(values, toBroker, 'sasl.mechanism.inter.broker.protocol', listeners, scope),

@@ -9,6 +9,7 @@ import { element, fill, linkTo } from './dom.ts'
 import { showGroup } from './group.ts'
 import { showGroups } from './groups.ts'
 import { logOut, showLogin, useToken } from './login.ts'
+import { showSubject, showSubjects } from './schemas/subjects.ts'
 import { showTopic } from './topic.ts'
 import { showTopics } from './topics.ts'
 import type { ViewContext } from './view.ts'
@@ -20,10 +21,12 @@ const VIEWS: Readonly<Record<string, { readonly title: string; readonly show: (c
   groups: { title: 'Groups', show: showGroups },
   group: { title: 'Group', show: showGroup },
   broker: { title: 'Broker', show: showBroker },
+  schemas: { title: 'Schemas', show: showSubjects },
+  subject: { title: 'Subject', show: showSubject },
   security: { title: 'Security', show: showSecurity },
 }
 /** The navigation link that is marked for each detail view. */
-const PARENTS: Readonly<Record<string, string>> = { topic: 'topics', group: 'groups', broker: '' }
+const PARENTS: Readonly<Record<string, string>> = { topic: 'topics', group: 'groups', subject: 'schemas', broker: '' }
 
 const main = document.querySelector('main')!
 const tokenButton = document.querySelector<HTMLButtonElement>('#token')!
@@ -83,6 +86,7 @@ function showAccess(access: Access | null): void {
   const user = access?.user ?? null
   fill(document.querySelector('#node')!, access === null ? '' : `node ${access.nodeId}`)
   fill(document.querySelector('#user')!, user)
+  document.querySelector<HTMLElement>('#schemas')!.hidden = !access?.hasRegistry
   tokenButton.hidden = access === null || (user === null && !access.hasToken)
   tokenButton.textContent = user !== null ? 'Log out' : hasToken() ? 'Forget the token' : 'Enter the token'
 }

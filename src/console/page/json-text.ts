@@ -1,4 +1,5 @@
 // Checks the depth of untrusted JSON, and parses it for display. Pure, and linear in the length of the text.
+import { isDeeperThan } from '../../model/json-depth.ts'
 
 const DEPTH_MAX = 32
 /** In valid JSON, commas and colons say nothing that the order of the other tokens does not. */
@@ -13,18 +14,8 @@ export interface JsonBranch {
   readonly members: (readonly [name: string, node: JsonNode])[]
 }
 
-/** It only counts brackets, so it can run before the text is parsed. */
 export function isTooDeep(text: string): boolean {
-  let depth = 0
-  let isInString = false
-  for (let at = 0; at < text.length; at++) {
-    const character = text[at]
-    if (character === '"') isInString = !isInString
-    else if (isInString) at += character === '\\' ? 1 : 0
-    else if (character === ']' || character === '}') depth--
-    else if ((character === '[' || character === '{') && ++depth > DEPTH_MAX) return true
-  }
-  return false
+  return isDeeperThan(text, DEPTH_MAX)
 }
 
 /** Returns null unless the text is a JSON object or array of a limited depth. */

@@ -63,7 +63,7 @@ export async function readChosen(link: Link, topic: string, text: string): Promi
     const [partition, from] = positions[0]!
     const [, last] = positions.findLast(([each]) => each === partition)!
     const isNext = (offset: number) => positions[0]?.[0] === partition && positions[0][1] === offset
-    const reader = new PartitionReader(leaders.require(partition), null)
+    const reader = new PartitionReader({ ...leaders.require(partition), registry: link.registry }, null)
     await reader.read(from, last + 1, (record) => {
       if (!isNext(record.offset)) return true
       records.push(record)
@@ -81,9 +81,13 @@ function missing([partition, offset]: Position, problem: string | undefined): Re
   return new RefusedError(ErrorCode.OffsetOutOfRange, reason)
 }
 
-function bytesOf({ key, value, headers }: StoredRecord): number {
+function bytesOf({ key, value, headers, decoded }: StoredRecord): number {
   /** A header takes about this much memory besides its bytes. */
   const headerBytes = 100
   const ofHeaders = headers.reduce((sum, each) => sum + headerBytes + each.key.length + (each.value?.length ?? 0), 0)
-  return (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders
+  const ofJson = [decoded?.key, decoded?.value].reduce(
+    (sum, each) => sum + (each && 'json' in each ? each.json.length : 0),
+    0,
+  )
+  return (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders + ofJson
 }

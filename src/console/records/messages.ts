@@ -93,7 +93,7 @@ async function logsOf(link: Link, query: Query, timestamp: number): Promise<{ lo
     const [begin, to] = [begins![row]!, ends![row]!.offset]
     if (source === null || begin.errorCode !== 0 || to < 0) return []
     // A time after the last record has no offset.
-    return [{ ...source, from: begin.offset < 0 ? to : begin.offset, to }]
+    return [{ ...source, registry: link.registry, from: begin.offset < 0 ? to : begin.offset, to }]
   })
   return { logs, problems: unknownLines([...ends!, ...begins!]) }
 }

@@ -3,6 +3,7 @@ import { SIZE_BYTES } from '../../client/frames.ts'
 import { type FetchedRecord, recordAt } from '../../client/records.ts'
 import { decompressedBatch } from '../../compression/record-batches.ts'
 import { freeIfAlone, freeNow } from '../../lib/free-now.ts'
+import type { Decoded, RecordCodecs } from '../../registry/record-codecs.ts'
 import {
   batchBaseOffset,
   batchCompression,
@@ -11,6 +12,7 @@ import {
   batchRecordCount,
 } from '../../wire/record-batch.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
+import { hasSchemaId, type RecordPart } from '../../wire/schema-id.ts'
 import type { Uncommitted } from './responses.ts'
 import { fetchBatches, type Source, type StoredBatch } from './stored-batches.ts'
 
@@ -21,11 +23,14 @@ const FETCHED_BYTES_MIN = 32 << 10
 const BATCH_BYTES_MAX = 32 << 20
 /** A read drops the rest of its response when it has decompressed this much. */
 const READ_BYTES_MAX = 4 << 20
+/** A small record can decode to megabytes, so a read also ends after this long. */
+const DECODING_MS_MAX = 250
 const PROBLEMS_MAX = 5
 
 export interface StoredRecord extends FetchedRecord {
   readonly partition: number
   readonly transaction: Uncommitted | null
+  readonly decoded?: Readonly<Record<RecordPart, Decoded | null>>
 }
 
 export interface Filter {
@@ -33,6 +38,7 @@ export interface Filter {
   mayMatch(batch: Buffer): boolean
   /** It may move the cursor through the record's headers. */
   matches(batch: Buffer, cursor: RecordCursor): boolean
+  matchesDecoded(record: StoredRecord): boolean
 }
 
 /** Returns false to end the read after this record. */
@@ -48,6 +54,7 @@ export class PartitionReader {
   readonly #source: Source
   readonly #filter: Filter | null
   #bytesPerOffset = 0
+  #decodeUntilMs = 0
 
   constructor(source: Source, filter: Filter | null) {
     this.partition = source.partition
@@ -62,6 +69,7 @@ export class PartitionReader {
     // The records are gone, or not visible yet.
     if (batches.length === 0) return to
     const bytesMax = this.bytes + READ_BYTES_MAX
+    this.#decodeUntilMs = performance.now() + DECODING_MS_MAX
     let next = from
     for (const stored of batches) {
       if (next >= to || this.bytes >= bytesMax) break
@@ -69,7 +77,7 @@ export class PartitionReader {
       try {
         if (!batchIsControl(stored.view, 0)) {
           this.#bytesPerOffset = stored.batch.length / (end - base)
-          const last = this.#scan(stored, from, to, visit)
+          const last = await this.#scan(stored, from, to, visit)
           if (last !== null) return last + 1
         }
       } catch (error) {
@@ -83,13 +91,20 @@ export class PartitionReader {
     return Math.min(next, to)
   }
 
-  /** Returns the offset at which `visit` has ended the read, or null. */
-  #scan({ batch, view: stored, transaction }: StoredBatch, from: number, to: number, visit: Visit): number | null {
+  /** Resolves to the offset at which the read has ended, or to null. */
+  async #scan(
+    { batch, view: stored, transaction }: StoredBatch,
+    from: number,
+    to: number,
+    visit: Visit,
+  ): Promise<number | null> {
     const plain = batchCompression(stored, 0) === 0 ? batch : decompressedBatch(batch, BATCH_BYTES_MAX)
     const bytes = Buffer.from(plain.buffer, plain.byteOffset, plain.length)
     this.bytes += bytes.length
     const base = batchBaseOffset(stored, 0)
-    if (this.#filter?.mayMatch(bytes) === false) {
+    const { registry } = this.#source
+    const codecs = registry !== undefined && hasSchemaId(bytes) ? await registry.codecs() : null
+    if (codecs === null && this.#filter?.mayMatch(bytes) === false) {
       const offsets = Math.min(to, batchLastOffset(stored, 0) + 1) - Math.max(from, base)
       this.searched += Math.max(0, Math.min(offsets, batchRecordCount(stored, 0)))
       if (plain !== batch) freeNow(plain)
@@ -103,10 +118,20 @@ export class PartitionReader {
       if (offset >= to) break
       if (offset < from) continue
       this.searched++
-      if (this.#filter?.matches(bytes, cursor) === false) continue
+      if (codecs === null && this.#filter?.matches(bytes, cursor) === false) continue
       cursor.rewindHeaders()
-      if (!visit({ ...recordAt(bytes, view, cursor), partition: this.partition, transaction })) return offset
+      const record = { ...recordAt(bytes, view, cursor), partition: this.partition, transaction }
+      if (!(codecs === null ? visit(record) : await this.#visitDecoded(record, codecs, visit))) return offset
     }
     return null
+  }
+
+  async #visitDecoded(stored: StoredRecord, codecs: RecordCodecs, visit: Visit): Promise<boolean> {
+    const decoded = { key: await codecs.decode(stored, 'key'), value: await codecs.decode(stored, 'value') }
+    const record = { ...stored, decoded }
+    if (this.#filter?.matchesDecoded(record) !== false && !visit(record)) return false
+    if (performance.now() < this.#decodeUntilMs) return true
+    this.bytes += READ_BYTES_MAX
+    return false
   }
 }

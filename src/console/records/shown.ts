@@ -1,7 +1,9 @@
 // The one place where the bytes of a record become the text that the console shows, searches and writes to a CSV file. Pure.
 //
-// Invariant: shown text is the stored UTF-8. So a filter may look for its text in the stored bytes, and skip a batch without it.
+// Invariant: without a schema id, shown text is the stored UTF-8. So a filter may skip such a batch if its bytes lack the text.
 import { shownBytes } from '../../client/shown-bytes.ts'
+import type { ShownBytes } from '../../model/shown-bytes.ts'
+import type { RecordPart } from '../../wire/schema-id.ts'
 import type { Query } from '../query.ts'
 import type { Filter, StoredRecord } from './partition-reader.ts'
 import type { Message } from './responses.ts'
@@ -13,19 +15,29 @@ export interface Size {
 }
 
 export function messageFrom(record: StoredRecord, { bytesMax, headersMax }: Size): Message {
-  const { partition, offset, timestampMs, key, value, headers, transaction } = record
+  const { partition, offset, timestampMs, headers, transaction } = record
   return {
     partition,
     offset,
     timestampMs: timestampMs < 0 ? null : timestampMs,
-    key: shownBytes(key, bytesMax),
-    value: shownBytes(value, bytesMax),
+    key: shownPart(record, 'key', bytesMax),
+    value: shownPart(record, 'value', bytesMax),
     headers: headers
       .slice(0, headersMax)
       .map((header) => ({ name: header.key.slice(0, bytesMax), value: shownBytes(header.value, bytesMax) })),
     headerCount: headers.length,
     ...(transaction !== null && { transaction }),
   }
+}
+
+function shownPart(record: StoredRecord, part: RecordPart, bytesMax: number): ShownBytes | null {
+  const [shown, decoded] = [shownBytes(readable(record, part), bytesMax), record.decoded?.[part]]
+  return shown && decoded ? { ...shown, schema: 'json' in decoded ? { id: decoded.id } : decoded } : shown
+}
+
+function readable(record: StoredRecord, part: RecordPart): Uint8Array | null {
+  const decoded = record.decoded?.[part]
+  return decoded && 'json' in decoded ? Buffer.from(decoded.json) : record[part]
 }
 
 /** Returns null if the query asks for all records. A record must match both `key` and `text`. */
@@ -38,6 +50,15 @@ export function filterOf(query: Query): Filter | null {
   if (terms.length === 0) return null
   return {
     mayMatch: (batch) => terms.every(({ isIn }) => isIn(batch)),
+    matchesDecoded(record) {
+      const headers = record.headers.flatMap(({ key, value }) => [key, value])
+      const parts = { key: [readable(record, 'key')], value: [readable(record, 'value')], headers }
+      return terms.every(({ isIn, place }) =>
+        (place === 'any' ? Object.values(parts).flat() : parts[place]).some(
+          (part) => part !== null && isIn(Buffer.from(part)),
+        ),
+      )
+    },
     matches: (batch, cursor) =>
       terms.every(({ isIn, place }) => {
         const has = (at: number, length: number) => length > 0 && isIn(batch.subarray(at, at + length))

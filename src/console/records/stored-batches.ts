@@ -10,6 +10,7 @@ import { batchesIn } from '../../client/records.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { describeProducersApi } from '../../wire/generated/61-describe-producers.ts'
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
+import type { RegistryLink } from '../registry-link.ts'
 import type { Uncommitted } from './responses.ts'
 
 const READ_UNCOMMITTED = 0
@@ -19,6 +20,8 @@ export interface Source {
   readonly topic: string
   readonly partition: number
   readonly leader: Client
+  /** With it, keys and values that have a schema id are decoded. */
+  readonly registry?: RegistryLink | undefined
 }
 
 export interface StoredBatch {

@@ -3,7 +3,7 @@
 // An unknown user gets an invented salt, and fails at the same step as a wrong password.
 import { timingSafeEqual } from 'node:crypto'
 import { ITERATIONS_MIN, type ScramKeys, type ScramMechanism, scramMechanism } from '../../model/scram.ts'
-import { digestOf, hmacOf, printable, RANDOM_BYTES, unescapeName, xor } from '../scram.ts'
+import { digestOf, hmacOf, keysOf, printable, RANDOM_BYTES, saltPassword, unescapeName, xor } from '../scram.ts'
 import {
   type Credentials,
   type ExchangeContext,
@@ -55,6 +55,19 @@ export async function* scramExchange(first: Uint8Array, context: ExchangeContext
   if ((identity.expiresAtMs ?? Number.POSITIVE_INFINITY) <= context.wallMs())
     throw new LoginError('the delegation token has expired', user)
   return { identity, token: Buffer.from(`v=${hmacOf(mechanism, serverKey, signed).toString('base64')}`) }
+}
+
+/** Checks a password that a user or a delegation token has sent whole. The caller checks when the identity expires. */
+export async function checkScramPassword(
+  user: string,
+  password: string,
+  { settings, credentials }: ExchangeContext,
+): Promise<Identity | null> {
+  const mechanism = scramMechanism(settings.name)!
+  const account = (await userOf(credentials, user, mechanism)) ?? (await credentials.tokenOf(user, mechanism))
+  const { salt, iterations, storedKey } = account ?? decoyOf(credentials, user, mechanism)
+  const given = keysOf(mechanism, await saltPassword(mechanism, password, salt, iterations)).storedKey
+  return given.length === storedKey.length && timingSafeEqual(given, storedKey) ? (account?.identity ?? null) : null
 }
 
 function parse(pattern: RegExp, token: Uint8Array): (string | undefined)[] {

@@ -296,16 +296,13 @@ export class Appends {
   #offload(append: Append, log: PartitionLog, rows: Int32Array, at: number): boolean {
     if (append.isRecompressed || append.marker !== null) return false
     const { decompressions, recompressions } = this.#options
-    const { codec, checksRecords } = log.config
+    const { codec, checksRecords, schemaParts } = log.config
     const isUnvalidated = checksRecords && (rows[at + BATCH_FLAGS]! & BATCH_IS_UNCHECKED) !== 0
     const needsOtherCodec = codec !== null && codec !== (rows[at + BATCH_ATTRIBUTES]! & COMPRESSION_MASK)
-    if (
-      !append.isValidated &&
-      (decompressions.has(log) || (isUnvalidated && !needsOtherCodec)) &&
-      decompressions.add(append)
-    )
+    const needsJob = needsOtherCodec || (schemaParts !== null && !append.isInternal)
+    if (!append.isValidated && (decompressions.has(log) || (isUnvalidated && !needsJob)) && decompressions.add(append))
       return true
-    if (!isUnvalidated && !needsOtherCodec && !recompressions.has(log)) return false
+    if (!isUnvalidated && !needsJob && !recompressions.has(log)) return false
     recompressions.add(append)
     return true
   }

@@ -29,6 +29,7 @@ import { Appends } from './appends.ts'
 import { Decompressions } from './decompressions.ts'
 import { ElectionWaits } from './election-waits.ts'
 import { Recompressions } from './recompressions.ts'
+import { type AreRegistered, SchemaValidation } from './schema-validation.ts'
 import { TransactionVerifications, type VerificationResult, type VerifiedProducer } from './transaction-verification.ts'
 import type { VerificationRequests } from './verification-requests.ts'
 
@@ -57,6 +58,7 @@ export interface ProducesOptions {
   tick: TickClock
   metadataVersion: () => number
   verificationRequests: Pick<VerificationRequests, 'addPartition'>
+  areRegistered: AreRegistered | undefined
   /** Frees memory when the arena is short of it. */
   relieve: () => void
   log: Log
@@ -101,6 +103,7 @@ export class Produces implements ProduceContext {
       shardIndex,
       arena,
       arenas,
+      schemas: new SchemaValidation(options.areRegistered),
       recompress: (job) => background.recompress(job),
       reject: (append, error) => this.#appends.reject(append, error),
       onFailure: (error) => {

@@ -10,6 +10,8 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { DecodeError } from '../../wire/errors.ts'
 import { batchBaseTimestamp, batchCompression, NO_TIMESTAMP } from '../../wire/record-batch.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
+import type { RecordPart, SchemaId } from '../../wire/schema-id.ts'
+import { schemaIdsOf } from './schema-ids.ts'
 
 /** A topic's settings for compression. */
 export interface RecompressionRules {
@@ -19,6 +21,8 @@ export interface RecompressionRules {
   readonly level: number | undefined
   /** Whether the records of compressed batches are validated too. */
   readonly checksRecords: boolean
+  /** The parts of a record whose schema ids are wanted. */
+  readonly schemaParts?: readonly RecordPart[]
   /** The limit on the uncompressed records of one batch. */
   readonly decompressedBytesMax: number
 }
@@ -42,6 +46,7 @@ interface RecordsSummary {
 export interface DecompressedBatch extends RecordsSummary {
   /** The replacement batch, or null if the original stays. */
   readonly batch: Uint8Array | null
+  readonly schemaIds?: readonly { readonly part: RecordPart; readonly ids: readonly SchemaId[] | null }[]
 }
 
 /** A number is an error that rejects the batch, or None for a batch that only waited for its turn. */
@@ -63,13 +68,16 @@ export function recompressAll({ rules, batches, resultBytesMax }: RecompressionJ
 export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c: Crc32c): Recompressed {
   const producerCodec = batchCompression(new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
   const codec = rules.codec ?? producerCodec
-  if (codec === producerCodec && (producerCodec === Codec.None || !rules.checksRecords)) return ErrorCode.None
+  const { schemaParts } = rules
+  if (codec === producerCodec && (producerCodec === Codec.None || !rules.checksRecords) && !schemaParts)
+    return ErrorCode.None
   try {
-    const decompressed = decompressedBatch(batch, rules.decompressedBytesMax)
+    const decompressed = producerCodec === Codec.None ? batch : decompressedBatch(batch, rules.decompressedBytesMax)
     const summary = readRecords(decompressed)
     if (summary === null) return ErrorCode.InvalidRecord
     return {
       ...summary,
+      ...(schemaParts && { schemaIds: schemaParts.map((part) => ({ part, ids: schemaIdsOf(decompressed, part) })) }),
       batch: codec === producerCodec ? null : compressedBatch(decompressed, codec, crc32c, rules.level),
     }
   } catch (error) {

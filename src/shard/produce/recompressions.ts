@@ -1,5 +1,5 @@
 // Has background threads recompress the batches whose topic has another codec, and validate those that the add-on cannot decompress. See
-// recompress.ts.
+// recompress.ts. The batches of a topic with schema validation pass here too, and then wait for `SchemaValidation`.
 //
 // Owner: the shard.
 // Order: a log has one job at a time. Later batches of the log wait behind it, whether they need a job or not.
@@ -13,6 +13,7 @@ import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Append } from './append.ts'
 import type { Recompressed, RecompressionJob, RecompressionRules } from './recompress.ts'
+import type { SchemaValidation } from './schema-validation.ts'
 
 /** The interval at which a result retries to allocate. Other threads free memory without a notification. */
 const ROOM_RETRY_MS = 1
@@ -22,6 +23,7 @@ export interface RecompressionsOptions {
   arena: Arena
   arenas: readonly ArenaView[]
   recompress: (job: RecompressionJob) => Promise<Recompressed[]>
+  schemas: SchemaValidation
   reject: (append: Append, error: number) => void
   /** A whole job has failed, for lack of memory or of a compression library. */
   onFailure: (error: Error) => void
@@ -66,7 +68,8 @@ export class Recompressions {
   }
 
   nextDeadlineMs(): number {
-    return this.#shortSinceMs < 0 ? Number.POSITIVE_INFINITY : this.nowMs + ROOM_RETRY_MS
+    if (this.#shortSinceMs >= 0) return this.nowMs + ROOM_RETRY_MS
+    return this.#done.length > 0 ? this.nowMs : Number.POSITIVE_INFINITY
   }
 
   /** The append must have its log, and its batch header must have been validated. */
@@ -89,7 +92,11 @@ export class Recompressions {
   /** Returns the batches to append now, in order and before any others. Runs once a tick, and reuses the array. */
   takeFinished(): readonly Append[] {
     this.#finished.length = 0
-    while (this.#done.length > 0 && this.#pass(this.#done[0]!)) this.#done.shift()
+    // Jobs that waited for the registry may end together, and one native call validates a limited number of batches.
+    for (let jobs = 0; this.#done.length > 0; jobs++) {
+      if (jobs === LIMITS.recompressionJobsMax || !this.#pass(this.#done[0]!)) break
+      this.#done.shift()
+    }
     return this.#finished
   }
 
@@ -98,7 +105,10 @@ export class Recompressions {
     const appends = this.#queues.get(log)!.slice(0, LIMITS.recompressionBatchesMax)
     const batches = appends.map(({ arena, offset, length }) => arenas[arena]!.bytes.subarray(offset, offset + length))
     this.#jobs++
-    recompress({ rules: rulesOf(log), batches, resultBytesMax: LIMITS.recompressedBytesMax })
+    const rules = rulesOf(log)
+    const job = recompress({ rules, batches, resultBytesMax: LIMITS.recompressedBytesMax })
+    const validated = rules.schemaParts === undefined ? job : job.then((results) => this.#validateSchemas(log, results))
+    validated
       .catch((error) => {
         onFailure(error)
         return appends.map(() => ErrorCode.UnknownServerError)
@@ -107,6 +117,16 @@ export class Recompressions {
         this.#done.push({ log, results })
         wake()
       })
+  }
+
+  /** A job without new batches holds no memory, so other topics may use its place while the registry takes its time. */
+  async #validateSchemas(log: PartitionLog, results: readonly Recompressed[]): Promise<Recompressed[]> {
+    const lent = results.every((result) => typeof result === 'number' || result.batch === null) ? 1 : 0
+    this.#jobs -= lent
+    this.begin()
+    const validated = await this.#options.schemas.validate(log.identity.topic, results, this.nowMs)
+    this.#jobs += lent
+    return validated
   }
 
   /** Returns false if there is no room for all of the results. */
@@ -163,11 +183,11 @@ export class Recompressions {
 }
 
 function rulesOf({ config }: PartitionLog): RecompressionRules {
-  const { codec, compressionLevel, checksRecords, maxMessageBytes } = config
+  const { codec, compressionLevel, checksRecords, maxMessageBytes, schemaParts } = config
   // A batch that is kept uncompressed must not be longer than the topic allows.
   const decompressedBytesMax = Math.min(
     LIMITS.decompressedBatchBytesMax,
     codec === Codec.None ? maxMessageBytes : Number.POSITIVE_INFINITY,
   )
-  return { codec, level: compressionLevel, checksRecords, decompressedBytesMax }
+  return { codec, level: compressionLevel, checksRecords, decompressedBytesMax, ...(schemaParts && { schemaParts }) }
 }

@@ -15,7 +15,12 @@ export function short(shown: ShownBytes | null): HTMLElement {
 
 export function whole({ key, value, headers, headerCount, timestampMs }: Message): HTMLElement {
   const part = (name: string, shown: ShownBytes | null) => [
-    element('dt', {}, name, element('span', { class: 'quiet' }, shown === null ? '' : ` ${bytes(shown.bytes)}`)),
+    element(
+      'dt',
+      {},
+      name,
+      element('span', { class: 'quiet' }, shown === null ? '' : ` ${bytes(shown.bytes)}${schemaNote(shown)}`),
+    ),
     element('dd', {}, long(shown)),
   ]
   const left = headerCount - headers.length
@@ -29,6 +34,13 @@ export function whole({ key, value, headers, headerCount, timestampMs }: Message
     ...(left > 0 ? [element('dt', {}, plural(left, 'more header'))] : []),
     ...part('Value', value),
   )
+}
+
+function schemaNote({ schema }: ShownBytes): string {
+  if (schema === undefined) return ''
+  return schema.problem === undefined
+    ? `, decoded by schema ${schema.id}`
+    : `, not decoded by schema ${schema.id}: ${schema.problem}`
 }
 
 function long(shown: ShownBytes | null): HTMLElement {

@@ -1,6 +1,6 @@
-// The console's access checks: the Host header, proxies and cross-site requests. Pure.
+// The access checks of the console and the schema registry: the Host header, proxies and cross-site requests. Pure.
 import type { IncomingHttpHeaders } from 'node:http'
-import type { ConsoleRequest } from '../observe/http.ts'
+import type { ConsoleRequest } from './http.ts'
 
 /** These headers go with every response. */
 export const SAFE_HEADERS: Readonly<Record<string, string>> = {
@@ -16,6 +16,11 @@ export const SAFE_HEADERS: Readonly<Record<string, string>> = {
 /** Guards against DNS rebinding: a page of another name that resolves here is rejected by its Host header. Null `hosts` allows any. */
 export function isForHost({ host = '' }: IncomingHttpHeaders, hosts: readonly string[] | null): boolean {
   return hosts === null || hosts.includes(host.toLowerCase().replace(/:\d+$/, ''))
+}
+
+/** Returns the names under which a listener on this loopback address is reached. */
+export function loopbackHosts(host: string): string[] {
+  return ['localhost', '127.0.0.1', '[::1]', host.toLowerCase()]
 }
 
 const PROXY_HEADER = /^(?:forwarded|via|x-forwarded-.+|x-real-ip)$/

@@ -1,0 +1,157 @@
+// The schema registry's thread, as the control thread sees it. It loads while the broker starts. If it dies, a new one takes its port.
+//
+// Thread: control, which also checks the registry's logins and ACLs.
+import { Worker } from 'node:worker_threads'
+import { formatAddress, isWildcard } from '../../config/listeners.ts'
+import { requiresLogins } from '../../config/security/exposure.ts'
+import { brokerListeners } from '../../config/settings.ts'
+import { ThreadCalls } from '../../lib/thread-calls.ts'
+import { threadFlags } from '../../lib/thread-flags.ts'
+import { setTimeout } from '../../lib/timers.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../model/acl.ts'
+import { contextOptionsOf } from '../../native/node-tls-options.ts'
+import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../registry/contract.ts'
+import { schemasTopic } from '../internal-topics.ts'
+import type { BoundListener } from '../listeners.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
+import { registryWorker } from '../thread-programs.ts'
+import { consoleRoutes, usersListener } from './console-node.ts'
+
+const RESTART_MS = 1000
+const RESOURCE_LIMITS = { maxOldGenerationSizeMb: 1024 }
+const UNAVAILABLE = {
+  status: 500,
+  body: JSON.stringify({ error_code: 500, message: 'The schema registry is not running.' }),
+}
+
+export class RegistryThread {
+  /** It is null until the registry listens. */
+  url: string | null = null
+  readonly #security: NodeSecurity
+  #thread: { readonly worker: Worker; readonly calls: ThreadCalls<RegistryApi, RegistryHost> }
+  #node: { readonly listeners: readonly BoundListener[]; readonly image: MetadataImage } | null = null
+  #port: number
+  #isServing = false
+  #isClosed = false
+
+  constructor(security: NodeSecurity) {
+    this.#security = security
+    this.#port = security.options.settings['millrace.schema.registry.listener']!.port
+    this.#thread = this.#load()
+    security.certificates.onRenewed(() => this.#isServing && this.#thread.calls.notify.renew(this.#links()))
+  }
+
+  /** The broker serves clients now. */
+  open(listeners: readonly BoundListener[], image: MetadataImage): Promise<void> {
+    this.#node = { listeners, image }
+    return this.#start()
+  }
+
+  get: RegistryApi['get'] = async (path, authorization) =>
+    this.#isServing ? this.#thread.calls.call.get(path, authorization).catch(() => UNAVAILABLE) : UNAVAILABLE
+
+  areRegistered: RegistryApi['areRegistered'] = async (subject, ids) =>
+    this.#isServing ? this.#thread.calls.call.areRegistered(subject, ids).catch(() => null) : null
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#thread.worker.terminate()
+  }
+
+  #load() {
+    const worker = new Worker(registryWorker, { ...threadFlags, resourceLimits: RESOURCE_LIMITS })
+    const calls = new ThreadCalls<RegistryApi, RegistryHost>(worker, this.#host(), { rejecting: ['authenticate'] })
+    worker.on('error', (error) =>
+      this.#security.options.log.error({ err: error }, "the schema registry's thread has failed"),
+    )
+    worker.on('exit', () => {
+      this.#isServing = false
+      calls.rejectAll(new Error('its thread has ended'))
+      if (this.url !== null && !this.#isClosed) setTimeout(() => this.#restart(), RESTART_MS).unref()
+    })
+    // The owner of the broker decides how long the process lives.
+    worker.unref()
+    return { worker, calls }
+  }
+
+  #restart(): void {
+    if (this.#isClosed) return
+    this.#thread = this.#load()
+    this.#start().catch((error) => {
+      this.#security.options.log.error(error.message)
+      return this.#thread.worker.terminate()
+    })
+  }
+
+  async #start(): Promise<void> {
+    const { settings, log } = this.#security.options
+    const { host } = settings['millrace.schema.registry.listener']!
+    const given: RegistryStart = {
+      ...this.#links(),
+      nodeId: settings['node.id'],
+      listener: { host, port: this.#port },
+      compatibility: settings['millrace.schema.registry.compatibility'],
+      token: settings['millrace.http.token'],
+      needsLogin: requiresLogins(brokerListeners(settings).map(({ name }) => settings.security.listeners[name]!)),
+      hasAuthorizer: settings.security.authorizer !== null,
+    }
+    try {
+      if (this.#thread.worker.threadId < 0) throw new Error('its thread has ended')
+      this.#port = await this.#thread.calls.call.start(given)
+    } catch (error) {
+      const reason = (error as Error).message.replace(/.*EADDRINUSE.*/, 'the address is in use')
+      throw new Error(`the schema registry cannot listen on ${formatAddress(given.listener)}: ${reason}`)
+    }
+    this.#isServing = true
+    const address = formatAddress({ host: isWildcard(host) ? '127.0.0.1' : host, port: this.#port })
+    this.url = `${given.https === null ? 'http' : 'https'}://${address}`
+    log.info({ url: this.url }, 'the schema registry is served')
+  }
+
+  #links(): RegistryLinks {
+    const { options, certificates } = this.#security
+    const { listeners } = this.#node!
+    const between = listeners.filter(({ name }) => name === options.settings['inter.broker.listener.name'])
+    const { ofNode } = consoleRoutes(options.settings, [...between, ...listeners], certificates.current)
+    if (ofNode === null) {
+      throw new Error(
+        'the schema registry reads _schemas as this node, which has no login of its own: set sasl.mechanism.inter.broker.protocol, ' +
+          'and the username and password of its sasl.jaas.config',
+      )
+    }
+    const { http } = certificates.current
+    return { broker: ofNode, https: http && contextOptionsOf(http) }
+  }
+
+  #host(): RegistryHost {
+    const { options, thread } = this.#security
+    const { settings, clientLog } = options
+    const authorizer = thread.authorizerOf('SchemaRegistry')
+    return {
+      authenticate: async (authorization, caller) => {
+        const listener = usersListener(settings, this.#node!.listeners)
+        return listener === undefined ? null : thread.sessions.authenticateHttp(listener.name, authorization, caller)
+      },
+      allows: (caller, operation, topic) =>
+        authorizer.allows(
+          caller,
+          operation,
+          topic === null ? ResourceType.Cluster : ResourceType.Topic,
+          topic ?? CLUSTER_NAME,
+        ),
+      mayDescribe: (caller, topics) =>
+        topics.map((topic) =>
+          (authorizer.silent ?? authorizer).allows(caller, Operation.Describe, ResourceType.Topic, topic),
+        ),
+      newTopic: () => {
+        const { partitionCount, replicationFactor, configs } = schemasTopic(
+          settings,
+          [...this.#node!.image.brokers.all()].length,
+        )
+        return { partitions: partitionCount, replicationFactor, config: configs }
+      },
+      log: (level, message) => clientLog.write(level, () => ({ component: 'schema-registry' }), message),
+    }
+  }
+}

@@ -1,0 +1,164 @@
+// Finds a cluster's schema registry, and sends it requests with the TLS settings and the login that the command has for the brokers.
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { configsOf } from '../../client/admin/configs.ts'
+import { secured } from '../../client/admin/connect.ts'
+import { VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
+import { metadataRequest } from '../../client/admin/topics.ts'
+import { metadata } from '../../client/apis.ts'
+import { ConnectionError } from '../../client/connection.ts'
+import { type ClientSecurity, PLAINTEXT } from '../../client/security.ts'
+import { formatAddress, isLoopback } from '../../config/listeners.ts'
+import { boundedBytes } from '../../lib/bounded-bytes.ts'
+import { contextOptionsOf } from '../../native/node-tls-options.ts'
+import type { GetSchema } from '../../registry/record-codecs.ts'
+import { bearerTokenOf } from '../../sasl/client/bearer-token.ts'
+import { Profile } from '../profile/profile.ts'
+import { safe } from '../records/record-text.ts'
+import { connectToFirst, type RemoteOptions } from '../remote.ts'
+import { InputError } from '../terminal.ts'
+
+const [LISTENER, HTTPS] = ['millrace.schema.registry.listener', 'millrace.http.ssl']
+const TIMEOUT_MS = 40_000
+const RESPONSE_BYTES_MAX = 128 << 20
+
+export interface RegistryOptions extends RemoteOptions {
+  readonly registry?: readonly URL[]
+}
+
+/** The registry has responded with an error. */
+export class RegistryRefusal extends InputError {
+  readonly code: number
+
+  constructor(code: number, message: string) {
+    super(`${safeLines(message)} (${code})`)
+    this.code = code
+  }
+}
+
+export function withRegistry(command: Command): Command {
+  const description = 'the schema registry (default: schema.registry.url of the profile, or that of a broker)'
+  return command.addOption(new Option('--registry <url,...>', description).argParser(parseUrls))
+}
+
+export class RegistryClient {
+  readonly #options: RegistryOptions
+  readonly #security: ClientSecurity
+  #urls: Promise<readonly URL[]> | undefined
+
+  constructor(options: RegistryOptions) {
+    this.#options = options
+    this.#security = options.bootstrap[0]!.security ?? PLAINTEXT
+  }
+
+  /** The next URL is tried if one cannot be reached. A deletion that may have arrived is not repeated. */
+  async request<Result>(method: string, path: string, body?: object): Promise<Result> {
+    this.#urls ??= this.#find()
+    const failures: string[] = []
+    for (const url of await this.#urls) {
+      try {
+        return await this.#send(url, method, path, body)
+      } catch (error) {
+        if (error instanceof InputError) throw error
+        const { message, syscall, code } = error as NodeJS.ErrnoException
+        failures.push(`the schema registry at ${url.origin} has failed: ${message || code}`)
+        if (method === 'DELETE' && syscall !== 'connect') break
+      }
+    }
+    throw new ConnectionError(safeLines(failures.join('\nmillrace: ')))
+  }
+
+  getSchema: GetSchema = (path) =>
+    this.request<object>('GET', path).catch((error) =>
+      error instanceof RegistryRefusal && /^40[34]\d\d/.test(`${error.code}`) ? error.message : Promise.reject(error),
+    )
+
+  async #send(url: URL, method: string, path: string, body: object | undefined) {
+    const { tls } = this.#security
+    const { request } =
+      url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')
+    const sent = request(url, {
+      ...{ method, path: url.pathname.replace(/\/$/, '') + path, signal: AbortSignal.timeout(TIMEOUT_MS) },
+      headers: { 'content-type': 'application/vnd.schemaregistry.v1+json', ...(await this.#authorization(url)) },
+      ...(tls && contextOptionsOf(tls)),
+      ...(tls?.checksHostName === false && { checkServerIdentity: () => undefined }),
+    })
+    // An error after the response has begun ends its stream too.
+    sent.on('error', () => undefined).end(body && JSON.stringify(body))
+    const [response] = (await once(sent, 'response')) as [IncomingMessage]
+    const text = (await boundedBytes(response, RESPONSE_BYTES_MAX)).toString()
+    if (!response.headers['content-type']?.includes('json'))
+      throw new Error(`status ${response.statusCode}, and no JSON`)
+    const result = JSON.parse(text)
+    if (response.statusCode === 200) return result
+    throw new RegistryRefusal(Number(result.error_code ?? response.statusCode), String(result.message))
+  }
+
+  /** Node sends the credentials of a URL itself. */
+  async #authorization({ username, protocol, hostname, origin }: URL): Promise<{ authorization?: string }> {
+    const { login } = this.#security
+    if (login === null || username !== '') return {}
+    if (protocol === 'http:' && !isLoopback(hostname.replace(/^\[|\]$/g, '')))
+      throw new InputError(
+        `${origin} has no TLS, so it does not get the login: set ${HTTPS}, or write user:password@ into --registry`,
+      )
+    if (login.mechanism === 'OAUTHBEARER') return { authorization: `Bearer ${await bearerTokenOf(login)}` }
+    return { authorization: `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}` }
+  }
+
+  async #find(): Promise<readonly URL[]> {
+    const { registry, commandConfig } = this.#options
+    if (registry !== undefined) return registry
+    const line = commandConfig === undefined ? undefined : new Profile(commandConfig, () => undefined).registry
+    if (line === undefined) return this.#askBrokers()
+    try {
+      return parseUrls(line.text)
+    } catch (error) {
+      throw new InputError(`${line.source}: ${(error as Error).message}`)
+    }
+  }
+
+  async #askBrokers(): Promise<URL[]> {
+    const first = await connectToFirst(this.#options.bootstrap)
+    const { brokers } = await first.request(metadata, metadataRequest([])).finally(() => first.close())
+    const asked = await Promise.allSettled(
+      brokers.map(async (broker) => {
+        const client = await connectToFirst([secured(broker, this.#security)], VIEW_TIMEOUT_MS)
+        const [described] = await configsOf(client, [{ broker: `${broker.nodeId}` }], [LISTENER, HTTPS]).finally(() =>
+          client.close(),
+        )
+        const setting = (key: string) => described!.configs.find(({ name }) => name === key)?.value ?? ''
+        const port = Number(setting(LISTENER).split(':').at(-1))
+        return port > 0
+          ? new URL(`${setting(HTTPS) === 'true' ? 'https' : 'http'}://${formatAddress({ host: broker.host, port })}`)
+          : []
+      }),
+    )
+    const urls = asked.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))
+    if (urls.length > 0) return urls
+    throw new InputError(`no broker shows this user a port in ${LISTENER}: name the schema registry with --registry`)
+  }
+}
+
+/** Escapes what could control a terminal, and keeps the line ends. */
+export function safeLines(text: string): string {
+  return text.replace(/[^\n]+/g, (line) => Buffer.from(safe(Buffer.from(line))).toString())
+}
+
+/** A subject may have colons itself, so only a number or `latest` at the end is a version. */
+export function splitVersion(text: string): { subject: string; version: string | undefined; path: string } {
+  const [, subject = text, version] = /^(.+):(\d+|latest)$/s.exec(text) ?? []
+  return { subject, version, path: `/subjects/${encodeURIComponent(subject)}` }
+}
+
+function parseUrls(text: string): URL[] {
+  return text
+    .replace(/,\s*$/, '')
+    .split(',')
+    .map((url) => {
+      if (!/^\s*https?:\/\//i.test(url) || !URL.canParse(url))
+        throw new InvalidArgumentError('It is not a list of http or https URLs.')
+      return new URL(url)
+    })
+}

@@ -1,0 +1,115 @@
+// Encodes JSON as Avro's binary. Bytes are strings of the characters 0 to 255, as in Avro's own JSON. Pure.
+import { digitsOf, excerpt, isObject, type JsonObject } from '../format/json.ts'
+import { DEPTH_MAX, invalid, SchemaError } from '../format/schema.ts'
+import { varint } from '../format/varint.ts'
+import { type Field, nameOf, type RecordType, type Type } from './types.ts'
+
+interface Place {
+  readonly path: string
+  readonly depth: number
+  /** Java checks a default loosely: it may have unknown fields, and any string stands for bytes or a symbol. */
+  readonly isLoose: boolean
+}
+
+const NOTHING = Buffer.alloc(0)
+
+/** A union's value is plain, or wrapped as `{"type": value}`. A missing field takes its default. */
+export function encodeAvro(type: Type, value: unknown): Buffer {
+  return encode(type, value, { path: nameOf(type), depth: 0, isLoose: false })
+}
+
+export function checkDefault(field: Field): void {
+  encode(field.type, field.default, { path: field.name, depth: 0, isLoose: true })
+}
+
+function encode(type: Type, value: unknown, place: Place): Buffer {
+  if (place.depth > DEPTH_MAX) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
+  const bytes = bytesOf(type, value, place)
+  if (bytes !== null) return bytes
+  const wanted = type.kind === 'enum' ? `one of ${type.symbols.join(', ')}` : nameOf(type)
+  return invalid(`${place.path} ${value === undefined ? 'is missing' : `must be ${wanted}, and is ${excerpt(value)}`}`)
+}
+
+/** Returns null if the value has another type. */
+function bytesOf(type: Type, value: unknown, place: Place): Buffer | null {
+  switch (type.kind) {
+    case 'null':
+      return value === null ? NOTHING : null
+    case 'boolean':
+      return typeof value === 'boolean' ? Buffer.of(Number(value)) : null
+    case 'int':
+    case 'long':
+      return integer(digitsOf(value) ?? '', type.kind === 'int' ? 32 : 64)
+    case 'float':
+    case 'double': {
+      const digits = digitsOf(value) ?? ['NaN', 'Infinity', '-Infinity'].find((each) => each === value)
+      const Floats = type.kind === 'float' ? Float32Array : Float64Array
+      return digits === undefined ? null : Buffer.from(Floats.of(Number(digits)).buffer)
+    }
+    case 'array':
+      return Array.isArray(value) ? block(value.map((item, i) => encode(type.items, item, inside(place, i)))) : null
+    case 'map': {
+      const entry = ([key, item]: [string, unknown]) =>
+        Buffer.concat([sized(Buffer.from(key)), encode(type.items, item, inside(place, key))])
+      return isObject(value) ? block(Object.entries(value).map(entry)) : null
+    }
+    case 'record':
+      return isObject(value) ? record(type, value, place) : null
+    case 'union':
+      return union(type.branches, value, place)
+    default:
+      return typeof value !== 'string' ? null : place.isLoose ? NOTHING : textual(type, value)
+  }
+}
+
+function integer(digits: string, bits: number): Buffer | null {
+  return /^-?\d{1,19}$/.test(digits) && BigInt.asIntN(bits, BigInt(digits)) === BigInt(digits)
+    ? varint(BigInt(digits))
+    : null
+}
+
+function textual(type: Type, text: string): Buffer | null {
+  if (type.kind === 'string') return sized(Buffer.from(text))
+  if (type.kind === 'enum') return type.symbols.includes(text) ? varint(type.symbols.indexOf(text)) : null
+  const bytes = Buffer.from(text, 'latin1')
+  if (bytes.toString('latin1') !== text) return null
+  return type.kind !== 'fixed' ? sized(bytes) : bytes.length === type.size ? bytes : null
+}
+
+function record({ fields }: RecordType, value: JsonObject, place: Place): Buffer {
+  const unknown = Object.keys(value).find((key) => !fields.some(({ name }) => name === key))
+  if (unknown !== undefined && !place.isLoose) invalid(`${place.path} has no field ${excerpt(unknown)}`)
+  const given = (field: Field) => (Object.hasOwn(value, field.name) ? value[field.name] : field.default)
+  return Buffer.concat(fields.map((field) => encode(field.type, given(field), inside(place, field.name))))
+}
+
+function union(branches: readonly Type[], value: unknown, place: Place): Buffer | null {
+  const attempts = branches.map((_, index) => ({ index, value }))
+  const entries = isObject(value) && !place.isLoose ? Object.entries(value) : []
+  const named = entries.length === 1 ? branches.findIndex((branch) => nameOf(branch) === entries[0]![0]) : -1
+  if (named >= 0) attempts.unshift({ index: named, value: entries[0]![1] })
+  let failure: SchemaError | undefined
+  for (const attempt of attempts) {
+    try {
+      const bytes = bytesOf(branches[attempt.index]!, attempt.value, place)
+      if (bytes !== null) return Buffer.concat([varint(attempt.index), bytes])
+    } catch (error) {
+      if (!(error instanceof SchemaError)) throw error
+      failure ??= error
+    }
+  }
+  if (failure !== undefined) throw failure
+  return null
+}
+
+function inside(place: Place, key: string | number): Place {
+  return { ...place, path: `${place.path}.${key}`, depth: place.depth + 1 }
+}
+
+function sized(bytes: Buffer): Buffer {
+  return Buffer.concat([varint(bytes.length), bytes])
+}
+
+function block(items: readonly Buffer[]): Buffer {
+  return items.length === 0 ? varint(0) : Buffer.concat([varint(items.length), ...items, varint(0)])
+}

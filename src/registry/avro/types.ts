@@ -1,0 +1,49 @@
+// An Avro schema as a graph: the use of a name is the named type itself. Pure.
+import type { JsonObject } from '../format/json.ts'
+
+export const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
+
+interface Annotated {
+  /** The attributes that Avro does not define, `logicalType` among them. */
+  readonly properties: JsonObject
+}
+
+/** The names and aliases of types are full names. */
+interface Described extends Annotated {
+  readonly name: string
+  readonly aliases: readonly string[]
+  readonly doc: string | undefined
+}
+
+export interface Field extends Described {
+  readonly type: Type
+  /** It is undefined if the field has none. */
+  readonly default: unknown
+  readonly order: string | undefined
+}
+
+export type RecordType = Described & { readonly kind: 'record'; readonly isError: boolean; readonly fields: Field[] }
+
+export type Named =
+  | RecordType
+  | (Described & { readonly kind: 'enum'; readonly symbols: readonly string[]; readonly default: string | undefined })
+  | (Described & { readonly kind: 'fixed'; readonly size: number })
+
+export type Type =
+  | Named
+  | (Annotated & { readonly kind: (typeof PRIMITIVES)[number] })
+  | (Annotated & { readonly kind: 'array' | 'map'; readonly items: Type })
+  | { readonly kind: 'union'; readonly branches: readonly Type[] }
+
+export function shortName(fullName: string): string {
+  return fullName.slice(fullName.lastIndexOf('.') + 1)
+}
+
+export function namespaceOf(fullName: string): string {
+  return fullName.slice(0, Math.max(0, fullName.lastIndexOf('.')))
+}
+
+export function nameOf(type: Type): string {
+  if (type.kind === 'union') return `[${type.branches.map(nameOf).join(', ')}]`
+  return 'name' in type ? type.name : type.kind
+}

@@ -1,0 +1,67 @@
+// The contract that the three formats have in common, and its limits. Pure.
+
+export const SCHEMA_TYPES = ['JSON', 'PROTOBUF', 'AVRO'] as const
+export type SchemaType = (typeof SCHEMA_TYPES)[number]
+
+export const SCHEMA_BYTES_MAX = 1 << 20
+/** It bounds the nesting of a schema, of a record, and of references. */
+export const DEPTH_MAX = 200
+export const PROBLEMS_MAX = 20
+export const DECODED_CHARACTERS_MAX = 8 << 20
+
+export interface Reference {
+  /** The schema knows the other one by this name: an Avro type, the path of an import, or the URI of a `$ref`. */
+  readonly name: string
+  readonly subject: string
+  readonly version: number
+}
+
+/** A schema as the REST API and `_schemas` carry it. */
+export interface SchemaSource {
+  readonly schemaType: SchemaType
+  readonly schema: string
+  readonly references: readonly Reference[]
+}
+
+/** One reason why a reader's schema does not take a writer's data. */
+export interface Problem {
+  readonly path: string
+  readonly rule: string
+  readonly cause: string
+  /** It says what would be accepted. */
+  readonly remedy: string
+}
+
+export interface Schema {
+  /** The printed form, which is stored. */
+  readonly text: string
+  normalized(): string
+  /** Two schemas that differ only in how they name what they refer to have the same expanded form. */
+  expanded(): string
+  /** Only Protobuf has this form: a FileDescriptorProto in base64. */
+  serialized?(): string
+  /** The writer has the same format. */
+  problemsReading(writer: this, isLenient: boolean): Problem[]
+  /** Returns the JSON of a record's bytes behind its schema id. */
+  decode(payload: Buffer): string
+  /** `message` chooses among the messages of a Protobuf file. */
+  encode(json: string, message?: string): Uint8Array
+}
+
+/** A schema is invalid, or a record does not match its schema. */
+export class SchemaError extends Error {
+  override name = 'SchemaError'
+}
+
+export function invalid(message: string): never {
+  throw new SchemaError(message)
+}
+
+/** The libraries throw plain errors for bad input. */
+export function orInvalid<Result>(what: string, action: () => Result): Result {
+  try {
+    return action()
+  } catch (error) {
+    return invalid(`${what}: ${(error as Error).message.slice(0, 500)}`)
+  }
+}

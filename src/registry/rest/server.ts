@@ -1,0 +1,102 @@
+// The registry's HTTP port. It refuses browsers' cross-site requests, and bounds the memory of requests in flight.
+import { isUtf8 } from 'node:buffer'
+import { once } from 'node:events'
+import type { IncomingMessage, Server } from 'node:http'
+import { isLoopback } from '../../config/listeners.ts'
+import { serverOf } from '../../observe/http.ts'
+import { isForeign, isForHost, loopbackHosts, SAFE_HEADERS } from '../../observe/http-guard.ts'
+import type { RegistryResponse, RegistryStart } from '../contract.ts'
+import { Code, refuse } from '../state/errors.ts'
+import type { Access, Rights } from './access.ts'
+
+const CONNECTIONS_MAX = 1024
+const REQUESTS_MAX = 4096
+const KEEP_ALIVE_MS = 30_000
+const SILENCE_MS_MAX = 60_000
+const BODY_BYTES_MAX = 4 << 20
+/** It bounds the bodies of all requests and responses in flight. */
+const HELD_BYTES_MAX = 128 << 20
+const HEADERS = {
+  ...SAFE_HEADERS,
+  'content-type': 'application/vnd.schemaregistry.v1+json',
+  'cache-control': 'no-store',
+}
+
+export interface Service {
+  readonly access: Access
+  respond(method: string, url: string, body: string, rights: Rights): Promise<RegistryResponse>
+  responseTo(error: unknown): RegistryResponse
+  onRefused(address: string | undefined, reason: string): void
+}
+
+export async function listen({ listener, https, needsLogin }: RegistryStart, service: Service): Promise<Server> {
+  const hosts = needsLogin || !isLoopback(listener.host) ? null : loopbackHosts(listener.host)
+  let [heldBytes, requestCount] = [0, 0]
+
+  async function serve(request: IncomingMessage, hold: (bytes: number) => void): Promise<RegistryResponse> {
+    const { method = '', url = '', headers, socket } = request
+    // The registry has no pages, so every Origin is foreign.
+    if (isForeign(headers) || headers.origin !== undefined)
+      refuse(Code.Forbidden, 'Requests of web pages are not allowed.')
+    if (!isForHost(headers, hosts))
+      refuse(Code.OtherHost, 'The registry is not served under this name: send the Host localhost.')
+    hold(0)
+    const rights = await service.access.rightsOf(headers.authorization ?? '', socket.remoteAddress ?? '')
+    const isRead = method === 'GET' || method === 'HEAD'
+    const response = await service.respond(
+      isRead ? 'GET' : method,
+      url,
+      isRead ? '' : await bodyOf(request, hold),
+      rights,
+    )
+    if (isRead) hold(response.body.length)
+    return response
+  }
+
+  const server = serverOf({ tls: https, onRefused: service.onRefused }, async (request, response) => {
+    let held = 0
+    const hold = (bytes: number) => {
+      if (heldBytes + bytes > HELD_BYTES_MAX || requestCount > REQUESTS_MAX)
+        refuse(Code.Busy, 'The registry is busy: try again.')
+      heldBytes += bytes
+      held += bytes
+    }
+    // A pipelined response that never gets the socket has no event of its own.
+    const closed = new Promise<void>((resolve) => {
+      const { socket } = request
+      const end = () => resolve(void socket.off('close', end))
+      socket.setMaxListeners(0).once('close', end)
+      response.once('close', end)
+    })
+    requestCount++
+    const { status, body } = await serve(request, hold).catch(service.responseTo)
+    if (status === Code.Unauthenticated) response.setHeader('www-authenticate', 'Basic realm="millrace", Bearer')
+    response.writeHead(status, { ...HEADERS, 'content-length': Buffer.byteLength(body) }).end(body)
+    request.resume()
+    await closed
+    requestCount--
+    heldBytes -= held
+  })
+  Object.assign(server, { maxConnections: CONNECTIONS_MAX, keepAliveTimeout: KEEP_ALIVE_MS, timeout: SILENCE_MS_MAX })
+  server.on('drop', () => server.closeIdleConnections())
+  await once(server.listen(listener.port, listener.host), 'listening')
+  return server
+}
+
+async function bodyOf(request: IncomingMessage, hold: (bytes: number) => void): Promise<string> {
+  const pieces: Buffer[] = []
+  let length = 0
+  try {
+    for await (const piece of request.iterator({ destroyOnReturn: false })) {
+      length += piece.length
+      if (length > BODY_BYTES_MAX) refuse(Code.BodyTooLarge, `The body has more than ${BODY_BYTES_MAX} bytes.`)
+      hold(piece.length)
+      pieces.push(piece)
+    }
+  } catch (error) {
+    if (request.readableAborted) refuse(Code.BadRequest, 'The body is incomplete.')
+    throw error
+  }
+  const body = Buffer.concat(pieces)
+  return isUtf8(body) ? body.toString() : refuse(Code.BadRequest, 'The body is not UTF-8.')
+}

@@ -1,0 +1,45 @@
+// The schema id that Confluent's serializers put before a key or a value, or into a header. Pure.
+//
+//   0, and the id in 4 bytes      1, and the guid in 16 bytes      For Protobuf, the positions of the message follow.
+import { RecordCursor } from './record-cursor.ts'
+
+/** An id, or a guid. */
+export type SchemaId = number | string
+export type RecordPart = 'key' | 'value'
+
+export const SCHEMA_ID_HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const
+const [ID_BYTES, GUID_BYTES] = [5, 17]
+
+/** Returns null if the bytes do not begin with one. */
+export function schemaIdAt(bytes: Buffer, at: number, length: number): SchemaId | null {
+  if (bytes[at] === 0 && length >= ID_BYTES) return bytes.readInt32BE(at + 1)
+  return bytes[at] === 1 && length >= GUID_BYTES ? guidText(bytes.toString('hex', at + 1, at + GUID_BYTES)) : null
+}
+
+/** Returns false only if no record of the uncompressed batch has one. */
+export function hasSchemaId(batch: Buffer): boolean {
+  const cursor = new RecordCursor()
+  cursor.reset(batch, new DataView(batch.buffer, batch.byteOffset, batch.length), 0, batch.length)
+  while (cursor.next()) {
+    if (
+      schemaIdAt(batch, cursor.keyOffset, cursor.keyLength) ||
+      schemaIdAt(batch, cursor.valueOffset, cursor.valueLength)
+    )
+      return true
+  }
+  return batch.includes('_schema_id')
+}
+
+export function schemaIdBytes(id: SchemaId): number {
+  return typeof id === 'number' ? ID_BYTES : GUID_BYTES
+}
+
+export function withSchemaId(id: number, payload: Uint8Array): Buffer {
+  const bytes = Buffer.concat([Buffer.alloc(ID_BYTES), payload])
+  bytes.writeInt32BE(id, 1)
+  return bytes
+}
+
+export function guidText(hex: string): string {
+  return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-')
+}

@@ -1,0 +1,80 @@
+// Avro. `npm run verify -- schemas --only avro` holds the verdicts and the printing against Apache Avro's Java library.
+import avsc from 'avsc'
+import { expect, test } from 'vitest'
+import { varint } from '../../src/registry/format/varint.ts'
+import { pairOf, parse, rulesOf } from './generated.ts'
+import { record } from './rest.ts'
+
+const of = (type: unknown, more = {}) => record([{ name: 'a', type, ...more }])
+const suit = (symbols: string[], more = {}) => of({ type: 'enum', name: 'Suit', symbols, ...more })
+
+test("a schema prints as Java's does, and a long default keeps its digits", () => {
+  const schema = parse(
+    'AVRO',
+    `{"z":1, "fields":[{"default":9223372036854775807,"type":{"type":"long"},"name":"n"}], // why
+    "doc":"a // b", "name":"shop.Order", "type":"record", "b":2}`,
+  )
+  const head =
+    '{"type":"record","name":"Order","namespace":"shop","doc":"a // b","fields":[{"name":"n","type":"long","default":9223372036854775807}]'
+  expect([schema.text, schema.normalized()]).toEqual([`${head},"z":1,"b":2}`, `${head},"b":2,"z":1}`])
+})
+
+test.each([
+  [record([], '1st'), 'is not a name'],
+  [of('int', { default: 'x' }), 'a must be int'],
+  [of('int', { default: 2 ** 31 }), 'a must be int'],
+  [of('Missing'), 'Order.a has the unknown type "Missing"'],
+  [of(['int', 'int']), 'has int twice'],
+  [of([['int']]), 'a union inside a union'],
+  [suit(['A'], { default: 'B' }), 'none of its symbols'],
+  [of('Order', { default: {} }), 'nested deeper'],
+  ['['.repeat(100_000), 'nested deeper'],
+])('an invalid schema is refused with its cause (%#)', (text, cause) =>
+  expect(() => parse('AVRO', text)).toThrow(cause),
+)
+
+test.each([
+  [of('long'), of('int'), ''],
+  [of('int'), of('long'), 'Order.a TYPE_MISMATCH'],
+  [of('int'), record([]), 'Order.a READER_FIELD_MISSING_DEFAULT_VALUE'],
+  [of(['null', 'int'], { default: 1 }), record([]), ''],
+  [of('int', { name: 'b', aliases: ['a'] }), of('int'), ''],
+  [of(['null', 'int']), of(['null', 'string']), 'Order.a MISSING_UNION_BRANCH'],
+  [record([], 'new.Order'), record([], 'old.Order'), ''],
+  [record([], 'Sale'), record([]), 'Sale NAME_MISMATCH'],
+  [suit(['A']), suit(['A', 'B']), 'Order.a MISSING_ENUM_SYMBOLS'],
+  [suit(['A'], { default: 'A' }), suit(['A', 'B']), ''],
+  [of(['null', 'Order']), of(['null', 'Order']), ''],
+])('%s reading %s: %s', (reader, writer, rules) => expect(rulesOf('AVRO', reader, writer)).toBe(rules))
+
+test('records of another library are decoded, and encoded back', () => {
+  for (let seed = 1; seed <= 300; seed++) {
+    const [text] = pairOf('AVRO', seed)
+    // The library's generator, which has a fixed seed, does not end on a recursive type.
+    if (text.includes('"items":"a.')) continue
+    // It also refuses a union's default that is not of the first branch.
+    const json = JSON.parse(text, (key, value) => (key === 'default' ? undefined : value))
+    const [type, schema] = [avsc.Type.forSchema(json, { wrapUnions: true }), parse('AVRO', text)]
+    const value = type.random()
+    expect(type.fromBuffer(Buffer.from(schema.encode(schema.decode(type.toBuffer(value))))), `seed ${seed}`).toEqual(
+      type.fromBuffer(type.toBuffer(value)),
+    )
+  }
+})
+
+test('a long keeps its digits, an optional value is plain, and a misspelled field is refused', () => {
+  const schema = parse('AVRO', of(['null', 'long'], { default: null }))
+  const back = (json: string) => schema.decode(Buffer.from(schema.encode(json)))
+  expect(['{"a":-9223372036854775808}', '{"a":{"long":1}}', '{}'].map(back)).toEqual([
+    '{"a":-9223372036854775808}',
+    '{"a":1}',
+    '{"a":null}',
+  ])
+  expect(() => back('{"A":1}')).toThrow('Order has no field "A"')
+})
+
+test('a few bytes cannot claim all memory, or the stack', () => {
+  expect(() => parse('AVRO', { type: 'array', items: 'null' }).decode(varint(2 ** 50))).toThrow('too long')
+  expect(() => parse('AVRO', '"string"').decode(varint(2 ** 50))).toThrow('ends too early')
+  expect(() => parse('AVRO', of('Order')).decode(Buffer.of())).toThrow('nested deeper')
+})
