@@ -15,6 +15,7 @@ import { type Browser, type Page, startBrowser } from './console/browser.ts'
 import { CLUSTER_SETTINGS, checkCluster } from './console/cluster.ts'
 import { checkLogin } from './console/login.ts'
 import { checkRecords } from './console/records.ts'
+import { checkSchemas, REGISTRY_SETTINGS } from './console/schemas.ts'
 import { checkSearch } from './console/search.ts'
 import { isUntouched, withSecured } from './console/secured.ts'
 import { BUSY_TOPIC, fillWorld, HOSTILE_TOPIC, keepBusy, LAGGING, MARKUP } from './console/world.ts'
@@ -52,6 +53,8 @@ await verify('console', { images: { type: 'boolean' }, only: { type: 'string' } 
     node: (part: Report) => checkNode(browser, part, flags.images),
     records: (part: Report) => withSecured(browser, part, (secured) => checkRecords(secured, flags.images)),
     search: (part: Report) => withSecured(browser, part, (secured) => checkSearch(secured, flags.small)),
+    schemas: (part: Report) =>
+      withSecured(browser, part, (secured) => checkSchemas(secured, flags.images), REGISTRY_SETTINGS),
     login: (part: Report) => checkLogin(browser, part),
     cluster: (part: Report) =>
       withSecured(browser, part, (secured) => checkCluster(secured, flags.images), CLUSTER_SETTINGS),
