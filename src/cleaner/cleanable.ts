@@ -50,8 +50,8 @@ export function segmentsToDate(log: PartitionLog): readonly Segment[] {
   return dirtySegments(log, firstDirtyOffset(log))
 }
 
-function firstDirtyOffset({ cleanOffset, logStartOffset, endOffset }: PartitionLog): number {
-  return cleanOffset > endOffset ? logStartOffset : Math.max(cleanOffset, logStartOffset)
+function firstDirtyOffset({ cleanOffset, localStartOffset, endOffset }: PartitionLog): number {
+  return cleanOffset > endOffset ? localStartOffset : Math.max(cleanOffset, localStartOffset)
 }
 
 /** The dirty segments, without the active one. */

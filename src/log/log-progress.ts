@@ -20,7 +20,7 @@ export abstract class LogProgress {
   isTruncating = false
   /** The log is moving to another shard. Nothing is appended meanwhile, and its start offset stays. */
   isMoving = false
-  #logStartOffset: number
+  #localStartOffset: number
   #endOffset: number
   #writtenOffset: number
   #durableOffset: number
@@ -31,17 +31,17 @@ export abstract class LogProgress {
   /** The offset at which a direct log became direct. */
   #directFrom = 0
 
-  constructor(config: TopicSettings, leaderEpoch: number, logStartOffset: number, endOffset: number) {
+  constructor(config: TopicSettings, leaderEpoch: number, localStartOffset: number, endOffset: number) {
     this.config = config
-    this.#logStartOffset = logStartOffset
+    this.#localStartOffset = localStartOffset
     this.#endOffset = endOffset
     this.#writtenOffset = endOffset
     this.#durableOffset = endOffset
     this.partition = new Partition(this, leaderEpoch, endOffset)
   }
 
-  get logStartOffset(): number {
-    return this.#logStartOffset
+  get localStartOffset(): number {
+    return this.#localStartOffset
   }
 
   /** The log end offset, where the next batch goes. */
@@ -140,7 +140,7 @@ export abstract class LogProgress {
   /** Sets the log start offset. Deleted records were committed, although a follower may learn that only later. */
   protected beginAt(offset: number): void {
     if (offset > this.highWatermark) this.partition.learnCommitted(offset)
-    this.#logStartOffset = offset
+    this.#localStartOffset = offset
   }
 
   /** Truncates the offsets to `offset`. The rest of the log is in its segments, and fsynced. */
@@ -177,7 +177,7 @@ export abstract class LogProgress {
 
   /** Returns the error for a fetch from `offset`, or ErrorCode.None. */
   checkReadable(offset: number): number {
-    if (offset < this.#logStartOffset || offset > this.#endOffset) return ErrorCode.OffsetOutOfRange
+    if (offset < this.#localStartOffset || offset > this.#endOffset) return ErrorCode.OffsetOutOfRange
     return ErrorCode.None
   }
 }

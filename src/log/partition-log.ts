@@ -10,7 +10,7 @@
 //
 // Offsets have no gaps, except where compaction left some out, here or at the leader that this log follows.
 //
-// Invariants: logStartOffset <= drainedOffset <= endOffset. Journaled: drainedOffset <= durableOffset.
+// Invariants: localStartOffset <= drainedOffset <= endOffset. Journaled: drainedOffset <= durableOffset.
 
 import type { TopicSettings } from '../config/topic-configs.ts'
 import { assert, broken } from '../lib/assert.ts'
@@ -84,6 +84,11 @@ export class PartitionLog extends LogProgress {
     this.#rows = rows
   }
 
+  /** The first offset that clients can read. */
+  get logStartOffset(): number {
+    return this.localStartOffset
+  }
+
   get active(): Segment {
     return this.segments[this.segments.length - 1]!
   }
@@ -95,7 +100,7 @@ export class PartitionLog extends LogProgress {
 
   /** Every transaction before this offset has ended, so read_committed consumers may read up to it. */
   get lastStableOffset(): number {
-    return this.transactions?.lastStableOffset(this.highWatermark, this.logStartOffset) ?? this.highWatermark
+    return this.transactions?.lastStableOffset(this.highWatermark, this.localStartOffset) ?? this.highWatermark
   }
 
   /** The leader epoch that the last record was written in; -1 if there is none. */
@@ -273,12 +278,12 @@ export class PartitionLog extends LogProgress {
 
   /** Whether some segments lie entirely before the log start offset. */
   get hasObsolete(): boolean {
-    return this.#list.hasObsolete(this.logStartOffset)
+    return this.#list.hasObsolete(this.localStartOffset)
   }
 
   /** Removes and returns the segments before the log start offset, but never the active one. The caller owns their files. */
   takeObsolete(): Segment[] {
-    return this.#list.takeObsolete(this.logStartOffset)
+    return this.#list.takeObsolete(this.localStartOffset)
   }
 
   // --- deleting and truncating --------------------------------------------------------------------------------------
@@ -287,9 +292,9 @@ export class PartitionLog extends LogProgress {
    * Deletes the records before `offset`, which must be drained. The caller has made the deletion durable, so that they cannot come back. An
    * `offset` at or before the log start has no effect.
    */
-  advanceLogStart(offset: number): void {
-    const { logStartOffset, drainedOffset } = this
-    if (offset <= logStartOffset) return
+  advanceLocalStart(offset: number): void {
+    const { localStartOffset, drainedOffset } = this
+    if (offset <= localStartOffset) return
     assert(offset <= drainedOffset, 'only drained records are deleted', { offset, drainedOffset })
     this.beforeRowChange()
     this.beginAt(offset)
@@ -300,7 +305,7 @@ export class PartitionLog extends LogProgress {
 
   /**
    * Recovery only. Records up to `offset` were deleted, but after a power cut the files end earlier. The log continues with an empty
-   * segment at `offset`, so that no offset is used twice. `advanceLogStart` follows.
+   * segment at `offset`, so that no offset is used twice. `advanceLocalStart` follows.
    */
   skipTo(offset: number): void {
     const { endOffset, drainedOffset } = this
@@ -319,7 +324,7 @@ export class PartitionLog extends LogProgress {
 
   /** Recovery only. The log was opened at its first segment, but starts `gap` offsets earlier. */
   beginBefore(gap: number): void {
-    this.beginAt(this.logStartOffset - gap)
+    this.beginAt(this.localStartOffset - gap)
   }
 
   /**
@@ -375,10 +380,10 @@ export class PartitionLog extends LogProgress {
    * producer state there. Returns the removed segments, beginning with the one that `segment` replaces. The caller owns their files.
    */
   truncateTo(offset: number, segment: Segment, producers: ProducerState | null): Segment[] {
-    const { logStartOffset, drainedOffset, endOffset } = this
+    const { localStartOffset, drainedOffset, endOffset } = this
     assert(drainedOffset === endOffset, 'only a drained log is truncated', { drainedOffset, endOffset })
-    const isWithin = offset >= logStartOffset && offset <= endOffset
-    assert(isWithin, 'the truncation offset is within the log', { offset, logStartOffset, endOffset })
+    const isWithin = offset >= localStartOffset && offset <= endOffset
+    assert(isWithin, 'the truncation offset is within the log', { offset, localStartOffset, endOffset })
     this.beforeRowChange()
     this.checkpoint.onTruncated(segment.baseOffset)
     const gone = this.#list.truncateTo(segment)
@@ -443,6 +448,7 @@ export class PartitionLog extends LogProgress {
 /** The log as recovery found it on disk. */
 export interface RecoveredLog {
   leaderEpoch: number
+  /** The first offset on this disk, as in checkpoints and journal entries. */
   logStartOffset: number
   endOffset: number
   segments: Segment[]

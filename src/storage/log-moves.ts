@@ -93,7 +93,7 @@ export class LogMoves {
     const end = await fileChanges.begin(log)
     try {
       // This journal entry follows those of earlier deletions, so the log start offset is final once it is durable.
-      const startIsFinal = entries.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
+      const startIsFinal = entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
       await Promise.all([this.#quiesce(log), startIsFinal])
       if (hasFollowers || log.checkpoint.wasTruncated) await passJournal()
       await take({ checkpointRow: rowOf(log, arenas), cleanOffset: log.cleanOffset })

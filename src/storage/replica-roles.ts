@@ -32,7 +32,7 @@ export class ReplicaRoles {
     log.partition.enterEpoch(image.leaderEpoch)
     if (!hasFollowers || image.replicas.length <= 1) return
     // Deleted records were committed.
-    const committedBefore = Math.max(highWatermark, log.logStartOffset)
+    const committedBefore = Math.max(highWatermark, log.localStartOffset)
     if (image.leader !== nodeId) log.partition.makeFollower(committedBefore)
     else {
       log.partition.makeLeader(committedBefore, this.#othersOf(image))

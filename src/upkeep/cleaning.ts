@@ -258,7 +258,7 @@ export class Cleaning {
     await retentionHolds.refreshOffsets([log])
     if (log.isClosed || log.isMoving || signal.aborted || log.checkpoint.durableOffset < found.endOffset) return
     const segments = [...log.segments]
-    const { logStartOffset } = log
+    const { localStartOffset } = log
     let report: CleaningReport | null
     try {
       const swapIn = async (change: SegmentChange) => {
@@ -270,7 +270,7 @@ export class Cleaning {
       report = await clean(cleaningJob(found, timeMs, !areAllInSync(log), hold), { swapIn, signal })
     } catch (error) {
       // Retention may have deleted the segments that the pass was about to read.
-      const isLeft = log.isClosed || signal.aborted || log.logStartOffset > logStartOffset
+      const isLeft = log.isClosed || signal.aborted || log.localStartOffset > localStartOffset
       if (!isLeft) this.#onPassFailed(log, name, error as Error)
       return
     }

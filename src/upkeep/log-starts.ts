@@ -49,12 +49,12 @@ export class LogStarts {
       await drainer.drainTo(log, offset)
     })
     const mayBegin = ({ isClosed, isTruncating, isMoving }: PartitionLog) => !isClosed && !isTruncating && !isMoving
-    const later = starts.filter(({ log, offset }) => mayBegin(log) && offset > log.logStartOffset)
+    const later = starts.filter(({ log, offset }) => mayBegin(log) && offset > log.localStartOffset)
     // All entries share one journal write, or a few.
     await Promise.all(
       later.map(({ log, offset }) =>
         entries.write(log, ENTRY_LOG_START, offset, () => {
-          if (!log.isClosed) log.advanceLogStart(offset)
+          if (!log.isClosed) log.advanceLocalStart(offset)
         }),
       ),
     )

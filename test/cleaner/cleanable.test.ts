@@ -48,7 +48,7 @@ test('the dirty part begins where a pass ended, or at the log start if the log i
   expect(cleanable(log, NOW_MS)).toMatchObject({ dirtyOffset: 15, dirtyBytes: 500, dirtyRatio: 500 / 800 })
   log.markClean(41)
   expect(cleanable(log, NOW_MS)).toMatchObject({ dirtyOffset: 0, dirtyBytes: 600 })
-  log.advanceLogStart(20)
+  log.advanceLocalStart(20)
   expect(cleanable(log, NOW_MS)).toMatchObject({ dirtyOffset: 20, dirtyBytes: 300 })
 })
 

@@ -191,13 +191,13 @@ describe('the log start offset advances', () => {
     const log = drainedLog()
     const segments = [...log.segments]
     expect(bases(log)).toEqual([0, 8, 16])
-    log.advanceLogStart(7)
+    log.advanceLocalStart(7)
     expect(log.takeObsolete()).toEqual([])
-    log.advanceLogStart(8)
+    log.advanceLocalStart(8)
     expect(log.takeObsolete()).toEqual([segments[0]])
-    log.advanceLogStart(3)
+    log.advanceLocalStart(3)
     expect([log.logStartOffset, log.checkReadable(7), log.checkReadable(8)]).toEqual([8, ErrorCode.OffsetOutOfRange, 0])
-    log.advanceLogStart(21)
+    log.advanceLocalStart(21)
     expect(log.takeObsolete()).toEqual([segments[1]])
     expect(segments.map(({ isGone }) => isGone)).toEqual([true, true, false])
     expect(bases(log)).toEqual([16])
@@ -205,7 +205,7 @@ describe('the log start offset advances', () => {
 
   test('and rolls a new segment when no record is left', () => {
     const log = drainedLog()
-    log.advanceLogStart(22)
+    log.advanceLocalStart(22)
     expect(log.takeObsolete()).toHaveLength(3)
     expect(bases(log)).toEqual([22])
     expect(append(log).baseOffset).toBe(22)
@@ -217,7 +217,7 @@ describe('the log start offset advances', () => {
     append(log)
     log.advanceDurable(24)
     log.commit()
-    expect(() => log.advanceLogStart(23)).toThrow('only drained records')
+    expect(() => log.advanceLocalStart(23)).toThrow('only drained records')
   })
 
   test('and the leader epoch cache follows it', () => {
@@ -278,7 +278,7 @@ describe('a log is truncated', () => {
     expect(() => log(1).truncateTo(12, rest, null)).toThrow('drained')
     expect(() => log().truncateTo(23, rest, null)).toThrow('within')
     const later = log()
-    later.advanceLogStart(14)
+    later.advanceLocalStart(14)
     expect(() => later.truncateTo(12, rest, null)).toThrow('within')
   })
 

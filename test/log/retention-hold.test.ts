@@ -14,7 +14,7 @@ function stage({ bytes = NEVER, ms = NEVER, segments = 5 } = {}) {
   const look = (nowMs: number): [count: number, unreadBytes: number] => {
     const { count, unreadBytes } = hold.release(expiredCount(log, OLD), nowMs)
     if (count === log.segments.length) log.roll()
-    log.advanceLogStart(log.segments[count]!.baseOffset)
+    log.advanceLocalStart(log.segments[count]!.baseOffset)
     log.takeObsolete()
     return [count, unreadBytes]
   }
@@ -93,7 +93,7 @@ describe('segments', () => {
       [0, 0],
       [0, 0],
     ])
-    log.advanceLogStart(25)
+    log.advanceLocalStart(25)
     expect([look(1999), hold.bytes]).toEqual([[2, 0], 300])
   })
 })

@@ -138,7 +138,7 @@ test('segments before the log start are deleted under every policy, and no other
     [10, 1],
   ])
   expect(expiredCount(log, 1e15)).toBe(0)
-  log.advanceLogStart(20)
+  log.advanceLocalStart(20)
   expect(expiredCount(log, 1e15)).toBe(2)
   log.configure({ ...log.config, cleanupPolicy: { compact: true, delete: true } })
   expect(expiredCount(log, 1e15)).toBe(3)

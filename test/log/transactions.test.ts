@@ -86,7 +86,7 @@ function logWithOpen() {
 test('the last stable offset is never before the log start', () => {
   const log = logWithOpen()
   expect(log.lastStableOffset).toBe(5)
-  log.advanceLogStart(12)
+  log.advanceLocalStart(12)
   expect(log.lastStableOffset).toBe(12)
 })
 

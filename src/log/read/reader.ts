@@ -101,7 +101,7 @@ export class LogReader {
     onTable: (tables: SliceTables) => void,
   ): Promise<boolean> {
     // Compaction may have emptied the rest of a segment, or replaced the segment meanwhile.
-    for (let from = offset; !log.isClosed && offset >= log.logStartOffset; ) {
+    for (let from = offset; !log.isClosed && offset >= log.localStartOffset; ) {
       const segment = log.segmentOf(from)
       const file = await this.#files.openToRead(segment)
       if (file === null) {

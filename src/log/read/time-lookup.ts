@@ -88,7 +88,7 @@ export class TimeLookup {
       const indexes = await this.#indexesOf(log, segment)
       if (indexes === null || segment.isGone) continue
       const { baseOffset, largestTimestamp, largestTimestampOffset } = segment
-      const isKnown = baseOffset >= log.logStartOffset && baseOffset + largestTimestampOffset < end
+      const isKnown = baseOffset >= log.localStartOffset && baseOffset + largestTimestampOffset < end
       const segmentLargest = isKnown ? largestTimestamp : await this.#largestBefore(log, end, segment, indexes)
       largest = Math.max(largest, segmentLargest)
     }
@@ -97,7 +97,7 @@ export class TimeLookup {
 
   /** Finds the largest timestamp between the log start and `end` in a segment whose overall largest may be outside that range. */
   async #largestBefore(log: PartitionLog, end: number, segment: Segment, { offsets }: Indexes): Promise<number> {
-    const from = log.logStartOffset
+    const from = log.localStartOffset
     let largest = -1
     await this.#withFile(segment, async (file) => {
       const start = offsets.floorPosition(Math.max(0, from - segment.baseOffset))
@@ -132,7 +132,7 @@ export class TimeLookup {
     { offsets, times }: Indexes,
     timestamp: number,
   ): Promise<TimedOffset | null> {
-    const floor = Math.max(times.floorOffset(timestamp), log.logStartOffset - segment.baseOffset)
+    const floor = Math.max(times.floorOffset(timestamp), log.localStartOffset - segment.baseOffset)
     let position = offsets.floorPosition(floor)
     for (;;) {
       const drained = segment.drainedBytes
@@ -160,7 +160,7 @@ export class TimeLookup {
   ): Promise<TimedOffset | null> {
     return this.#withFile(segment, async (file) => {
       for await (const header of batchHeaders(file, start, end)) {
-        if (header.maxTimestamp < timestamp || header.lastOffset < log.logStartOffset) continue
+        if (header.maxTimestamp < timestamp || header.lastOffset < log.localStartOffset) continue
         const bytes = new Uint8Array(header.length)
         await file.read(bytes, header.position)
         const found = await this.#findInBatch(log, bytes, timestamp)
@@ -187,7 +187,7 @@ export class TimeLookup {
     const search = {
       batch,
       timestamp,
-      from: log.logStartOffset,
+      from: log.localStartOffset,
       decompressedBytesMax: LIMITS.decompressedBatchBytesMax,
     }
     if (!isSearchLong(search)) return findRecord(search)

@@ -94,15 +94,15 @@ export class SegmentList {
     this.#replacements++
   }
 
-  /** Whether some segments lie entirely before `logStartOffset`. */
-  hasObsolete(logStartOffset: number): boolean {
-    return this.all.length > 1 && this.all[1]!.baseOffset <= logStartOffset
+  /** Whether some segments lie entirely before `localStartOffset`. */
+  hasObsolete(localStartOffset: number): boolean {
+    return this.all.length > 1 && this.all[1]!.baseOffset <= localStartOffset
   }
 
   /** Removes those segments, but never the active one. */
-  takeObsolete(logStartOffset: number): Segment[] {
+  takeObsolete(localStartOffset: number): Segment[] {
     let count = 0
-    while (count + 1 < this.all.length && this.all[count + 1]!.baseOffset <= logStartOffset) count++
+    while (count + 1 < this.all.length && this.all[count + 1]!.baseOffset <= localStartOffset) count++
     return this.#take(0, count)
   }
 

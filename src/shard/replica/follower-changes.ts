@@ -46,9 +46,9 @@ export class FollowerChanges {
   /** Whether the batch at `offset` in the arena was rejected only because the log is empty, and starts within that batch. */
   startsWithinBatch(log: PartitionLog, offset: number): boolean {
     const { view } = this.#options.arena
-    const { logStartOffset, endOffset } = log
+    const { localStartOffset, endOffset } = log
     const isWithin = batchBaseOffset(view, offset) < endOffset && batchLastOffset(view, offset) >= endOffset
-    return logStartOffset === endOffset && isWithin
+    return localStartOffset === endOffset && isWithin
   }
 
   /**

@@ -184,9 +184,9 @@ export class Checkpointer {
 function logStartChanges(logs: Iterable<PartitionLog>): OffsetChange[] {
   const changes: OffsetChange[] = []
   for (const log of logs) {
-    if (log.isClosed || log.logStartOffset === log.checkpoint.logStart) continue
-    log.checkpoint.storeLogStart(log.logStartOffset)
-    changes.push({ topic: log.identity.topic, partition: log.identity.partition, offset: log.logStartOffset })
+    if (log.isClosed || log.localStartOffset === log.checkpoint.logStart) continue
+    log.checkpoint.storeLogStart(log.localStartOffset)
+    changes.push({ topic: log.identity.topic, partition: log.identity.partition, offset: log.localStartOffset })
   }
   return changes
 }

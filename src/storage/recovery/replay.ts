@@ -222,7 +222,7 @@ export class Replay {
   #take(log: PartitionLog, entry: JournalEntry, offset: number, block: number): void {
     const end = batchLastOffset(this.#options.arena.view, offset) + 1
     // Without a row the log seems to start at its first segment, which may begin after a large gap.
-    if (entry.gap > SEGMENT_GAP_MAX && log.logStartOffset === entry.baseOffset) log.beginBefore(entry.gap)
+    if (entry.gap > SEGMENT_GAP_MAX && log.localStartOffset === entry.baseOffset) log.beginBefore(entry.gap)
     if (entry.baseOffset < log.endOffset) {
       // The batch is in the segments, or was replayed before.
       if (end <= log.endOffset) return

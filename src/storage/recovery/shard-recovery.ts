@@ -195,7 +195,7 @@ export async function restoreLogStart(
   const { topic, topicId, partition } = log.identity
   const storedStart = starts.get(`${topic} ${partition}`) ?? 0
   const start = logStartOf(entries, storedStart)
-  if (start > log.logStartOffset) await drainer.drainTo(log, log.endOffset)
+  if (start > log.localStartOffset) await drainer.drainTo(log, log.endOffset)
   if (start > log.endOffset) {
     const checkpointRow = rows.get(topicId, partition)
     if (checkpointRow !== undefined && !checkpointRow.isWalked) {
@@ -206,7 +206,7 @@ export async function restoreLogStart(
   log.checkpoint.storeLogStart(storedStart)
   // Only committed records are ever deleted.
   log.partition.learnCommitted(start)
-  log.advanceLogStart(start)
+  log.advanceLocalStart(start)
 }
 
 /** Takes the last leader epoch from the log's row or the journal, since an epoch without records is in no batch. */

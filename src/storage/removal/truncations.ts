@@ -80,7 +80,7 @@ export class Truncations {
   async truncate(log: PartitionLog, offset: number): Promise<number> {
     if (offset >= log.endOffset) return log.endOffset
     const truncated = () =>
-      offset < log.logStartOffset ? this.#truncateFully(log, offset) : this.#truncate(log, offset)
+      offset < log.localStartOffset ? this.#truncateFully(log, offset) : this.#truncate(log, offset)
     return this.#change(log, truncated, () => truncateTail(log, offset, this.#tailOptions))
   }
 
@@ -95,12 +95,12 @@ export class Truncations {
     const truncated = await this.#truncateSegment(log, log.segmentOf(offset), offset)
     if (truncated === null) return
     // The log start is within the truncated batch, so nothing is left.
-    if (truncated.endOffset < log.logStartOffset) return this.#truncateFully(log, truncated.endOffset)
+    if (truncated.endOffset < log.localStartOffset) return this.#truncateFully(log, truncated.endOffset)
     // The log begins with a gap, and every batch after it is truncated. The log then ends at its start, as after a
     // crash.
     const { segment } = truncated
     const isEmptied = segment.drainedBytes === 0 && segment.baseOffset === log.segments[0]!.baseOffset
-    if (isEmptied && segment.baseOffset > log.logStartOffset) return this.#truncateFully(log, log.logStartOffset)
+    if (isEmptied && segment.baseOffset > log.localStartOffset) return this.#truncateFully(log, log.localStartOffset)
     const producers = await this.#producersAt(log, truncated.endOffset)
     let gone: Segment[] = []
     await this.#options.entries.write(log, ENTRY_TRUNCATE, truncated.endOffset, () => {
@@ -138,7 +138,7 @@ export class Truncations {
       if (await quickChange()) return log.endOffset
       await drainer.drainTo(log, log.endOffset)
       // This entry follows those of earlier deletions, so the log start offset no longer moves after it.
-      await entries.write(log, ENTRY_LOG_START, log.logStartOffset, () => undefined)
+      await entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
       await change()
       return log.endOffset
     } catch (error) {
@@ -168,7 +168,7 @@ export class Truncations {
     if (truncated === null || truncated.segment.drainedBytes > 0 || before === undefined || !log.isSparse)
       return truncated
     const earlier = await this.#truncateSegment(log, before, offset)
-    return earlier !== null && earlier.endOffset >= log.logStartOffset ? earlier : truncated
+    return earlier !== null && earlier.endOffset >= log.localStartOffset ? earlier : truncated
   }
 
   async #truncateWithin(log: PartitionLog, old: Segment, offset: number): Promise<TruncatedSegment | null> {

@@ -140,7 +140,7 @@ export class Storage {
       this.#write(log, () => {
         if (!log.isClosed && !log.isTruncating && offset > log.logStartOffset) {
           this.#flush(log)
-          log.advanceLogStart(offset)
+          log.advanceLocalStart(offset)
           log.takeObsolete()
           this.fileOf(log).advanceStart(offset)
         }
