@@ -53,6 +53,11 @@ test('a change in a referenced schema counts, by name, id, pointer and anchor', 
   }
 })
 
+/** In a loop, ajv gives an empty array the `contains` verdict of the array before it. The minimum that `contains` implies prevents that. */
+function withExplicitMinimum(_: string, value: { contains?: unknown; minItems?: number } | null) {
+  return value?.contains === undefined ? value : { ...value, minItems: Math.max(1, value.minItems ?? 0) }
+}
+
 test('generated data of an accepted writer is valid for its reader, by another validator', () => {
   const random = new Random(1)
   const values = Array.from({ length: 400 }, () => jsonValue(random))
@@ -62,7 +67,9 @@ test('generated data of an accepted writer is valid for its reader, by another v
     expect(rulesOf('JSON', pair[0], pair[0]), `seed ${seed}`).toBe('')
     if (rulesOf('JSON', ...pair) !== '') continue
     const [reads, writes] = pair.map((each) =>
-      new Ajv({ strict: false, meta: false, validateSchema: false, allErrors: true }).compile(JSON.parse(each)),
+      new Ajv({ strict: false, meta: false, validateSchema: false, allErrors: true }).compile(
+        JSON.parse(each, withExplicitMinimum),
+      ),
     )
     const written = values.filter((value) => writes!(value))
     expect(
