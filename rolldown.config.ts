@@ -20,6 +20,7 @@ const PROGRAMS = [
   'shard/background-thread',
   'console/console-worker',
   'registry/registry-worker',
+  'tier/tier-worker',
   'testing/node-worker',
 ]
 /** What programs load when they need it, from dist/esm/ if it is no program. */

@@ -130,6 +130,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'A retention hold reached its limit: records were deleted unread.'
+      - alert: MillraceTierFailing
+        expr: millrace_tier_failures > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Tiered storage fails on {{ $labels.instance }}: millrace status shows why.'
+      - alert: MillraceTierBehind
+        expr: millrace_tier_pending_seconds > 1800
+        labels: {severity: warning}
+        annotations:
+          summary: 'A segment on {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for its upload.'
       - alert: MillraceCertificateExpiresSoon
         expr: millrace_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -1,11 +1,14 @@
 // The tables of docs/metrics.md, from the families of a staged node on which every metric has a sample.
+
 import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/broker/http/security-metrics.ts'
+import { tierMetrics } from '../../src/broker/http/tier-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { HISTOGRAM } from '../../src/observe/histograms.ts'
 import type { Family } from '../../src/observe/prometheus.ts'
+import { totalOf } from '../../src/tier/contract.ts'
 import { shardWith, stage } from '../../test/broker/staged-metrics.ts'
 import { code, sections } from './markdown.ts'
 
@@ -20,6 +23,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ],
   ['Retention and compaction', /^millrace_(retention|held|unread|cleaner)/],
   ['KRaft quorum and controller', /^millrace_(quorum|node|unclean|controller|brokers)/],
+  ['Tiered storage', /^millrace_tier_/],
   ['Security and quotas', /^millrace_(tls|login|denied|quota|certificate|listener)/],
   ['Shards and process', /^millrace_(shard|arena|event_loop|build)|process_/],
 ]
@@ -77,6 +81,7 @@ function stagedFamilies(): Promise<Family[]> {
     // A help text quotes this value of a real node.
     stateTimeoutMs: 2000,
     quorum: () => quorumMetrics(plane as unknown as ControlPlane, true),
+    tier: async () => tierMetrics({ ...totalOf([]), uploaded: 0, downloaded: 0, cached: 0 }),
     security: () =>
       securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: 0 }], openListeners: ['PLAINTEXT'] }),
   })

@@ -2,7 +2,7 @@
 // Runs on the connection's shard, which queries the shards that own the partitions.
 //
 //   v2  isolation level   v4  leader epochs   v5  OFFSET_NOT_AVAILABLE   v6  flexible   v7  -3 the largest timestamp   v8  -4 earliest local
-//   v9  -5 latest tiered (nothing is tiered: -1)            v10  timeout                  v11  -6 earliest not uploaded
+//   v9  -5 latest tiered                                    v10  timeout                  v11  -6 earliest not uploaded
 import {
   type FetchIsolation,
   HIGH_WATERMARK,
@@ -61,7 +61,7 @@ export const listOffsets = defineShardApi(listOffsetsCodec, async (request, cont
   const topics = Array.from(byPartition(request.topics), async ([name, partitions]) => ({
     name,
     partitions: await Promise.all(
-      Array.from(partitions.values(), (requested) => listOffset(name, requested, isolationOf(request), context)),
+      Array.from(partitions.values(), (requested) => listOffset(name, requested, request, context)),
     ),
   }))
   return { topics: await Promise.all(topics) }
@@ -92,16 +92,17 @@ function byPartition(topics: readonly ListOffsetsTopic[]): Map<string, Map<numbe
 async function listOffset(
   topic: string,
   requested: Requested,
-  isolation: FetchIsolation,
+  request: ListOffsetsRequest,
   context: ShardContext,
 ): Promise<ListOffsetsPartitionResponse> {
   const { partitionIndex, timestamp, currentLeaderEpoch } = requested
+  const isolation = isolationOf(request)
   const none = { partitionIndex, timestamp: -1, offset: -1, leaderEpoch: -1 }
   const error = await validate(topic, requested, context)
   const isServedByFollower = error === ErrorCode.NotLeaderOrFollower && isServedByFollowers(timestamp, isolation)
   if (error !== ErrorCode.None && !isServedByFollower) return { ...none, errorCode: error }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]!
-  const result = await context.queries.offsetFor(route, timestamp, currentLeaderEpoch, isolation)
+  const result = await context.queries.offsetFor(route, timestamp, currentLeaderEpoch, isolation, request.timeoutMs)
   const isNewError = result.error === ErrorCode.OffsetNotAvailable && context.apiVersion < NOT_AVAILABLE_FROM
   return {
     ...none,

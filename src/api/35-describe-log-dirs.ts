@@ -11,11 +11,18 @@ import {
 } from '../wire/generated/35-describe-log-dirs.ts'
 import { defineControlApi, type LogSize } from './define-api.ts'
 
+const PROBLEM_LENGTH_MAX = 1000
+
 export const describeLogDirs = defineControlApi(
   describeLogDirsCodec,
   async (request, context) => {
     if (request.onlyLoad)
-      return { errorCode: ErrorCode.None, results: [], loads: [context.load()].filter((load) => load !== null) }
+      return {
+        errorCode: ErrorCode.None,
+        results: [],
+        tiers: null,
+        loads: [context.load()].filter((load) => load !== null),
+      }
     const isRequested = filterOf(request)
     const directories = await context.describeLogDirs()
     const results = directories.map(({ path, hasFailed, totalBytes, usableBytes, logs }) => ({
@@ -26,11 +33,19 @@ export const describeLogDirs = defineControlApi(
       usableBytes,
       isCordoned: false,
     }))
-    return { errorCode: ErrorCode.None, results, loads: null }
+    const tier = await context.tier()
+    return {
+      errorCode: ErrorCode.None,
+      results,
+      loads: null,
+      tiers: tier && [
+        { ...tier, pendingMs: Math.round(tier.pendingMs), problem: tier.problem?.slice(0, PROBLEM_LENGTH_MAX) ?? null },
+      ],
+    }
   },
   {
     clusterOperation: Operation.Describe,
-    errorResponse: ({ code }) => ({ errorCode: code, results: [], loads: null }),
+    errorResponse: ({ code }) => ({ errorCode: code, results: [], loads: null, tiers: null }),
   },
 )
 

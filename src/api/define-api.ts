@@ -25,6 +25,7 @@ import type { Authorizer } from '../security/authorizer.ts'
 import type { TokenSecrets } from '../security/delegation-tokens.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
 import type { ClientTelemetry, Peer } from '../telemetry/client-telemetry.ts'
+import type { TierReport } from '../tier/contract.ts'
 import type { Codec, Unthrottled } from '../wire/codec.ts'
 import type { LossForecast } from '../wire/generated/69-consumer-group-describe.ts'
 import type { PartitionResult as ShareSummary } from '../wire/generated/87-read-share-group-state-summary.ts'
@@ -107,6 +108,7 @@ export interface PartitionQueries {
     timestamp: number,
     currentLeaderEpoch: number,
     isolation?: FetchIsolation,
+    timeoutMs?: number,
   ): Promise<OffsetResult>
   epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndResult>
 }
@@ -169,6 +171,8 @@ export interface ControlContext extends RequestContext {
   describeLogDirs(): Promise<readonly LogDirDescription[]>
   /** It is null on a node without shards. */
   load(): NodeLoad | null
+  /** It is null without tiered topics. */
+  tier(): Promise<TierReport | null>
   /**
    * Serves a client's request that another broker has forwarded. Resolves to the response body, or to the error of the
    * envelope.

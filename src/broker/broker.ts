@@ -4,6 +4,7 @@
 // Start:    log directories, metadata log, registration, shards (all recover, then all write a checkpoint, then all open their
 //           journals), listeners, unfencing, schema registry.
 // Shutdown: leadership moves to other brokers, listeners, shards (appends in flight become durable), metadata log.
+
 import { segmentFilesWithin } from '../config/limits.ts'
 import { brokerListeners, type Settings } from '../config/settings.ts'
 import { nextRunEpoch } from '../journal/run-epoch.ts'
@@ -54,6 +55,7 @@ import { NodeSecurity } from './security/node-security.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
 import { shardCount } from './threads/shard-handle.ts'
+import { NodeTier } from './tier/node-tier.ts'
 
 type WantedTopic = ReturnType<typeof newTopics>[number]
 
@@ -141,6 +143,7 @@ class LocalBroker implements EngineBroker {
   #warnOfStored: (() => void) | null = null
   #http: HttpPort | null = null
   #registry: RegistryThread | null = null
+  #tier: NodeTier | null = null
   #failure: Error | null = null
   readonly #hold = new ProcessHold()
   readonly failed: Promise<Error>
@@ -263,7 +266,14 @@ class LocalBroker implements EngineBroker {
     this.#warnOfStored()
     const recoveryPoints = await run.begin(image)
     await this.#unlessFailed(this.#membership.prepare())
+    this.#tier = new NodeTier({
+      ...{ env: this.#env, settings: this.#settings, image, log: this.#log, onFatal: this.#fail },
+      directory: directories.firstPath,
+      holds: this.shared.descriptorHolds,
+    })
+    await this.#tier.deletions?.open(deletedTopics)
     await this.#shards.start({
+      tier: this.#tier.thread.relay,
       plane,
       directories,
       requests: this.#controlRequests(plane, directories),
@@ -335,6 +345,7 @@ class LocalBroker implements EngineBroker {
       throw error
     }
     await this.#shards.end()
+    await this.#tier?.close()
     try {
       const brokerEpoch = this.#plane?.image.brokers.get(this.#settings['node.id'])?.epoch ?? -1
       if (this.#failure === null) await this.#run?.end(closed, brokerEpoch)
@@ -351,6 +362,7 @@ class LocalBroker implements EngineBroker {
     this.#stopServing()
     await this.#registry?.close()
     await this.#shards.terminate()
+    await this.#tier?.close()
     await this.#plane?.halt()
     await this.#controllers?.close()
     await this.#snapshots.close()
@@ -453,6 +465,7 @@ class LocalBroker implements EngineBroker {
     this.#run!.onMetadata(image, batch.records)
     if (needsValidation(batch)) this.#warnOfStored?.()
     this.#security.certificates.follow(image)
+    this.#tier?.deletions?.onMetadata(batch.records)
     this.#shards.applyMetadata(batch)
     // Earlier batches are in the image that the engine starts with.
     if (this.#shards.all.length > 0) this.#engine?.onMetadata(batch)
@@ -475,6 +488,10 @@ class LocalBroker implements EngineBroker {
         security: this.#security,
         shards: this.#shards,
         load: () => nodeLoadOf(this.shared),
+        tier: async () =>
+          this.#tier?.isUsed
+            ? this.#tier.report(await Promise.all(this.#shards.all.map(({ shared }) => shared.state())))
+            : null,
         allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
       }),
       forwarding,
@@ -497,6 +514,7 @@ class LocalBroker implements EngineBroker {
       directories,
       certificates: this.#security.certificates,
       failure: () => this.#failure,
+      tier: this.#tier!,
       log: this.#log,
     })
   }

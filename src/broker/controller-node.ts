@@ -140,6 +140,7 @@ class ControllerNode implements RunningNode {
       security,
       shards: null,
       load: () => null,
+      tier: async () => null,
       allocateProducerIds: noProducers,
     })
     const errorCounts = createErrorCountsMemory(1)

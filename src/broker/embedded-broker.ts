@@ -2,6 +2,7 @@
 //
 // Thread: the caller's, which becomes the control thread. The broker never ends its host process: a fatal error resolves
 // `failed`, and `close` then only releases resources.
+
 import { formatAddress } from '../config/listeners.ts'
 import { checkOptions, type OptionKind } from '../config/options.ts'
 import { loadSettings, requireLoneNode } from '../config/settings.ts'
@@ -11,7 +12,7 @@ import { notePlatform } from '../native/load.ts'
 import { createLog } from '../observe/log.ts'
 import { startLoneBroker } from './broker.ts'
 import { ScratchDirectory } from './directories/scratch-directory.ts'
-import { type GivenSettings, memorySettings } from './embedded-settings.ts'
+import { type GivenSettings, memorySettings, withDefaultTier } from './embedded-settings.ts'
 import { checkTopics, type GivenTopic, newTopics } from './given-topics.ts'
 import type { RunningNode } from './running-node.ts'
 
@@ -101,7 +102,12 @@ export class Broker {
       requireLoneNode(settings, 'Broker.start')
       directory?.requireRoom(settings, shards || 1)
       const log = createLog({ level: settings['millrace.log.level'], thread: 'main' })
-      const running = await startLoneBroker(settings, log, shards === 0 ? 'here' : 'workers', newTopics(topics))
+      const running = await startLoneBroker(
+        withDefaultTier(settings, memory),
+        log,
+        shards === 0 ? 'here' : 'workers',
+        newTopics(topics),
+      )
       if (memory) running.unref()
       return new Broker(running, removeDirectory)
     } catch (error) {

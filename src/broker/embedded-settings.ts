@@ -1,6 +1,8 @@
 // The settings that a broker in a test's process has in place of a server's.
+
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { journalBytesFor } from '../config/limits.ts'
+import type { Settings } from '../config/settings.ts'
 
 /** Settings by Kafka's names, as in server.properties. */
 export type GivenSettings = Readonly<Record<string, string | number | boolean>>
@@ -15,5 +17,19 @@ export function memorySettings(directory: string, given: GivenSettings): GivenSe
     'millrace.journal.bytes': journalBytesFor(
       Number(given['message.max.bytes'] ?? KAFKA_KEYS['message.max.bytes'].default),
     ),
+  }
+}
+
+/**
+ * Without `millrace.tier.url`, tiered topics go to a directory beside the first log directory, or to memory.
+ * @internal
+ */
+export function withDefaultTier(settings: Settings, isInMemory: boolean): Settings {
+  if (settings.tier !== null || settings.given['remote.log.storage.system.enable'] === 'false') return settings
+  return {
+    ...settings,
+    tier: isInMemory
+      ? { kind: 'memory' }
+      : { kind: 'directory', path: `${settings['log.dirs'][0]}-tier`, isCreated: true },
   }
 }

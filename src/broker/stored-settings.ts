@@ -28,13 +28,17 @@ export function storedSettingsWarner(settings: JudgedSettings, image: MetadataIm
   }
 }
 
-function* warningsOf({ given, security, 'node.id': nodeId }: JudgedSettings, image: MetadataImage): Generator<string> {
+function* warningsOf(
+  { given, security, tier, 'node.id': nodeId }: JudgedSettings,
+  image: MetadataImage,
+): Generator<string> {
   const kinds = new Set(image.kept.map(kindOfKept))
   if (kinds.size > 0) yield `the metadata has ${[...kinds].join(', ')}: they are kept, but have no effect`
   if (security.authorizer === null && image.security.acls.count > 0) {
     yield 'the metadata has ACLs: they are kept, but have no effect without an authorizer'
   }
-  if (tieredTopics(image).length > 0) yield 'the metadata has tiered topics: only their local records are served'
+  if (tier === null && tieredTopics(image).length > 0)
+    yield 'the metadata has tiered topics, but millrace.tier.url is not set: this node uploads and evicts nothing'
   const ignored: string[] = []
   for (const name of storedSettingsOf(image, nodeId).keys()) {
     const listener = listenerOfStoreSetting(name)?.toUpperCase()

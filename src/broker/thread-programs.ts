@@ -6,4 +6,5 @@ const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js'
 export const shardWorker = new URL(`../broker/shard-worker.${extension}`, import.meta.url)
 export const consoleWorker = new URL(`../console/console-worker.${extension}`, import.meta.url)
 export const registryWorker = new URL(`../registry/registry-worker.${extension}`, import.meta.url)
+export const tierWorker = new URL(`../tier/tier-worker.${extension}`, import.meta.url)
 export const nodeWorker = new URL(`../testing/node-worker.${extension}`, import.meta.url)

@@ -64,14 +64,14 @@ export interface CleaningRules {
   /** The end of the cleanable range. */
   readonly endOffset: number
   readonly producers: ReadonlyMap<number, ProducerLastRecord>
-  readonly aborted: AbortedTransactions
+  readonly aborted: Pick<AbortedTransactions, 'has'>
   /** The wall-clock time. */
   readonly timeMs: number
   /** `delete.retention.ms`: how long tombstones and markers are retained. */
   readonly deleteRetentionMs: number
   /** Whether tombstones and markers are retained even when expired: see cleaning-job.ts. */
   readonly keepsTombstones: boolean
-  readonly hold: TombstoneHold
+  readonly hold: Pick<TombstoneHold, 'keeps'>
   readonly crc32c: Crc32c
 }
 

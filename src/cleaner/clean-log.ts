@@ -83,7 +83,6 @@ class CleaningPass {
   readonly #world: CleaningWorld
   readonly #bufferBytes: number
   readonly #map: OffsetMap
-  readonly #cursor = new RecordCursor()
   readonly #aborted = new AbortedTransactions()
   #knowsAborted = false
   /** The first offset of the earliest transaction that has no marker yet. */
@@ -96,7 +95,7 @@ class CleaningPass {
     this.#world = world
     // Half is for reading and half for writing.
     this.#bufferBytes = Math.max(world.memory.bufferBytes >>> 1, BUFFER_BYTES_MIN)
-    this.#map = newMap(job, world)
+    this.#map = newOffsetMap(job, world)
   }
 
   async run(): Promise<CleaningReport | null> {
@@ -152,7 +151,10 @@ class CleaningPass {
         if (lastOffset < dirtyOffset) return true
         // The map stops at the first open transaction.
         if (lastOffset >= this.#firstOpenOffset) return false
-        const fullAt = batchIsControl(view, 0) || this.#isAborted(view) ? null : this.#mapBatch(batch, view)
+        const fullAt =
+          batchIsControl(view, 0) || this.#isAborted(view)
+            ? null
+            : mapKeys(this.#map, batch, view, this.#job.dirtyOffset)
         mappedEndOffset = Math.max(mappedEndOffset, fullAt ?? lastOffset + 1)
         return fullAt === null
       })
@@ -161,26 +163,6 @@ class CleaningPass {
       mappedEndOffset = segmentEndOffset
     }
     return mappedEndOffset
-  }
-
-  /**
-   * Maps the batch's keys and returns null. If the map fills up, returns the offset after the last record that fitted.
-   */
-  #mapBatch(batch: Uint8Array, view: DataView): number | null {
-    const decompressed =
-      batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
-    const cursor = this.#cursor
-    const baseOffset = batchBaseOffset(view, 0)
-    let mappedOffset = 0
-    cursor.reset(decompressed, decompressed === batch ? view : viewOf(decompressed), 0, decompressed.length)
-    while (cursor.next()) {
-      const offset = baseOffset + cursor.offsetDelta
-      if (cursor.keyLength < 0 || offset < this.#job.dirtyOffset) continue
-      if (this.#map.isFull) return mappedOffset
-      this.#map.set(decompressed, cursor.keyOffset, cursor.keyLength, offset)
-      mappedOffset = offset + 1
-    }
-    return null
   }
 
   #isAborted(view: DataView): boolean {
@@ -325,7 +307,10 @@ class CleaningPass {
 }
 
 /** Sizes the map for at most one distinct key per record of the dirty part. */
-function newMap({ dirtyOffset, endOffset }: CleaningJob, { hash, memory }: CleaningWorld): OffsetMap {
+export function newOffsetMap(
+  { dirtyOffset, endOffset }: Pick<CleaningJob, 'dirtyOffset' | 'endOffset'>,
+  { hash, memory }: { hash: KeyHash; memory: Pick<CleaningMemory, 'mapBytes' | 'mapLoadFactor'> },
+): OffsetMap {
   const slotsMax = Math.max(2, Math.floor(memory.mapBytes / KEY_BYTES))
   const records = Math.max(1, endOffset - dirtyOffset)
   const slots = Math.min(slotsMax, Math.ceil(records * MAP_SPARE) + 1)
@@ -345,4 +330,24 @@ async function sizeOf(disk: Disk, path: string): Promise<number> {
 
 function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, byteLength)
+}
+
+/**
+ * Maps the batch's keys and returns null. If the map fills up, returns the offset after the last record that fitted.
+ */
+export function mapKeys(map: OffsetMap, batch: Uint8Array, view: DataView, dirtyOffset: number): number | null {
+  const decompressed =
+    batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
+  const cursor = new RecordCursor()
+  const baseOffset = batchBaseOffset(view, 0)
+  let mappedOffset = 0
+  cursor.reset(decompressed, decompressed === batch ? view : viewOf(decompressed), 0, decompressed.length)
+  while (cursor.next()) {
+    const offset = baseOffset + cursor.offsetDelta
+    if (cursor.keyLength < 0 || offset < dirtyOffset) continue
+    if (map.isFull) return mappedOffset
+    map.set(decompressed, cursor.keyOffset, cursor.keyLength, offset)
+    mappedOffset = offset + 1
+  }
+  return null
 }

@@ -61,8 +61,13 @@ function dirtySegments({ segments }: PartitionLog, dirtyOffset: number): Segment
 
 function firstUncleanableOffset(log: PartitionLog, dirtyOffset: number, timeMs: number): number {
   const { minCompactionLagMs } = log.config
-  const { lastStableOffset, segments } = log
-  let last = log.active.baseOffset <= lastStableOffset ? log.active : log.segmentOf(lastStableOffset)
+  const { segments, tier } = log
+  // A restore would lose a key whose newer record is not uploaded.
+  const limit =
+    tier !== null && log.config.tiering.copies
+      ? Math.min(log.lastStableOffset, Math.max(tier.endOffset, log.localStartOffset))
+      : log.lastStableOffset
+  let last = log.active.baseOffset <= limit ? log.active : log.segmentOf(limit)
   if (minCompactionLagMs > 0) {
     const isYoung = ({ largestTimestamp }: Segment) => largestTimestamp > timeMs - minCompactionLagMs
     const young = dirtySegments(log, dirtyOffset).find(isYoung)

@@ -1,4 +1,5 @@
 // Registers every command except `millrace start`.
+
 import type { Command } from 'commander'
 import { addApplyCommand } from './apply/command.ts'
 import { addBundleCommand } from './bundle.ts'
@@ -22,6 +23,7 @@ import { addTlsCommands } from './security/tls.ts'
 import { addUserCommands } from './security/user.ts'
 import { addStatusCommand } from './status.ts'
 import type { Terminal } from './terminal.ts'
+import { addTierCommands } from './tier/commands.ts'
 import { addTopicCommands } from './topic/commands.ts'
 import { addTransactionCommands } from './transactions/commands.ts'
 
@@ -37,6 +39,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addGroupCommands(command, terminal)
   addTransactionCommands(command, terminal)
   addSchemaCommands(command, terminal)
+  addTierCommands(command, terminal)
   addAclCommands(command, terminal)
   addUserCommands(command, terminal)
   addQuotaCommands(command, terminal)

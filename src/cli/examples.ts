@@ -148,6 +148,16 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   'schema check': ['millrace schema check orders-value order.avsc'],
   'schema delete': ['millrace schema delete orders-value:1', 'millrace schema delete orders-value --permanent'],
+  tier: ['millrace tier list server.properties', 'millrace tier restore server.properties --all'],
+  'tier list': [
+    'millrace tier list server.properties',
+    'millrace tier list -o millrace.tier.url=file:///mnt/history --json',
+  ],
+  'tier restore': [
+    'millrace tier restore server.properties --all',
+    'millrace tier restore server.properties --topic orders',
+  ],
+  'tier remove': ['millrace tier remove server.properties --folder orders-q1Sh-9_ISia_zwGINzRvyQ'],
   feature: ['millrace feature list', 'millrace feature set eligible.leader.replicas.version=1'],
   'feature list': ['millrace feature list', 'millrace feature list --json'],
   'feature set': [

@@ -46,6 +46,7 @@ function textOf(status: Status): string {
       ...(moving ? [`${moving} being reassigned`] : []),
       ...(quorum === null ? ['as last known'] : []),
     ].join(', '),
+    ...tierLine(status),
     '',
     nodeTable(status),
     ...unhealthyTable(status),
@@ -57,6 +58,15 @@ function quorumLine(quorum: Quorum | null): string {
   if (quorum === null) return 'controllers: no active controller is known'
   const voters = quorum.voters.map(({ node }) => node).join(', ')
   return `controllers: node ${quorum.leader} is active in epoch ${quorum.epoch}; voters are ${voters}`
+}
+
+function tierLine({ tier }: Status): string[] {
+  if (tier === undefined) return []
+  const { tieredBytes, pendingBytes, pendingMs, waitsFor } = tier
+  const age = pendingMs > 0 ? `, the oldest sealed ${Math.round(pendingMs / 1000)} s ago` : ''
+  return [
+    `tiered storage: ${tieredBytes} bytes uploaded, ${pendingBytes} not yet${age}${waitsFor === null ? '' : `: ${shownText(waitsFor)}`}`,
+  ]
 }
 
 function nodeTable({ nodes, brokers }: Status): string {

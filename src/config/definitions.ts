@@ -1,10 +1,12 @@
 // Defines the settings that millrace acts on: Kafka's by Kafka's names, and its own, which begin with `millrace.`.
 //
 // Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours differs.
+
 import { OWN_SHARE_DEFINITIONS, SHARE_DEFINITIONS } from './groups/share-definitions.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
 import { OWN_SECURITY_DEFINITIONS, QUOTA_DEFINITIONS, SECURITY_DEFINITIONS } from './security/definitions.ts'
+import { OWN_TIER_DEFINITIONS, TIER_DEFINITIONS } from './tier/tier-definitions.ts'
 import type { KeyFacts, ValueOf } from './values.ts'
 
 const KAFKA_DEFINITIONS = {
@@ -292,6 +294,7 @@ const KAFKA_DEFINITIONS = {
   },
   'group.streams.max.size': { documentation: 'The maximum number of members in a streams group.' },
   ...SHARE_DEFINITIONS,
+  ...TIER_DEFINITIONS,
   'offset.metadata.max.bytes': { documentation: 'The maximum size of the metadata of a committed offset.' },
   'offsets.retention.minutes': { documentation: 'How long the committed offsets of an empty group are retained.' },
   'offsets.retention.check.interval.ms': {
@@ -370,7 +373,12 @@ const KAFKA_DEFINITIONS = {
   ...QUOTA_DEFINITIONS,
 } as const satisfies Readonly<Partial<Record<keyof typeof KAFKA_KEYS, { default?: string; documentation: string }>>>
 
-const OWN_DEFINITIONS = { ...MILLRACE_DEFINITIONS, ...OWN_SHARE_DEFINITIONS, ...OWN_SECURITY_DEFINITIONS }
+const OWN_DEFINITIONS = {
+  ...MILLRACE_DEFINITIONS,
+  ...OWN_SHARE_DEFINITIONS,
+  ...OWN_TIER_DEFINITIONS,
+  ...OWN_SECURITY_DEFINITIONS,
+}
 
 type KafkaName = keyof typeof KAFKA_DEFINITIONS
 type OwnName = keyof typeof OWN_DEFINITIONS

@@ -223,7 +223,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '',
     values: ['acls', 'tiering'],
     documentation:
-      'Lets the node run although it does not enforce these parts of the metadata. With `acls`, a node without an authorizer runs, and every client may do everything. With `tiering`, the records in the remote tier are abandoned, and Kafka deletes them later.',
+      'Lets the node run although it does not enforce these parts of the metadata. With `acls`, a node without an authorizer runs, and every client may do everything. With `tiering`, a log directory of Apache Kafka opens without the records that only its remote tier has.',
   },
   'millrace.log.level': {
     type: 'STRING',

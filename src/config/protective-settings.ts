@@ -10,10 +10,6 @@ import { canonicalText, parseValue } from './values.ts'
 export const PROTECTIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
   ['create.topic.policy.class.name', 'asks for a policy, which millrace cannot run: clients could create any topic'],
   ['alter.config.policy.class.name', 'asks for a policy, which millrace cannot run: clients could change any config'],
-  [
-    'remote.log.storage.system.enable',
-    'asks for tiered storage, which millrace does not have: the records in the remote tier would be lost',
-  ],
   ['cordoned.log.dirs', 'keeps new partitions out of log directories, and millrace would put them there'],
 ])
 

@@ -14,6 +14,7 @@ import type { Report } from './report.ts'
 import { type ClusterSettings, resolveCluster, resolveRoles } from './resolve-cluster.ts'
 import { resolveDirectories, resolveMetadataDirectory } from './resolve-directories.ts'
 import { resolveInterBrokerName, resolveListeners } from './resolve-listeners.ts'
+import { resolveTier, type StoreSettings } from './tier/resolve-tier.ts'
 
 /** The settings whose resolved value has another type than the written one. */
 export interface Resolved {
@@ -41,6 +42,8 @@ export interface Resolved {
 export interface Derived {
   /** This is null for a single node, which no other can join. */
   readonly cluster: ClusterSettings | null
+  /** This is null for a node without a store for tiered topics. */
+  readonly tier: StoreSettings | null
 }
 
 export type ResolvedValues = Omit<Values, keyof Resolved> & Resolved & Derived
@@ -59,6 +62,8 @@ export function resolveSettings(
   return {
     ...values,
     cluster,
+    tier: resolveTier(values, report),
+    'remote.log.storage.system.enable': Boolean(values['millrace.tier.url']),
     'node.id': nodeId,
     'process.roles': roles,
     listeners: listeners.all,

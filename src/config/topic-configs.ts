@@ -1,6 +1,7 @@
 // Defines the topic configs: Kafka's names, types, defaults and bounds, and for each the broker settings that give its
 // default (`log.retention.ms` for `retention.ms`). millrace's own begin with `millrace.`. Pure data; the controller
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
+
 import { codecNamed } from '../model/codec.ts'
 import {
   atLeast,
@@ -12,6 +13,14 @@ import {
   type Rule,
   validateConfigValue,
 } from './config-value.ts'
+import {
+  AS_TOTAL,
+  TIER_FIRST_EPOCH,
+  TIER_FOLDER,
+  TIERED,
+  type TopicTiering,
+  validateTiering,
+} from './tier/topic-tiering.ts'
 import { canonicalText } from './values.ts'
 
 export interface TopicConfig {
@@ -47,6 +56,9 @@ const throttledReplicas: Rule = (value) =>
 
 const gzipLevel: Rule = (value) =>
   Number(value) === -1 || between(1, 9)(value) === null ? null : 'Value must be between 1 and 9 or equal to -1'
+
+const folderName: Rule = (value) =>
+  /^([\w.-]{1,200}-[\w-]{22})?$/.test(value.trim()) ? null : 'Value must be a folder that `millrace tier list` shows'
 
 const fewGroups: Rule = (value) =>
   listOf(value).length > HOLD_GROUPS_MAX ? `There may be no more than ${HOLD_GROUPS_MAX} groups` : null
@@ -163,14 +175,14 @@ const definitions: readonly TopicConfig[] = [
     '-2',
     atLeast(-2),
     'log.local.retention.bytes',
-  )('Has no effect, because tiered storage is not supported.'),
+  )('In a tiered topic, uploaded segments leave the disk above this partition size. -2 means retention.bytes.'),
   define(
     'local.retention.ms',
     'LONG',
     '-2',
     atLeast(-2),
     'log.local.retention.ms',
-  )('Has no effect, because tiered storage is not supported.'),
+  )('In a tiered topic, uploaded segments leave the disk at this age. -2 means retention.ms.'),
   define(
     'max.compaction.lag.ms',
     'LONG',
@@ -250,6 +262,18 @@ const definitions: readonly TopicConfig[] = [
     'millrace.retention.hold.ms',
   )('The maximum time that records are retained only for millrace.retention.hold.groups.'),
   define(
+    TIER_FIRST_EPOCH,
+    'INT',
+    '0',
+    between(0, 2 ** 30),
+  )('The leader epoch with which a restored topic begins. `millrace tier restore` sets it.'),
+  define(
+    TIER_FOLDER,
+    'STRING',
+    '',
+    folderName,
+  )('The folder of a restored topic in the store. `millrace tier restore` sets it.'),
+  define(
     'min.cleanable.dirty.ratio',
     'DOUBLE',
     '0.5',
@@ -282,14 +306,19 @@ const definitions: readonly TopicConfig[] = [
     'BOOLEAN',
     'false',
     null,
-  )('Has no effect, because tiered storage is not supported.'),
+  )('Stops uploads and eviction. The records in the tier stay readable.'),
   define(
     'remote.log.delete.on.disable',
     'BOOLEAN',
     'false',
     null,
-  )('Has no effect, because tiered storage is not supported.'),
-  define('remote.storage.enable', 'BOOLEAN', 'false', null)('Must be false, because tiered storage is not supported.'),
+  )('Allows remote.storage.enable to be switched off, which deletes the records in the tier.'),
+  define(
+    'remote.storage.enable',
+    'BOOLEAN',
+    'false',
+    null,
+  )('Whether sealed segments are uploaded to the store of millrace.tier.url.'),
   define(
     'retention.bytes',
     'LONG',
@@ -367,16 +396,12 @@ export function validateTopicConfigs(configs: ReadonlyMap<string, string | null>
     const error = validateConfigValue(name, definition.type, definition.rule, value)
     if (error !== null) return error
   }
-  // This is Kafka's message for a cluster without tiered storage.
-  if (configs.get('remote.storage.enable')?.trim().toLowerCase() === 'true') {
-    return 'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.'
-  }
   const minLag = configs.get('min.compaction.lag.ms') ?? topicConfigs.get('min.compaction.lag.ms')!.default
   const maxLag = configs.get('max.compaction.lag.ms') ?? topicConfigs.get('max.compaction.lag.ms')!.default
   if (Number(minLag) > Number(maxLag)) {
     return `conflict topic config setting min.compaction.lag.ms (${minLag}) > max.compaction.lag.ms (${maxLag})`
   }
-  return null
+  return validateTiering(configs)
 }
 
 export type ConfigSource = 'topic' | 'server' | 'default'
@@ -447,6 +472,7 @@ export interface TopicSettings {
   readonly segmentJitterMs: number
   /** In a compacted topic this is capped by max.compaction.lag.ms, since the active segment is not compacted. */
   readonly segmentMs: number
+  readonly tiering: TopicTiering
 }
 
 export function topicSettings(own: ReadonlyMap<string, string> | undefined, server: ServerProperty): TopicSettings {
@@ -456,6 +482,8 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
     return value > Number.MAX_SAFE_INTEGER ? Number.POSITIVE_INFINITY : value
   }
   const limit = (name: string): number => (number(name) < 0 ? Number.POSITIVE_INFINITY : number(name))
+  const localLimit = (name: string): number => limit(number(`local.${name}`) === AS_TOTAL ? name : `local.${name}`)
+  const isTiered = text(TIERED) === 'true'
   const policies = listOf(text('cleanup.policy'))
   const compact = policies.includes('compact')
   const compressionType = text('compression.type')
@@ -492,5 +520,14 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
     segmentIndexBytes: number('segment.index.bytes'),
     segmentJitterMs: number('segment.jitter.ms'),
     segmentMs: Math.min(number('segment.ms'), compact ? number('max.compaction.lag.ms') : Number.POSITIVE_INFINITY),
+    tiering: {
+      isOn: isTiered,
+      copies: text('remote.log.copy.disable') !== 'true' && isTiered,
+      isCleared: !isTiered && text('remote.log.delete.on.disable') === 'true',
+      localRetentionBytes: localLimit('retention.bytes'),
+      localRetentionMs: localLimit('retention.ms'),
+      folder: text(TIER_FOLDER),
+      firstEpoch: number(TIER_FIRST_EPOCH),
+    },
   }
 }

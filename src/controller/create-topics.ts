@@ -1,5 +1,6 @@
 // Decides CreateTopics: names, partition counts, assignments and configs. One topic's error does not affect the others.
 // Pure.
+import { TIER_FIRST_EPOCH } from '../config/tier/topic-tiering.ts'
 import { validateTopicConfigs } from '../config/topic-configs.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -73,8 +74,11 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
     return { type: 'ConfigRecord', resourceType: RESOURCE_TOPIC, resourceName: name, name: key, value }
   })
   plan.records.push(...configRecords, ...clearedBy(state, configRecords))
+  const leaderEpoch = Number(configs.get(TIER_FIRST_EPOCH) ?? 0)
   for (const [partition, replicas] of assignment.entries()) {
-    plan.records.push(newPartition(state, topicId, partition, replicas, plan.directories))
+    plan.records.push(
+      Object.assign(newPartition(state, topicId, partition, replicas, plan.directories), { leaderEpoch }),
+    )
   }
   return {
     name,

@@ -7,6 +7,7 @@
 import { EventEmitter } from 'node:events'
 import { resolve } from 'node:path'
 import { type EngineBroker, startForEngine } from '../broker/broker.ts'
+import { withDefaultTier } from '../broker/embedded-settings.ts'
 import { LIMITS } from '../config/limits.ts'
 import { checkOptions, type OptionKind } from '../config/options.ts'
 import { loadSettings, requireLoneNode, type Settings } from '../config/settings.ts'
@@ -161,7 +162,7 @@ export class Engine extends EventEmitter<EngineEvents> {
     requireLoneNode(settings, 'Engine.open')
     const native = loadNative()
     // The path does not go through the settings' parser, since it may contain a comma.
-    const engine = new Engine({ ...settings, 'log.dirs': [resolve(options.dir)] }, native)
+    const engine = new Engine(withDefaultTier({ ...settings, 'log.dirs': [resolve(options.dir)] }, false), native)
     await engine.#start(memoryBytes - (memoryBytes % LIMITS.arenaBlockBytes), batchBytes, lingerMs, shards)
     return engine
   }

@@ -174,10 +174,4 @@ export abstract class LogProgress {
     const error = hasEnoughInSync ? ErrorCode.RequestTimedOut : ErrorCode.NotEnoughReplicasAfterAppend
     this.waits.commits.expire(nowMs, this.promisedOffset, error)
   }
-
-  /** Returns the error for a fetch from `offset`, or ErrorCode.None. */
-  checkReadable(offset: number): number {
-    if (offset < this.#localStartOffset || offset > this.#endOffset) return ErrorCode.OffsetOutOfRange
-    return ErrorCode.None
-  }
 }

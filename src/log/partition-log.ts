@@ -24,11 +24,12 @@ import { LogProgress } from './log-progress.ts'
 import { ProducerState, SEQUENCE_OK } from './producers/producer-state.ts'
 import { Transactions } from './producers/transactions.ts'
 import { RetentionHold } from './retention-hold.ts'
-import { snapshotOf } from './segment/producer-snapshot.ts'
+import { snapshotOf, stateOf } from './segment/producer-snapshot.ts'
 import { mustRoll } from './segment/rolling.ts'
 import { SEGMENT_GAP_MAX, type Segment } from './segment/segment.ts'
 import { type RollSource, SegmentList } from './segment/segment-list.ts'
 import { Tail } from './tail.ts'
+import { type Retained, type StoredTier, seedAt, TierState } from './tier-state.ts'
 
 type Batch = AppendedBatch<PartitionLog>
 
@@ -60,6 +61,8 @@ export class PartitionLog extends LogProgress {
   cleanOffset = 0
   /** The records that are kept for slow groups. Null if the topic waits for none. */
   retentionHold: RetentionHold | null = null
+  /** It is null unless the topic is tiered, or has been. */
+  tier: TierState | null
   /** The callers that wait for a truncation or a move to end. */
   #onStable: (() => void)[] | null = null
 
@@ -82,11 +85,28 @@ export class PartitionLog extends LogProgress {
     this.transactions = state.transactions
     this.isSparse = state.isSparse === true
     this.#rows = rows
+    this.tier = state.tier ? new TierState(state.tier) : null
   }
 
   /** The first offset that clients can read. */
   get logStartOffset(): number {
-    return this.localStartOffset
+    const stored = this.tier?.stored
+    return stored ? Math.min(stored.startOffset, this.localStartOffset) : this.localStartOffset
+  }
+
+  /** Retention counts the evicted runs, and then the segments. */
+  get retained(): readonly Retained[] {
+    const { logStartOffset, localStartOffset, segments, tier } = this
+    if (logStartOffset === localStartOffset) return segments
+    return [
+      ...tier!.evicted(logStartOffset, localStartOffset),
+      ...segments.filter((_, i) => i + 1 === segments.length || segments[i + 1]!.baseOffset > localStartOffset),
+    ]
+  }
+
+  /** Returns the error for a fetch from `offset`, or ErrorCode.None. */
+  checkReadable(offset: number): number {
+    return offset < this.logStartOffset || offset > this.endOffset ? ErrorCode.OffsetOutOfRange : ErrorCode.None
   }
 
   get active(): Segment {
@@ -298,7 +318,7 @@ export class PartitionLog extends LogProgress {
     assert(offset <= drainedOffset, 'only drained records are deleted', { offset, drainedOffset })
     this.beforeRowChange()
     this.beginAt(offset)
-    this.leaderEpochs.truncateBefore(offset)
+    this.leaderEpochs.truncateBefore(this.logStartOffset)
     if (offset === this.endOffset) this.roll()
     this.waits.wakeReaders()
   }
@@ -425,8 +445,10 @@ export class PartitionLog extends LogProgress {
     this.partition.learnCommitted(offset)
     this.beginAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
-    this.leaderEpochs.truncateFrom(0)
-    this.producers = null
+    const seed = seedAt(this.tier?.stored, offset)
+    this.leaderEpochs.truncateFrom(seed === null && this.logStartOffset < offset ? offset : 0)
+    for (const [epoch, startOffset] of seed?.epochs ?? []) this.leaderEpochs.assign(epoch, startOffset)
+    this.producers = seed && stateOf(seed.producers, this.#rolls.wallMs)
     // A log that had transactions keeps an empty state, so that its checkpoint row tells stale `.txnindex` files from valid ones.
     if (this.transactions !== null) this.transactions = new Transactions()
     this.#beginSegment()
@@ -457,4 +479,5 @@ export interface RecoveredLog {
   transactions: Transactions | null
   /** See `PartitionLog`. */
   isSparse?: boolean
+  tier?: StoredTier
 }

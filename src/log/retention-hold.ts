@@ -6,11 +6,11 @@
 // Each kind is limited separately, in bytes and in the time since it was due for removal. Beyond a limit, records are removed unread: the
 // oldest segments first, but the newest tombstones first, because a compaction pass reaches the oldest first.
 import type { HoldLimits } from '../config/topic-configs.ts'
-import type { Segment } from './segment/segment.ts'
+import type { Retained } from './tier-state.ts'
 
 interface HeldLog {
   readonly config: { readonly retentionHold: HoldLimits }
-  readonly segments: readonly Segment[]
+  readonly retained: readonly Retained[]
   readonly logStartOffset: number
   readonly endOffset: number
 }
@@ -84,7 +84,7 @@ export class RetentionHold {
 
   /** Retention would delete the `expired` oldest segments. Returns how many may be deleted, and their unread bytes. */
   release(expired: number, nowMs: number): { count: number; unreadBytes: number } {
-    const { segments, logStartOffset, endOffset, config } = this.#log
+    const { retained: segments, logStartOffset, endOffset, config } = this.#log
     const limits = config.retentionHold
     const endOf = (index: number): number => segments[index + 1]?.baseOffset ?? endOffset
     let count = 0

@@ -8,43 +8,46 @@
 // its leader.
 //
 // Pure, and free of allocations, because every log is checked in turn and most are idle.
+
 import type { PartitionLog } from './partition-log.ts'
 import type { Segment } from './segment/segment.ts'
+import type { Retained } from './tier-state.ts'
 
 /** Returns how many of the oldest segments have expired at `timeMs`. A segment of unknown age stays: see `undatedSegment`. */
 export function expiredCount(log: PartitionLog, timeMs: number): number {
-  const { config, segments } = log
+  const { config, retained: segments } = log
   let count = 0
   while (count + 1 < segments.length && segments[count + 1]!.baseOffset <= log.logStartOffset) count++
   if (!config.cleanupPolicy.delete || !log.partition.isLeader) return count
-  if (config.retentionBytes !== Number.POSITIVE_INFINITY) count = expiredBySize(log, count)
+  if (config.retentionBytes !== Number.POSITIVE_INFINITY) count = expiredBySize(log, segments, count)
   if (config.retentionMs === Number.POSITIVE_INFINITY) return count
-  while (mayGo(log, count) && timeMs - dateOf(segments[count]!) > config.retentionMs) count++
+  while (mayGo(log, segments, count) && timeMs - dateOf(segments[count]!) > config.retentionMs) count++
   return count
 }
 
 /** Returns the segment after the `count` expired ones if its age decides and must be looked up first; otherwise null. */
 export function undatedSegment(log: PartitionLog, count: number): Segment | null {
   const { cleanupPolicy, retentionMs } = log.config
+  const segments = log.retained
   if (
     !cleanupPolicy.delete ||
     !log.partition.isLeader ||
     retentionMs === Number.POSITIVE_INFINITY ||
-    !mayGo(log, count)
+    !mayGo(log, segments, count)
   )
     return null
-  const segment = log.segments[count]!
+  // An evicted run always has a date.
+  const segment = segments[count] as Segment
   return dateOf(segment) === Number.POSITIVE_INFINITY ? segment : null
 }
 
-function expiredBySize(log: PartitionLog, first: number): number {
-  const { segments } = log
+function expiredBySize(log: PartitionLog, segments: readonly Retained[], first: number): number {
   // A power cut may lose uncommitted bytes, and retention.bytes must be left even then.
   let bytes = -uncommittedBytes(log)
   for (let i = first; i < segments.length; i++) bytes += segments[i]!.appendedBytes
   let spareBytes = bytes - log.config.retentionBytes
   let count = first
-  while (mayGo(log, count) && spareBytes >= segments[count]!.appendedBytes) {
+  while (mayGo(log, segments, count) && spareBytes >= segments[count]!.appendedBytes) {
     spareBytes -= segments[count]!.appendedBytes
     count++
   }
@@ -65,7 +68,7 @@ function uncommittedBytes({ tail, segments, writes, highWatermark }: PartitionLo
 }
 
 /** Whether the segment at `index` exists, has records, and lies entirely below the high watermark. */
-function mayGo({ segments, endOffset, highWatermark }: PartitionLog, index: number): boolean {
+function mayGo({ endOffset, highWatermark }: PartitionLog, segments: readonly Retained[], index: number): boolean {
   if (index >= segments.length) return false
   const isActive = index === segments.length - 1
   if (isActive && segments[index]!.appendedBytes === 0) return false
@@ -73,7 +76,7 @@ function mayGo({ segments, endOffset, highWatermark }: PartitionLog, index: numb
 }
 
 /** The time from which the segment's age counts; Infinity while that is not known. */
-function dateOf(segment: Segment): number {
+function dateOf(segment: Retained): number {
   if (segment.largestTimestamp >= 0) return segment.largestTimestamp
   const { fileDate } = segment
   return fileDate !== null && fileDate.bytes === segment.appendedBytes ? fileDate.ms : Number.POSITIVE_INFINITY

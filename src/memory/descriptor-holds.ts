@@ -3,8 +3,11 @@
 //
 // Thread: any. Each slot is one shared word, and `holder` is shard * slotsPerShard + slot.
 
+/** The slots of the tier's cache follow those of the shards. */
+export const CACHE_FILES_MAX = 512
+
 export function createDescriptorHoldsMemory(shards: number, slotsPerShard: number): SharedArrayBuffer {
-  return new SharedArrayBuffer(shards * slotsPerShard * 4)
+  return new SharedArrayBuffer((shards * slotsPerShard + CACHE_FILES_MAX) * 4)
 }
 
 export class DescriptorHolds {
@@ -12,6 +15,10 @@ export class DescriptorHolds {
 
   constructor(memory: SharedArrayBuffer) {
     this.#words = new Int32Array(memory)
+  }
+
+  get firstOfCache(): number {
+    return this.#words.length - CACHE_FILES_MAX
   }
 
   hold(holder: number): void {

@@ -1,18 +1,17 @@
-// Finds metadata that protects data in a way that this node cannot enforce: ACLs without an authorizer, tiered topics, and
+// Finds metadata that protects data in a way that this node cannot enforce: ACLs without an authorizer, and
 // some stored broker settings. A node refuses to run on such metadata. Pure.
+
 import { quote } from '../config/given.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
 import { STANDARD_AUTHORIZER } from '../config/security/classes.ts'
 import { validateStoredSecurity } from '../config/security/stored-stores.ts'
 import type { Settings } from '../config/settings.ts'
+import { isTrue, TIERED } from '../config/tier/topic-tiering.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 
-export type JudgedSettings = Pick<Settings, 'node.id' | 'given' | 'millrace.metadata.ignore' | 'security'>
-
-const TIERED = 'remote.storage.enable'
-const NAMED_MAX = 5
+export type JudgedSettings = Pick<Settings, 'node.id' | 'given' | 'millrace.metadata.ignore' | 'security' | 'tier'>
 
 /**
  * Says whether the record may change the result of `validateProtections`. The end of a transaction applies all its
@@ -28,7 +27,6 @@ export function validateProtections(image: MetadataImage, settings: JudgedSettin
   const ignored = settings['millrace.metadata.ignore']
   const errors = [
     ...(ignored.includes('acls') || settings.security.authorizer !== null ? [] : aclErrors(image)),
-    ...(ignored.includes('tiering') ? [] : tieringErrors(image)),
     ...storedSettingErrors(image, settings),
   ]
   return errors.length === 0 ? null : errors.join('. Also, ')
@@ -41,7 +39,7 @@ export function storedSettingsOf({ configs }: MetadataImage, nodeId: number): Re
 
 export function tieredTopics({ configs }: MetadataImage): string[] {
   return [...configs.all()]
-    .filter((each) => each.type === RESOURCE_TOPIC && each.configs.get(TIERED)?.trim().toLowerCase() === 'true')
+    .filter((each) => each.type === RESOURCE_TOPIC && isTrue(each.configs, TIERED))
     .map(({ name }) => name)
 }
 
@@ -51,17 +49,6 @@ function aclErrors({ security }: MetadataImage): string[] {
   return [
     `the metadata has ACLs (${count}), and this node has no authorizer: every client could read and write all. Set ` +
       `authorizer.class.name=${STANDARD_AUTHORIZER}, or accept that with millrace.metadata.ignore=acls`,
-  ]
-}
-
-function tieringErrors(image: MetadataImage): string[] {
-  const topics = tieredTopics(image)
-  if (topics.length === 0) return []
-  const more = topics.length > NAMED_MAX ? ` and ${topics.length - NAMED_MAX} more` : ''
-  return [
-    `the metadata has topics with ${TIERED}=true (${topics.slice(0, NAMED_MAX).join(', ')}${more}), and millrace has no tiered ` +
-      'storage: their records in the remote tier would be lost. Delete these topics or switch their tiering off with Apache Kafka, ' +
-      'or give those records up with millrace.metadata.ignore=tiering',
   ]
 }
 

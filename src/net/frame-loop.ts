@@ -3,6 +3,7 @@
 //
 // Thread: the shard's worker. It sleeps only after it has announced that and checked its rings once more
 // (ring/sleep.ts).
+
 import type { Call } from '../api/call.ts'
 import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
@@ -30,6 +31,7 @@ import type { LimitedLog } from '../observe/limited-log.ts'
 import type { Sessions } from '../security/sessions.ts'
 import type { ShardState } from '../shard/reports/shard-state.ts'
 import type { Shard } from '../shard/shard.ts'
+import { totalOf } from '../tier/contract.ts'
 import { responseHeaderVersion } from '../wire/generated/apis.ts'
 import { ResponseHeader, writeResponseHeader } from '../wire/request-header.ts'
 import { BrokerConnections, type LinkSecurity } from './broker-connections.ts'
@@ -246,6 +248,7 @@ export class FrameLoop {
       heldForGroups: reports?.heldForGroups ?? { bytes: 0, usedShareMax: 0 },
       isDiskFull: reports?.isDiskFull ?? false,
       cleaning: reports?.cleaning ?? { dirtyBytes: 0, dirtyRatioMax: 0, idleMs: 0, logsSetAside: 0 },
+      tier: reports?.tier ?? totalOf([]),
       rejectedMarkers: reports?.rejectedMarkers ?? [],
       heldPartitions: reports?.heldPartitions ?? [],
     }

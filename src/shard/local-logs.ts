@@ -1,10 +1,12 @@
 // The logs of one shard, with everything that keeps them on its disk. It opens them at a start, and closes them at a shutdown.
 //
 // Owner: the shard. All shards go through the steps of a start together: `recover`, `recoverStrays`, `checkpoint`, `open`.
+
 import type { CoordinatorCalls } from '../api/coordinator-calls.ts'
 import type { Env } from '../lib/env.ts'
 import type { PatientDisk } from '../lib/patient-disk.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
+import { AbortedSearch } from '../log/read/aborted-search.ts'
 import type { RollSource } from '../log/segment/segment-list.ts'
 import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import type { MetadataImage } from '../metadata/image.ts'
@@ -26,6 +28,8 @@ import { type LastCheckpoint, Storage } from '../storage/storage.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import { LogStarts } from '../upkeep/log-starts.ts'
 import type { OtherReplicasRecords } from '../upkeep/segment-repairs.ts'
+import { TierCalls } from '../upkeep/tiering/tier-calls.ts'
+import { Tiering } from '../upkeep/tiering/tiering.ts'
 import { Upkeep } from '../upkeep/upkeep.ts'
 import type { InternTable } from '../wire/intern.ts'
 import { FollowerAppends } from './replica/follower-appends.ts'
@@ -60,6 +64,8 @@ export class LocalLogs {
   readonly moves: LogMoves
   readonly starts: LogStarts
   readonly upkeep: Upkeep
+  readonly tierCalls: TierCalls
+  readonly tiering: Tiering
   readonly rolls: RollSource
   readonly #options: LocalLogsOptions
   /** The checkpoint that recovery read. */
@@ -133,6 +139,7 @@ export class LocalLogs {
       onRouteChanged: () => this.storage.onRouteChanged(),
       beginEpoch: (log) => this.storage.beginEpoch(log),
       onLed: options.onLed,
+      claimTier: (log, lead) => this.tiering.claim(log, lead),
       onFailure,
     })
     const wallMs = () => this.rolls.wallMs
@@ -179,11 +186,17 @@ export class LocalLogs {
       wallMs: () => env.clock.wallMs(),
     })
     this.starts = new LogStarts({
+      disk: env.disk,
+      storage: this.storage,
       manager: this.manager,
       drainer,
       entries,
       truncateFully: (log, offset) => this.truncations.truncateFully(log, offset),
     })
+    const areAllInSync = ({ identity }: PartitionLog) => {
+      const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
+      return partition === undefined || partition.isr.length === partition.replicas.length
+    }
     this.upkeep = new Upkeep({
       shard,
       disk: env.disk,
@@ -193,13 +206,29 @@ export class LocalLogs {
       starts: this.starts,
       counters,
       groups: options.groups,
-      areAllInSync: ({ identity }) => {
-        const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
-        return partition === undefined || partition.isr.length === partition.replicas.length
-      },
+      areAllInSync,
       replicas: options.replicas,
       onFailure,
       wake,
+    })
+    this.tierCalls = new TierCalls(shard.tier, env.clock, wake)
+    this.tiering = new Tiering({
+      ...{
+        image,
+        log,
+        wake,
+        areAllInSync,
+        clock: env.clock,
+        storage: this.storage,
+        manager: this.manager,
+        starts: this.starts,
+        calls: this.tierCalls,
+      },
+      aborted: new AbortedSearch(env.disk, this.storage.indexes),
+      intervalMs: settings['remote.log.manager.task.interval.ms'],
+      rollMs: settings['millrace.tier.roll.ms'],
+      compacts: settings['log.cleaner.enable'] && settings['log.cleaner.threads'] > 0,
+      trustedMs: () => this.upkeep.trustedMs(),
     })
   }
 
@@ -246,6 +275,7 @@ export class LocalLogs {
       logStarts,
       cleanOffsets,
       recoveryPoints,
+      ignoresForeignTier: this.#options.shard.settings['millrace.metadata.ignore'].includes('tiering'),
       nowMs: env.clock.wallMs(),
     }
   }
@@ -271,6 +301,7 @@ export class LocalLogs {
   #releaseDirectory(): void {
     this.#options.onLost()
     this.upkeep.close()
+    this.tiering.close()
     this.manager.loseDirectory()
     this.storage.lose()
   }

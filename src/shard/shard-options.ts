@@ -6,6 +6,7 @@ import type { IsrChange } from '../replication/isr-tracker.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { OffsetChange, PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../storage/disk/shard-directory.ts'
+import type { RelayToTier } from '../tier/contract.ts'
 import type { UpkeepSetup } from '../upkeep/upkeep.ts'
 import type { Background } from './background.ts'
 import type { BrokerLinks } from './inter-broker/broker-links.ts'
@@ -67,6 +68,8 @@ export interface ShardOptions extends UpkeepSetup {
   createDeadLetterTopic?: (name: string) => Promise<number>
   /** Asks the node's schema registry. If omitted, topics with schema validation reject every batch. */
   areRegistered?: AreRegistered
+  /** Calls the tier's thread. If omitted, nothing is uploaded. */
+  tier?: RelayToTier
   /** Schedules a tick of a thread, which may be this one. */
   wake: (thread: number) => void
   /** Called when the broker cannot go on. */

@@ -40,6 +40,7 @@ import { Fetches } from './fetch/fetches.ts'
 import { PartitionReads } from './fetch/partition-reads.ts'
 import { Queries } from './fetch/queries.ts'
 import { RecordDeletions } from './fetch/record-deletions.ts'
+import { TierReads } from './fetch/tier-reads.ts'
 import { BrokerRequests } from './inter-broker/broker-requests.ts'
 import { LocalBroker } from './inter-broker/local-broker.ts'
 import { ShareStates } from './inter-broker/share-state.ts'
@@ -170,12 +171,13 @@ export abstract class ShardParts {
       coordinators: (topic, apiVersion) => this.coordinatorRequests.internalCalls(topic, apiVersion),
       createInternalTopic: options.createInternalTopic ?? (async () => undefined),
     })
+    const replicas = new ReplicaRecords(nodeId, image, brokerRequests)
     this.logs = new LocalLogs({
       ...common,
       shard: options,
       env,
       groups: new ClusterGroups({ ...common, apiVersion: BY_NAME_VERSION, brokerRequests }),
-      replicas: new ReplicaRecords(nodeId, image, brokerRequests),
+      replicas,
       onLed: (log) => this.isrChanges.onLed(log),
       onLost: () => {
         this.coordinators.close()
@@ -183,7 +185,7 @@ export abstract class ShardParts {
       },
       wake,
     })
-    const { directory, storage, manager, starts, upkeep, followerAppends, truncations } = this.logs
+    const { directory, storage, manager, starts, upkeep, tiering, tierCalls, followerAppends, truncations } = this.logs
     const { files, indexes, drainer, directWrites, fileChanges } = storage
     this.followerAppends = followerAppends
     this.truncations = truncations
@@ -221,11 +223,20 @@ export abstract class ShardParts {
             starts,
             throttles,
             isDiskFull,
+            tiering,
+            replicas,
           })
 
     const tables = new SliceTables(arena, arenas, holds)
     const aborted = new AbortedSearch(disk, indexes)
+    const tierReads = new TierReads({
+      ...common,
+      tables,
+      call: tierCalls.within(Number.POSITIVE_INFINITY),
+      onReadFailure: ({ message }) => log.error(`a read from the tier failed: ${message}`),
+    })
     const reads = new PartitionReads({
+      tierReads,
       ...common,
       throttles,
       replicas: { deletions: lowWatermarkWaits, isr: this.isrChanges },
@@ -253,6 +264,7 @@ export abstract class ShardParts {
     this.queries = new Queries({
       ...common,
       lookup,
+      tierCalls,
       commits,
       sync: (log) => directWrites.sync(log),
       lossMs: options.lossMs,
@@ -275,7 +287,7 @@ export abstract class ShardParts {
     const producer = new InternalProducer({ ...common, builder, produces: this.produces, brokerRequests })
     this.shares = new Shares({
       ...common,
-      ...{ disk, files, indexes, tables, aborted, totals, crc32c },
+      ...{ disk, files, indexes, tables, aborted, totals, crc32c, tierReads },
       shardCount: shared.shards,
       shareStates: this.shareStates,
       queries: this.queries,
@@ -350,6 +362,7 @@ export abstract class ShardParts {
       ...common,
       logs,
       coordinators: groups,
+      tierReads,
       shareCoordinators,
       transactions,
       brokerRequests,
@@ -361,6 +374,9 @@ export abstract class ShardParts {
       this.shares.shards,
       this.coordinators,
       upkeep,
+      tiering,
+      tierCalls,
+      tierReads,
       commits,
       this.moving,
       this.metadataWaits,

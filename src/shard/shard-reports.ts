@@ -1,6 +1,7 @@
 // A shard's reports about itself: for metrics, for DescribeLogDirs, and at a clean shutdown.
 //
 // Owner: the shard.
+
 import type { LogSize, PartitionName } from '../api/define-api.ts'
 import type { RejectedMarker } from '../coordinator/transactions/contract.ts'
 import type { Clock } from '../lib/env.ts'
@@ -8,9 +9,11 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { LATEST } from '../model/offset-marks.ts'
 import type { PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
 import type { Routes } from '../storage/routes.ts'
+import { type TierReport, totalOf } from '../tier/contract.ts'
 import type { CleaningState } from '../upkeep/cleaning.ts'
 import type { HeldState } from '../upkeep/retention-holds.ts'
 import type { GroupCoordinators } from './coordinators/group-coordinators.ts'
+import type { TierReads } from './fetch/tier-reads.ts'
 import type { BrokerRequests } from './inter-broker/broker-requests.ts'
 import type { LocalLogs } from './local-logs.ts'
 import {
@@ -39,6 +42,7 @@ export interface ShardReportsOptions {
   clock: Clock
   routes: Routes
   logs: LocalLogs
+  tierReads: TierReads
   coordinators: GroupCoordinators
   shareCoordinators: GroupLagsOptions['shareCoordinators']
   transactions: Transactions
@@ -76,6 +80,11 @@ export class ShardReports {
   /** Produce requests are rejected, because the only space left is reserved for acknowledged records. */
   get isDiskFull(): boolean {
     return this.#options.logs.storage.isFull
+  }
+
+  get tier(): TierReport {
+    const { logs, tierReads } = this.#options
+    return totalOf([logs.tiering.report, ...tierReads.problems.map((problem) => ({ problem, failures: 1 }))])
   }
 
   get cleaning(): CleaningState {

@@ -44,6 +44,7 @@ export class Shard extends ShardParts {
       this.logs.storage.open()
       this.logs.manager.removeLeaving()
       this.coordinators.open()
+      this.logs.tiering.open()
       this.logs.upkeep.open(this.options.env.clock.nowMs())
       this.followers?.open(this.logs.manager.localRoutes())
     })

@@ -15,6 +15,7 @@ import type { LogSummary } from '../log/log-summary.ts'
 import { PartitionLog, type RecoveredLog } from '../log/partition-log.ts'
 import { removeSegmentFiles, type SegmentFiles } from '../log/segment/segment-files.ts'
 import type { RollSource } from '../log/segment/segment-list.ts'
+import { TierState } from '../log/tier-state.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { ImageListener } from '../metadata/listener.ts'
@@ -68,6 +69,7 @@ export class LogManager implements ImageListener {
   readonly #logs = new Set<PartitionLog>()
   readonly #compacted = new Set<PartitionLog>()
   readonly #held = new Set<PartitionLog>()
+  readonly #tiered = new Set<PartitionLog>()
   readonly #removals: LogRemovals
   readonly #roles: ReplicaRoles
   /** Reads a dynamic broker config. */
@@ -121,6 +123,21 @@ export class LogManager implements ImageListener {
     return this.#held
   }
 
+  get tiered(): ReadonlySet<PartitionLog> {
+    return this.#tiered
+  }
+
+  /** The leader has found that its tier goes further than its log. */
+  leadAfterClaim(log: PartitionLog): void {
+    this.#roles.leadAfterClaim(log)
+  }
+
+  /** Tiering is off, and the tier is empty. */
+  endTiering(log: PartitionLog): void {
+    log.tier = null
+    this.#tiered.delete(log)
+  }
+
   topicCreated(topic: TopicImage): void {
     const { routes, names, topicIds } = this.#options
     routes.addTopic(topic)
@@ -145,6 +162,7 @@ export class LogManager implements ImageListener {
     if (log.wantsDirect) log.goDirect()
     // This epoch needs no checkpoint row: after a restart it begins at the log end too.
     if (this.leads(route)) log.leaderEpochs.assign(log.partition.leaderEpoch, log.endOffset)
+    this.#roles.awaitsTier(log, route.topic.image.partitions[route.partition]!)
     return log
   }
 
@@ -279,6 +297,7 @@ export class LogManager implements ImageListener {
     this.#logs.delete(log)
     this.#compacted.delete(log)
     this.#held.delete(log)
+    this.#tiered.delete(log)
     directories.forget(log.identity)
     log.close(ErrorCode.NotLeaderOrFollower)
   }
@@ -299,7 +318,7 @@ export class LogManager implements ImageListener {
     return { topic: name, topicId, partition: route.partition, directory }
   }
 
-  /** Internal topics are durable and have no retention hold, whatever the defaults are. */
+  /** Internal topics are durable and have no retention hold and no tier, whatever the defaults are. */
   configOf(topic: string): TopicSettings {
     let config = this.#configs.get(topic)
     if (config === undefined) {
@@ -307,7 +326,12 @@ export class LogManager implements ImageListener {
       this.#defaults ??= topicSettings(undefined, this.server)
       config = overrides === undefined ? this.#defaults : topicSettings(overrides, this.server)
       if (isInternalTopic(topic)) {
-        config = { ...config, durable: true, retentionHold: { ...config.retentionHold, groups: [] } }
+        config = {
+          ...config,
+          durable: true,
+          tiering: this.#defaults.tiering,
+          retentionHold: { ...config.retentionHold, groups: [] },
+        }
       }
       if (this.#options.routes.topicByName(topic) !== undefined) this.#configs.set(topic, config)
     }
@@ -368,12 +392,14 @@ export class LogManager implements ImageListener {
     log.close(error)
     this.#compacted.delete(log)
     this.#held.delete(log)
+    this.#tiered.delete(log)
     this.#removals.add(log)
   }
 
   #beginEpoch(log: PartitionLog): void {
     const { topicId, partition } = log.identity
-    if (this.leads(this.#options.routes.topicById(topicId)!.partitions[partition]!)) log.beginEpoch()
+    const route = this.#options.routes.topicById(topicId)!.partitions[partition]!
+    if (this.leads(route) && !this.#roles.awaitsTier(log, route.topic.image.partitions[partition]!)) log.beginEpoch()
   }
 
   /** Whether this broker is the partition's leader according to metadata. */
@@ -400,6 +426,8 @@ export class LogManager implements ImageListener {
     log.writes.takeLongBatches(this.#takesLongBatches(log.config))
     if (log.config.cleanupPolicy.compact) this.#compacted.add(log)
     else this.#compacted.delete(log)
+    if (log.config.tiering.isOn && this.#options.settings.tier !== null) log.tier ??= new TierState(null)
+    if (log.tier !== null) this.#tiered.add(log)
     const isHeld = log.config.retentionHold.groups.length > 0
     log.holdForGroups(isHeld)
     if (isHeld) this.#held.add(log)

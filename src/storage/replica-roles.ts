@@ -17,6 +17,8 @@ export interface ReplicaRolesOptions {
   beginEpoch: (log: PartitionLog) => void
   /** Called when this broker has become the partition's leader, and after each update of its ISR. */
   onLed: (log: PartitionLog) => void
+  /** Calls `lead` once the log has all that its tier has, if the leader epoch is still the same. */
+  claimTier: (log: PartitionLog, lead: () => void) => void
 }
 
 export class ReplicaRoles {
@@ -48,8 +50,28 @@ export class ReplicaRoles {
       if (partition.isLeader || !isSameEpoch) partition.makeFollower()
     } else if (log.isTruncating) {
       if (!isSameEpoch) this.#leadAfterTruncation(log)
-    } else if (isSameEpoch) this.updateIsr(log, image)
-    else this.#lead(log, image)
+    } else if (isSameEpoch) {
+      if (partition.isLeader || log.tier === null) this.updateIsr(log, image)
+    } else if (!this.awaitsTier(log, image)) this.#lead(log, image)
+  }
+
+  /** A leader whose log may lack what the tier has would overwrite the tier. Returns true if this one has begun to wait for its claim. */
+  awaitsTier(log: PartitionLog, { leader, leaderEpoch, leaderRecoveryState }: PartitionImage): boolean {
+    if (log.tier === null || leader !== this.#options.nodeId) return false
+    const { firstEpoch } = log.config.tiering
+    // The followers of a restored topic are in its first ISR before they have reached the tier's end.
+    const isRestoring = firstEpoch > 0 && !log.tier.stored?.seed && log.lastRecordEpoch < firstEpoch
+    const isNew = isRestoring || (log.endOffset === 0 && leaderEpoch > 0)
+    if (!isNew && leaderRecoveryState === 0) return false
+    this.leadAfterClaim(log)
+    return true
+  }
+
+  leadAfterClaim(log: PartitionLog): void {
+    const { claimTier, routes } = this.#options
+    const { topicId, partition } = log.identity
+    log.partition.makeFollower()
+    claimTier(log, () => log.isClosed || this.#lead(log, routes.topicById(topicId)!.image.partitions[partition]!))
   }
 
   updateIsr(log: PartitionLog, image: PartitionImage): void {
@@ -72,8 +94,8 @@ export class ReplicaRoles {
     await log.whenStable()
     // Metadata may have changed meanwhile.
     if (log.isClosed || log.isTruncating || partition.isLeader || partition.leaderEpoch !== leaderEpoch) return
-    const { image } = this.#options.routes.topicById(identity.topicId)!
-    this.#lead(log, image.partitions[identity.partition]!)
+    const image = this.#options.routes.topicById(identity.topicId)!.image.partitions[identity.partition]!
+    if (!this.awaitsTier(log, image)) this.#lead(log, image)
   }
 
   #othersOf({ replicas, isr, addingReplicas, eligibleLeaderReplicas, partitionEpoch }: PartitionImage): OtherReplicas {

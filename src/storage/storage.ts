@@ -208,6 +208,11 @@ export class Storage {
     return this.#space.isShort
   }
 
+  /** Tiered logs evict early then, so that producers are not rejected. */
+  get isNearlyFull(): boolean {
+    return !this.#space.canSpare(0)
+  }
+
   /** The disk has failed. Clients are about to get errors, or the process is about to end. */
   get isLost(): boolean {
     return this.#isLost

@@ -1,7 +1,9 @@
 // The settings of the nodes of a `Cluster`. A node has the test's listeners, one for the other nodes and one for its controller.
+
 import { randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
+import { pathToFileURL } from 'node:url'
 import { type GivenSettings, memorySettings } from '../broker/embedded-settings.ts'
 import type { PasswordLogin } from '../client/security.ts'
 
@@ -64,6 +66,9 @@ export async function nodeSettings(
     const all = {
       ...memorySettings(`${directory}/node-${i + 1}`, given),
       ...QUICK,
+      ...(`${given['remote.log.storage.system.enable']}` !== 'false' && {
+        'millrace.tier.url': pathToFileURL(directory).href,
+      }),
       'millrace.log.level': 'error',
       'default.replication.factor': replicas,
       'min.insync.replicas': minInSync,

@@ -267,7 +267,9 @@ export class Cleaning {
         return await replacements.replace(log, segments, change)
       }
       const hold = log.retentionHold?.tombstoneLimits(this.#nowMs)
-      report = await clean(cleaningJob(found, timeMs, !areAllInSync(log), hold), { swapIn, signal })
+      // Without its tombstone, an older value in the tier would come back.
+      const keepsTombstones = !areAllInSync(log) || log.tier !== null
+      report = await clean(cleaningJob(found, timeMs, keepsTombstones, hold), { swapIn, signal })
     } catch (error) {
       // Retention may have deleted the segments that the pass was about to read.
       const isLeft = log.isClosed || signal.aborted || log.localStartOffset > localStartOffset

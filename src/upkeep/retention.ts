@@ -139,7 +139,7 @@ export class Retention {
       const expired = expiredCount(log, timeMs)
       const hasHeld = log.retentionHold !== null && log.retentionHold.bytes > 0
       const undated = undatedSegment(log, expired)
-      const last = undated ?? (expired > 0 ? log.segments[expired - 1]! : null)
+      const last = undated ?? (expired > 0 ? log.retained[expired - 1]! : null)
       const isInMemory = last !== null && last.drainedBytes < last.appendedBytes
       if (isInMemory && !this.#isCheckingDrained) this.#undrained.add(log)
       else if (expired > 0 || hasHeld || undated !== null) found.push(log)
@@ -183,9 +183,10 @@ export class Retention {
       const count = log.isClosed ? 0 : retentionHolds.release(log, expiredCount(log, timeMs), nowMs)
       if (count === 0) continue
       segments += count
-      for (let i = 0; i < count; i++) bytes += log.segments[i]!.appendedBytes
-      if (count === log.segments.length) log.roll()
-      later.push({ log, offset: log.segments[count]!.baseOffset })
+      const { retained } = log
+      for (let i = 0; i < count; i++) bytes += retained[i]!.appendedBytes
+      if (count === retained.length) log.roll()
+      later.push({ log, offset: (retained[count] ?? log.active).baseOffset })
     }
     retentionHolds.report(logs, nowMs)
     if (later.length === 0) return

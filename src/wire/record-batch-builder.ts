@@ -98,3 +98,17 @@ function writeBytes(writer: Writer, bytes: Uint8Array | null): void {
   writer.writeVarint(bytes === null ? -1 : bytes.length)
   if (bytes !== null) writer.writeRaw(bytes)
 }
+
+/** Builds a batch without records, as compaction leaves one, which takes a reader beyond `offset`. */
+export function emptyBatchAt(offset: number, leaderEpoch: number, crc32c: Crc32c): Uint8Array {
+  const bytes = new Uint8Array(BATCH_HEADER_BYTES)
+  const view = new DataView(bytes.buffer)
+  setBatchHeader(view, 0, bytes.length, 0, {
+    ...emptyBatchHeader(),
+    baseOffset: offset,
+    lastOffsetDelta: 0,
+    leaderEpoch,
+  })
+  setBatchCrc(view, 0, crc32c(bytes, BATCH_CRC_FROM, bytes.length - BATCH_CRC_FROM, 0))
+  return bytes
+}

@@ -167,6 +167,7 @@ export async function controlContext(
     activeProducers: async (partitions) => partitions.map(() => []),
     describeLogDirs: async () => [],
     load: () => null,
+    tier: async () => null,
     serveForwarded: async () => ErrorCode.UnsupportedVersion,
     ...change,
   }

@@ -55,17 +55,14 @@ test('every record type of Kafka 4.3.1 is applied, but for one that is kept and 
   expect([kept.map(kindOfKept), errorOf(kept)]).toEqual([['the state of a migration'], null])
 })
 
-test('ACLs and tiered topics count while they exist, unless the operator gives them up', () => {
+test('ACLs count while they exist, unless the operator gives them up', () => {
   expect(errorOf([acl(1), acl(2), aclRemoval(1)])).toMatch(/^the metadata has ACLs \(1\)/)
   expect(errorOf([acl(1), acl(2), aclRemoval(1), aclRemoval(2)])).toBeNull()
   expect(errorOf([acl(1)], ...propertiesOf(AUTHORIZER_SETTINGS))).toBeNull()
-  expect(errorOf(tiered)).toMatch('remote.storage.enable=true (archive)')
-  expect(errorOf([...tiered, configRecord('archive', 'remote.storage.enable', 'false')])).toBeNull()
-  expect(errorOf([...tiered, { type: 'RemoveTopicRecord', topicId: uuid(7) }])).toBeNull()
+  expect(errorOf(tiered)).toBeNull()
   const begin = { type: 'BeginTransactionRecord', name: null } as const
-  expect(errorOf([begin, ...tiered, { type: 'AbortTransactionRecord', reason: null }])).toBeNull()
-  expect(errorOf([begin, ...tiered, { type: 'EndTransactionRecord' }])).not.toBeNull()
-  expect(errorOf([acl(1), ...tiered], 'millrace.metadata.ignore=acls')).toMatch(/^the metadata has topics/)
+  expect(errorOf([begin, acl(1), { type: 'AbortTransactionRecord', reason: null }])).toBeNull()
+  expect(errorOf([begin, acl(1), { type: 'EndTransactionRecord' }])).not.toBeNull()
   expect(errorOf([acl(1), ...tiered], 'millrace.metadata.ignore=acls,tiering')).toBeNull()
 })
 
@@ -123,34 +120,34 @@ async function contentsOf(directory: string): Promise<string[]> {
   )
 }
 
-test.each([
-  ['acls', [acl(1)], 'the metadata has ACLs'],
-  ['tiering', tiered, 'the metadata has topics with remote.storage.enable'],
-])('%s: no other thread gets the batch, and the next start changes no file', async (ignored, records, message) => {
-  const broker = await TestBroker.start({}, 'here')
-  onTestFinished(() => broker.destroy())
-  await broker.stop()
-  const env = realEnv()
-  const batches: MetadataBatch[] = []
-  const plane = await ControlPlane.start({
-    ...planeOptions(settingsOf(), (await readLogDirectory(env.disk, broker.directory))!, []),
-    env,
-    crc32c,
-    onBatch: (batch) => batches.push(batch),
-  })
-  await expect(plane.quorum.append(plane.epoch, records)).rejects.toThrow(message)
-  expect((await plane.failed).message).toMatch(message)
-  expect(batches).toEqual([])
-  await plane.halt()
+test.each([['acls', [acl(1)], 'the metadata has ACLs']])(
+  '%s: no other thread gets the batch, and the next start changes no file',
+  async (ignored, records, message) => {
+    const broker = await TestBroker.start({}, 'here')
+    onTestFinished(() => broker.destroy())
+    await broker.stop()
+    const env = realEnv()
+    const batches: MetadataBatch[] = []
+    const plane = await ControlPlane.start({
+      ...planeOptions(settingsOf(), (await readLogDirectory(env.disk, broker.directory))!, []),
+      env,
+      crc32c,
+      onBatch: (batch) => batches.push(batch),
+    })
+    await expect(plane.quorum.append(plane.epoch, records)).rejects.toThrow(message)
+    expect((await plane.failed).message).toMatch(message)
+    expect(batches).toEqual([])
+    await plane.halt()
 
-  // Apache Kafka leaves no such file.
-  await rm(join(broker.directory, 'millrace.log-dirs'))
-  const before = await contentsOf(broker.directory)
-  await expect(broker.start()).rejects.toThrow(message)
-  await expect(broker.start(await soleController())).rejects.toThrow(message)
-  expect(await contentsOf(broker.directory)).toEqual(before)
-  await broker.start({ 'millrace.metadata.ignore': ignored })
-})
+    // Apache Kafka leaves no such file.
+    await rm(join(broker.directory, 'millrace.log-dirs'))
+    const before = await contentsOf(broker.directory)
+    await expect(broker.start()).rejects.toThrow(message)
+    await expect(broker.start(await soleController())).rejects.toThrow(message)
+    expect(await contentsOf(broker.directory)).toEqual(before)
+    await broker.start({ 'millrace.metadata.ignore': ignored })
+  },
+)
 
 test('a broker forwards no setting that would stop it', async () => {
   const context = await controlContext({ brokerConfigs: describeSettings(settingsOf('max.connections.per.ip=0')) })

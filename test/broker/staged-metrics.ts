@@ -1,4 +1,5 @@
 // The metrics of a mock broker.
+
 import { tmpdir } from 'node:os'
 import { BrokerMetrics, type BrokerMetricsOptions } from '../../src/broker/http/broker-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
@@ -6,6 +7,7 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { Counters, createCountersMemory } from '../../src/observe/counters.ts'
 import { createErrorCountsMemory, ErrorCounts } from '../../src/observe/error-counts.ts'
 import { createHistogramsMemory, Histograms } from '../../src/observe/histograms.ts'
+import { totalOf } from '../../src/tier/contract.ts'
 
 const never = new Promise<never>(() => undefined)
 const NO_LAGS = { lags: [], leftOut: 0 }
@@ -15,6 +17,7 @@ export const STATE = {
   requestsInFlight: 3,
   arenaHeldBytes: 1 << 20,
   groupHeldBytes: 2048,
+  tier: totalOf([]),
   cleaning: { dirtyBytes: 700, dirtyRatioMax: 0.25, idleMs: 1500, logsSetAside: 1 },
   isRetentionHeld: true,
   heldForGroups: { bytes: 900, usedShareMax: 0.75 },

@@ -46,11 +46,6 @@ test('every config of a topic is read, rejected, or harmless', () => {
     'confluent.key.subject.name.strategy': 'Every value but the default is rejected.',
     'confluent.value.subject.name.strategy': 'Every value but the default is rejected.',
     'errors.deadletterqueue.group.enable': 'The writer of dead letters reads it.',
-    'remote.storage.enable': 'It is refused if it is true.',
-    'local.retention.bytes': 'It applies only with remote.storage.enable.',
-    'local.retention.ms': 'It applies only with remote.storage.enable.',
-    'remote.log.copy.disable': 'It applies only with remote.storage.enable.',
-    'remote.log.delete.on.disable': 'It applies only with remote.storage.enable.',
     'file.delete.delay.ms': 'It is as harmless as log.segment.delete.delay.ms.',
     preallocate: 'It is as harmless as log.preallocate.',
   }
@@ -60,7 +55,6 @@ test('every config of a topic is read, rejected, or harmless', () => {
 test.each([
   ['create.topic.policy.class.name', 'com.example.Policy', ''],
   ['alter.config.policy.class.name', 'com.example.Policy', ''],
-  ['remote.log.storage.system.enable', 'TRUE', 'False'],
   ['cordoned.log.dirs', '/data/old', ''],
   ['listener.name.plaintext.max.connections', '0', '100'],
 ])('%s=%s stops the start, from the environment too, and "%s" does not', (key, on, off) => {

@@ -59,11 +59,7 @@ test.each([
   ],
   ['retention.bytes', '-100', null],
   ['foo', 'bar', 'Unknown topic config name: foo'],
-  [
-    'remote.storage.enable',
-    'true',
-    'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.',
-  ],
+  ['remote.storage.enable', 'true', null],
   ['remote.storage.enable', 'false', null],
   ['millrace.durability', 'os', null],
   ['millrace.retention.hold.groups', 'billing, audit', null],

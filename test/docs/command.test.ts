@@ -132,6 +132,8 @@ function pidOfNode(node: number): number {
 }
 
 test('the page, or that of a feature, has an example of every command', () => {
-  const lines = ['command', 'schemas'].flatMap((page) => parseBlocks(`docs/${page}.md`)).flatMap((block) => block.lines)
+  const lines = ['command', 'schemas', 'tiered-storage']
+    .flatMap((page) => parseBlocks(`docs/${page}.md`))
+    .flatMap((block) => block.lines)
   expect([...leafCommands().keys()].filter((name) => !lines.some((line) => line.includes(name)))).toEqual([])
 })

@@ -97,6 +97,10 @@ test.concurrent('a schema is registered, used by a Node program and the command,
   await play()
 })
 
+test.concurrent('a topic is tiered, and restored from a copy of the store', async () => {
+  await (await session('docs/tiered-storage.md')).play()
+})
+
 test.concurrent('a restore brings back records, configs and committed offsets as they were at the backup', async () => {
   const { type, play } = await session('docs/backup.md')
   const records = (topic: string) =>

@@ -1,8 +1,10 @@
 // A node of Apache Kafka in a child process: broker, controller or both, as its settings say.
+
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { FormatOptions } from './broker-process.ts'
-import { kafkaCommand, QUICK_JVM, runKafka } from './kafka.ts'
+import { cached, install } from './cache.ts'
+import { KAFKA_VERSION, kafkaCommand, QUICK_JVM, runKafka } from './kafka.ts'
 import { NodeProcess } from './node-process.ts'
 import { freePort } from './ports.ts'
 import { CLUSTER_ID, isFormatted, type NodeSettings, propertiesOf, soleController } from './settings.ts'
@@ -100,4 +102,35 @@ export async function startKafkaController(directory: string, settings: NodeSett
     listeners: `CONTROLLER://${address}`,
   }
   return startKafkaNode({ directory, settings: { ...controller, ...settings } })
+}
+
+/** Returns the settings with which Kafka tiers into a directory and evicts promptly. The plugin is that of its own tests. */
+export function kafkaTiering(directory: string): NodeSettings {
+  const jars = cached(`kafka-tiering-${KAFKA_VERSION}`, (folder) => {
+    for (const name of ['kafka-storage', 'kafka-clients'])
+      install(
+        [
+          'mvn',
+          '-q',
+          '-B',
+          'dependency:copy',
+          `-Dartifact=org.apache.kafka:${name}:${KAFKA_VERSION}:jar:test`,
+          `-DoutputDirectory=${folder}`,
+        ],
+        { cwd: folder },
+      )
+  })
+  return {
+    'remote.log.storage.system.enable': 'true',
+    'remote.log.storage.manager.class.name': 'org.apache.kafka.server.log.remote.storage.LocalTieredStorage',
+    'remote.log.storage.manager.class.path': `${jars}/*`,
+    'rsm.config.dir': directory,
+    'remote.log.metadata.manager.listener.name': 'PLAINTEXT',
+    'rlmm.config.remote.log.metadata.topic.replication.factor': 1,
+    'rlmm.config.remote.log.metadata.topic.min.isr': 1,
+    'rlmm.config.remote.log.metadata.topic.num.partitions': 1,
+    'log.initial.task.delay.ms': 0,
+    'log.retention.check.interval.ms': 1000,
+    'log.segment.delete.delay.ms': 0,
+  }
 }

@@ -1,12 +1,15 @@
 // Checks that every alert rule fires on metrics that a node renders. The rarer faults are staged here; outages.test.ts
 // has real nodes.
+
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/broker/http/security-metrics.ts'
+import { tierMetrics } from '../../src/broker/http/tier-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
+import { totalOf } from '../../src/tier/contract.ts'
 import { late, STATE, shardWith, stage } from '../broker/staged-metrics.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { ALERTS, firingAlerts, hasPromtool, rulesText } from './promtool.ts'
@@ -30,6 +33,10 @@ function securityOf(daysLeft: number, openListeners: string[]) {
     securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: daysLeft * 86_400_000 }], openListeners })
 }
 
+function tierOf(report: object) {
+  return async () => tierMetrics({ ...totalOf([report]), uploaded: 0, downloaded: 0, cached: 0 })
+}
+
 function healthyNode(described = {}): Promise<string> {
   const state = { ...STATE, heldPartitions: [], rejectedMarkers: [] }
   const shards = [shardWith({ state: async () => state })]
@@ -37,6 +44,7 @@ function healthyNode(described = {}): Promise<string> {
     shards,
     quorum: quorumOf(new MetadataImage(), described),
     security: securityOf(15, []),
+    tier: tierOf({ pendingMs: 30_000 }),
   }).metrics.text()
 }
 
@@ -67,6 +75,7 @@ function faultyNode(): Promise<string> {
     ...{ image, shards: [shard, late], minIsrOf: () => 2, quorum: quorumOf(image, { isVoter: false }, 1) },
     logDirectories: [{ path: '/second', failure: new Error('EIO') }],
     security: securityOf(13, ['PLAINTEXT']),
+    tier: tierOf({ pendingMs: 2_000_000, failures: 1 }),
   })
   counters.set(COUNTER.damagedSegments, 1)
   counters.set(COUNTER.unreadBytes, 4096)

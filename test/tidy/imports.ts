@@ -9,7 +9,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
   ['metadata', 'raft', 'controller', 'coordinator', 'share', 'security', 'quota', 'telemetry'],
-  ['storage', 'registry'],
+  ['storage', 'registry', 'tier'],
   ['api'],
   ['upkeep'],
   ['shard'],
@@ -26,6 +26,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   raft: ['machine', 'messages', 'store'],
   coordinator: ['groups', 'transactions', 'share'],
   registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],
+  tier: ['stores', 'format', 'partition'],
   storage: ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
   shard: [
     'cross-shard',
@@ -38,7 +39,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'share',
     'reports',
   ],
-  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'http'],
+  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'tier', 'http'],
 }
 
 /** These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */

@@ -24,7 +24,7 @@ interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
 }
 
-export interface ControlContextOptions extends Pick<ControlContext, 'load'> {
+export interface ControlContextOptions extends Pick<ControlContext, 'load' | 'tier'> {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -72,6 +72,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
     load: options.load,
+    tier: options.tier,
     describeLogDirs: async () => {
       const sizes = shards === null ? [] : await shards.logSizes()
       const described = await directories.describe(plane.image.topics, sizes.flat())

@@ -52,6 +52,7 @@ export interface BrokerMetricsOptions {
   /** The metrics of the metadata quorum. A single node has none. */
   readonly quorum?: () => QuorumMetrics
   readonly security?: () => Family[]
+  readonly tier?: (states: readonly ShardState[]) => Promise<Family[]>
 }
 
 /** The counters that are exported, each with one sample for each shard. */
@@ -179,6 +180,7 @@ export class BrokerMetrics {
       ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
       ...(quorum?.families ?? []),
       ...(this.#options.security?.() ?? []),
+      ...((await this.#options.tier?.(states.filter((each) => each !== null))) ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...this.#groups(lags.filter((each) => each !== null)),
       ...clientMetrics(ofClients.filter((each) => each !== null)),

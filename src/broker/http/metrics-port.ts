@@ -1,6 +1,7 @@
 // Opens the HTTP port with /metrics, the probes and, on a broker, the console.
 //
 // Thread: control.
+
 import { LIMITS } from '../../config/limits.ts'
 import type { Settings } from '../../config/settings.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
@@ -19,12 +20,14 @@ import type { DataDirectories } from '../directories/data-directories.ts'
 import { cannotListen } from '../listeners.ts'
 import type { Certificates } from '../security/certificates.ts'
 import type { ShardHandle } from '../threads/shard-handle.ts'
+import type { NodeTier } from '../tier/node-tier.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
 import { consoleNode, consoleRoutes, type Served } from './console-node.ts'
 import { ConsoleThread } from './console-thread.ts'
 import { quorumMetrics } from './quorum-metrics.ts'
 import { unreadiness } from './readiness.ts'
 import { securityMetrics } from './security-metrics.ts'
+import { tierMetrics } from './tier-metrics.ts'
 
 const SHARD_STATE_TIMEOUT_MS = 2000
 
@@ -36,6 +39,8 @@ export interface MetricsPortOptions {
   /** It is null on a node that serves no clients, which has no console. */
   readonly served: Served | null
   readonly certificates: Certificates
+  /** A controller has none. */
+  readonly tier?: NodeTier
   /** The counters of each shard, then those of the control thread. */
   readonly counters: readonly Counters[]
   readonly listenerNames: readonly string[]
@@ -53,6 +58,7 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
   if (listener === null) return null
   const { histograms, errors } = shared
   const { configs } = plane.image
+  const { tier } = options
   const defaults = serverPropertyOf(configs, settings['node.id'], (name) => settings.given[name])
   const metrics = new BrokerMetrics({
     image: plane.image,
@@ -70,6 +76,8 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
     }),
     security: () =>
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),
+    tier: async (states) =>
+      tier?.isUsed ? tierMetrics({ ...tier.report(states), ...(await tier.thread.traffic()) }) : [],
     groupLagsMax: LIMITS.groupLagsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,
     stateTimeoutMs: SHARD_STATE_TIMEOUT_MS,

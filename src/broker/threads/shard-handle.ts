@@ -91,7 +91,11 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
 
   constructor(thread: ShardThread, control: Omit<ControlApi, 'handOver'>) {
     const onError = (error: Error) => control.onFatal(error, null)
-    super(thread.port, { ...control, handOver: (log) => this.#take!(log) }, { rejecting: ['cleanLog'], onError })
+    super(
+      thread.port,
+      { ...control, handOver: (log) => this.#take!(log) },
+      { rejecting: ['cleanLog', 'tier'], onError },
+    )
     this.#thread = thread
     this.#ended = new Promise((resolve) => {
       thread.onEnd((reason) => {

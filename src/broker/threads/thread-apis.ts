@@ -3,6 +3,7 @@
 //
 // A new report or command is a method of `ShardApi`, implemented in shard-thread.ts. A new service of the control thread is a method
 // of `ControlApi`, implemented in broker-shards.ts. An error that a method throws ends the broker, unless its comment says "Rejects".
+
 import type { MessagePort } from 'node:worker_threads'
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
 import type { CleaningReport } from '../../cleaner/clean-log.ts'
@@ -28,6 +29,7 @@ import type { MovedLog } from '../../storage/log-moves.ts'
 import type { RecoveryReport } from '../../storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../../storage/unknown-partition.ts'
 import type { ClientMetrics } from '../../telemetry/client-telemetry.ts'
+import type { RelayToTier } from '../../tier/contract.ts'
 import type { NodeTls } from '../security/certificates.ts'
 
 /** The first message to a shard's thread. `ShardOptions` explains the members that both have. */
@@ -113,6 +115,7 @@ export interface ControlApi extends ControlThreadRequests {
   createDeadLetterTopic(name: string): Promise<number>
   /** Only the shards of a node with a schema registry call it. */
   areRegistered: AreRegistered
+  tier: RelayToTier
   verifyJwt(listenerName: string, token: string): Promise<JwtVerdict>
   /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
   storeLogStarts(changes: readonly OffsetChange[]): Promise<void>

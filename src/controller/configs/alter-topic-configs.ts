@@ -1,5 +1,6 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
 // error leaves that topic unchanged, and does not affect the others. Pure.
+import { isTrue, TIERED, validateTieringChange } from '../../config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../../config/topic-configs.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -33,7 +34,10 @@ function alter(
     if (error !== null) return error
   }
   const error =
-    validateName(name) ?? validateConfigs(after) ?? validateInternalTopic(name, after) ?? validateExistence(state, name)
+    validateName(name) ??
+    validateConfigs(before, after) ??
+    validateInternalTopic(name, after) ??
+    validateExistence(state, name)
   if (error !== null) return error
   records.push(...configRecords(RESOURCE_TOPIC, name, before, after))
   return null
@@ -45,8 +49,8 @@ function validateName(name: string): ApiError | null {
   return message === null ? null : { code: ErrorCode.InvalidTopicException, message }
 }
 
-function validateConfigs(configs: ResourceConfigs): ApiError | null {
-  const message = validateTopicConfigs(configs)
+function validateConfigs(before: ResourceConfigs, configs: ResourceConfigs): ApiError | null {
+  const message = validateTopicConfigs(configs) ?? validateTieringChange(before, configs)
   return message === null ? null : { code: ErrorCode.InvalidConfig, message }
 }
 
@@ -58,6 +62,7 @@ function validateInternalTopic(name: string, configs: ResourceConfigs): ApiError
     message: `The internal topic '${name}' ${why}.`,
   })
   if (configs.get('millrace.durability')?.trim() === 'os') return invalid('is durable')
+  if (isTrue(configs, TIERED)) return invalid('cannot be tiered')
   return configs.get('millrace.retention.hold.groups')?.trim() ? invalid('waits for no group') : null
 }
 

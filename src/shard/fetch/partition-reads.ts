@@ -26,11 +26,13 @@ import type { EpochEnd } from '../../replication/leader-epochs.ts'
 import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import { countReplica, type ReplicaListeners, validateReplica } from '../replica/replica-fetches.ts'
 import type { ReplicationThrottles } from '../replica/replication-throttles.ts'
+import type { TierReads } from './tier-reads.ts'
 
 export interface PartitionReadsOptions {
   image: MetadataImage
   replicas: ReplicaListeners
   reader: LogReader
+  tierReads: TierReads
   aborted: AbortedSearch
   tables: SliceTables
   counters: Counters
@@ -72,7 +74,8 @@ export class PartitionReads {
     result.isThrottled =
       fetch.replicaId >= 0 && this.#options.throttles.isLeaderThrottled(log.identity, fetch.replicaId)
     if (result.isThrottled) return true
-    if (!this.#readHere(log, fetch, bytesMax, result)) return false
+    if (fetchOffset < log.localStartOffset) this.#readEvicted(log, fetch, bytesMax, result)
+    else if (!this.#readHere(log, fetch, bytesMax, result)) return false
     if (fetch.replicaId >= 0) this.#options.throttles.onSent(log.identity, fetch.replicaId, result.byteLength)
     return true
   }
@@ -104,6 +107,18 @@ export class PartitionReads {
     if (failure instanceof CorruptSegmentError) return ErrorCode.CorruptMessage
     this.#options.onReadFailure(failure)
     return ErrorCode.KafkaStorageError
+  }
+
+  #readEvicted(
+    log: PartitionLog,
+    { fetchOffset, isolation }: PartitionFetch,
+    bytesMax: number,
+    result: PartitionData,
+  ): void {
+    const { tierReads, tables } = this.#options
+    if (tierReads.read(log, fetchOffset, limitOf(log, isolation), bytesMax, isolation === TXN_COMMITTED))
+      takeTable(result, tables)
+    else if (tierReads.hasFailed(log)) result.error = ErrorCode.KafkaStorageError
   }
 
   /** Finds bytes that are in memory, or in a file at a known place. */

@@ -1,6 +1,7 @@
 // Serves ListOffsets and OffsetForLeaderEpoch on the shard that owns the partition. They are off the hot path, so they use promises.
 //
 // Owner: the shard.
+
 import type { EpochEndResult, OffsetResult, PartitionQueries } from '../../api/define-api.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -31,15 +32,22 @@ import {
   timestampOfLossAge,
 } from '../../model/offset-marks.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { CallTier } from '../../tier/contract.ts'
+import { type TierCalls, TierTimeout } from '../../upkeep/tiering/tier-calls.ts'
 import { EpochEndMessage, EpochEndResponseMessage as EpochEndReply } from '../cross-shard/messages/epoch-end.ts'
 import { ListOffsetsMessage, ListOffsetsResponseMessage } from '../cross-shard/messages/list-offsets.ts'
 import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { CommitWaits } from './commit-waits.ts'
+import { findInBothTiers, tierEnd } from './tier-offsets.ts'
+
+/** A request without a timeout of its own waits this long for the tier. */
+const TIER_TIMEOUT_MS = 30_000
 
 export interface QueriesOptions {
   shardIndex: number
   routes: Routes
   lookup: TimeLookup
+  tierCalls: TierCalls
   commits: CommitWaits
   /** Resolves when everything that was written to the log is fsynced. */
   sync: (log: PartitionLog) => Promise<void>
@@ -70,13 +78,14 @@ export class Queries implements PartitionQueries {
     timestamp: number,
     currentLeaderEpoch: number,
     isolation: FetchIsolation = HIGH_WATERMARK,
+    timeoutMs = 0,
   ): Promise<OffsetResult> {
     if (route.moved !== null) {
-      return route.moved.then(() => this.offsetFor(route, timestamp, currentLeaderEpoch, isolation))
+      return route.moved.then(() => this.offsetFor(route, timestamp, currentLeaderEpoch, isolation, timeoutMs))
     }
     const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
     if (route.shard === shardIndex) {
-      return this.#offsetHere(routes.logOf(route), timestamp, currentLeaderEpoch, isolation)
+      return this.#offsetHere(routes.logOf(route), timestamp, currentLeaderEpoch, isolation, timeoutMs)
     }
     return new Promise((resolve) => {
       const request = new ListOffsetsMessage()
@@ -91,6 +100,7 @@ export class Queries implements PartitionQueries {
       request.timestamp = timestamp
       request.currentLeaderEpoch = currentLeaderEpoch
       request.isolation = isolation
+      request.timeoutMs = timeoutMs
       channels.request(route.shard, request)
       wake()
     })
@@ -122,9 +132,9 @@ export class Queries implements PartitionQueries {
   onShardListOffsets(thread: number, words: Int32Array, at: number): void {
     const { routes, channels, wake } = this.#options
     const { ticket, handle, ...request } = new ListOffsetsMessage().read(words, at)
-    const { timestamp, currentLeaderEpoch, isolation } = request
+    const { timestamp, currentLeaderEpoch, isolation, timeoutMs } = request
     const log = routes.logOf(routes.byHandle(handle))
-    this.#offsetHere(log, timestamp, currentLeaderEpoch, isolation).then((result) => {
+    this.#offsetHere(log, timestamp, currentLeaderEpoch, isolation, timeoutMs).then((result) => {
       channels.respond(thread, Object.assign(new ListOffsetsResponseMessage(), result, { ticket }))
       wake()
     })
@@ -142,6 +152,7 @@ export class Queries implements PartitionQueries {
     timestamp: number,
     currentLeaderEpoch: number,
     isolation: FetchIsolation,
+    timeoutMs: number,
   ): Promise<OffsetResult> {
     const error = checkEpoch(log, currentLeaderEpoch)
     const isServedAsFollower = error === ErrorCode.NotLeaderOrFollower && isServedByFollowers(timestamp, isolation)
@@ -152,7 +163,12 @@ export class Queries implements PartitionQueries {
     if (isServedAsFollower)
       return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
     try {
-      const found = await this.#lookUp(log, timestamp, isolation)
+      const found = await this.#lookUp(
+        log,
+        timestamp,
+        isolation,
+        this.#options.tierCalls.within(timeoutMs > 0 ? timeoutMs : TIER_TIMEOUT_MS),
+      )
       const isUnknown = hasNoEndYet(log, timestamp, isolation, found)
       // Another replica may lead by now.
       const error = checkEpoch(log, currentLeaderEpoch) || (isUnknown ? ErrorCode.OffsetNotAvailable : ErrorCode.None)
@@ -163,6 +179,8 @@ export class Queries implements PartitionQueries {
       const leaderEpoch = isEnd ? log.partition.leaderEpoch : log.leaderEpochs.at(offset)
       return { error: ErrorCode.None, offset, timestamp: foundTimestamp, leaderEpoch }
     } catch (failure) {
+      if (failure instanceof TierTimeout)
+        return { error: ErrorCode.RequestTimedOut, offset: -1, timestamp: -1, leaderEpoch: -1 }
       this.#options.onReadFailure(failure as Error)
       return { error: ErrorCode.KafkaStorageError, offset: -1, timestamp: -1, leaderEpoch: -1 }
     }
@@ -183,7 +201,12 @@ export class Queries implements PartitionQueries {
     return this.#options.clock.nowMs() - this.#lostAtMs
   }
 
-  async #lookUp(log: PartitionLog, timestamp: number, isolation: FetchIsolation): Promise<TimedOffset | null> {
+  async #lookUp(
+    log: PartitionLog,
+    timestamp: number,
+    isolation: FetchIsolation,
+    call: CallTier,
+  ): Promise<TimedOffset | null> {
     switch (timestamp) {
       case LATEST: {
         const committed = isolation === LOG_END ? null : this.#options.commits.committed(log)
@@ -192,10 +215,11 @@ export class Queries implements PartitionQueries {
         return { offset: limitOf(log, isolation), timestamp: -1 }
       }
       case EARLIEST:
-      case EARLIEST_LOCAL:
         return { offset: log.logStartOffset, timestamp: -1 }
+      case EARLIEST_LOCAL:
+        return { offset: log.localStartOffset, timestamp: -1 }
       case MAX_TIMESTAMP:
-        return this.#findLargest(log, isolation)
+        return findInBothTiers(log, call, null, () => this.#findLargest(log, isolation))
       case DURABLE:
         return { offset: log.durableOffset, timestamp: DURABLE }
       case SYNCED: {
@@ -209,15 +233,19 @@ export class Queries implements PartitionQueries {
         return { offset: log.endOffset, timestamp: LOG_END_TIMESTAMP }
       case LATEST_TIERED:
       case EARLIEST_PENDING_UPLOAD:
-        // Nothing is tiered.
-        return null
+        return tierEnd(log, call, timestamp === LATEST_TIERED)
       default:
-        return this.#find(log, timestamp, isolation)
+        return this.#find(log, timestamp, isolation, call)
     }
   }
 
-  async #find(log: PartitionLog, timestamp: number, isolation: FetchIsolation): Promise<TimedOffset | null> {
-    const found = await this.#options.lookup.find(log, timestamp)
+  async #find(
+    log: PartitionLog,
+    timestamp: number,
+    isolation: FetchIsolation,
+    call: CallTier,
+  ): Promise<TimedOffset | null> {
+    const found = await findInBothTiers(log, call, timestamp, () => this.#options.lookup.find(log, timestamp))
     return found === null || (await this.#isReadable(log, found, isolation)) ? found : null
   }
 

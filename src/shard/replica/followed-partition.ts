@@ -26,6 +26,8 @@ export class FollowedPartition implements Timed {
   isStartMoving = false
   /** Batches of transactions are being fsynced, although the topic does not require that. */
   isSyncing = false
+  /** The next time at which a follower that is behind looks at the tier's end. */
+  tierCheckMs = 0
   /** The number of errors since the last records, or since the leader epoch changed. */
   failures = 0
   /** The leader epoch and offset of the last request, to which a response refers. */

@@ -1,11 +1,13 @@
 // Runs the slow changes that a leader's responses require of a follower's log: truncation, full truncation, a new log start, an fsync.
 //
 // Owner: the shard. No method rejects: a disk failure is reported elsewhere, and closes the log.
+
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Arena } from '../../memory/arena.ts'
 import type { Truncations } from '../../storage/removal/truncations.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
+import type { Tiering } from '../../upkeep/tiering/tiering.ts'
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
@@ -13,12 +15,16 @@ import {
   batchIsControl,
   batchLastOffset,
 } from '../../wire/record-batch.ts'
+import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerAppends } from './follower-appends.ts'
+import type { ReplicaRecords } from './replica-records.ts'
 
 export interface FollowerChangesOptions {
   arena: Arena
   truncations: Pick<Truncations, 'truncate' | 'truncateFully'>
-  starts: Pick<LogStarts, 'advance'>
+  starts: Pick<LogStarts, 'advance' | 'advanceTier'>
+  tiering: Pick<Tiering, 'catchUp'>
+  replicas: Pick<ReplicaRecords, 'read'>
   followerAppends: Pick<FollowerAppends, 'append'>
   directWrites: Pick<DirectWrites, 'whenWritten' | 'sync'>
   isDiskFull: () => boolean
@@ -40,7 +46,34 @@ export class FollowerChanges {
 
   /** Truncates the log fully, and starts it at `offset`, which is beyond its end. */
   truncateFully(log: PartitionLog, offset: number): Promise<void> {
-    return this.#deleteBefore(log, offset, () => this.#options.truncations.truncateFully(log, offset))
+    const { starts, truncations } = this.#options
+    const { leaderEpoch } = log.partition
+    return this.#deleteBefore(log, offset, async () => {
+      if (log.tier !== null) await starts.advanceTier(log, offset)
+      if (log.partition.leaderEpoch === leaderEpoch) await truncations.truncateFully(log, offset)
+    })
+  }
+
+  /** Begins anew at the tier's end, if the log is behind it. */
+  catchUp(log: PartitionLog, highWatermark: number): Promise<void> {
+    return this.#run(() => this.#options.tiering.catchUp(log, highWatermark))
+  }
+
+  /** Apache Kafka serves its own tier only to consumers, so this fetches once as a consumer. Resolves to the appended bytes. */
+  async copyAsConsumer(partition: FollowedPartition): Promise<number> {
+    const { arena, replicas, followerAppends } = this.#options
+    const { log, leaderId, requestedEpoch, requestedOffset } = partition
+    const bytes = await replicas.read(leaderId, log, requestedOffset)
+    if (bytes === null || partition.isGone || log.partition.leaderEpoch !== requestedEpoch) return 0
+    const offset = arena.allocate(bytes.length)
+    if (offset < 0) return 0
+    const block = arena.blockOf(offset)
+    arena.bytes.set(bytes, offset)
+    if (this.startsWithinBatch(log, offset))
+      await this.truncateFullyAndAppend(log, offset, bytes.length, block, requestedOffset)
+    else followerAppends.append(log, offset, bytes.length, block)
+    arena.release(block)
+    return log.endOffset > requestedOffset ? bytes.length : 0
   }
 
   /** Whether the batch at `offset` in the arena was rejected only because the log is empty, and starts within that batch. */

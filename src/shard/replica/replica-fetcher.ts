@@ -44,6 +44,7 @@ const LIST_VERSION_MIN = 4
 const NO_ROOM_MS = 5
 /** An error from stale metadata is logged after this many consecutive retries. */
 const FAILURES_BEFORE_WARNING = 10
+const TIER_CHECK_MS = 30_000
 
 export interface FetchSettings {
   readonly waitMs: number
@@ -255,7 +256,9 @@ export class ReplicaFetcher implements LinkUser {
     const { log, requestedOffset } = partition
     const { errorCode, divergingEpoch, recordsOffset, recordsLength, highWatermark, logStartOffset } = data
     if (errorCode !== ErrorCode.None) {
-      this.#onError(partition, errorCode)
+      if (errorCode === ErrorCode.OffsetMovedToTieredStorage && this.#options.hasRoom(partition))
+        this.#copyHistory(partition)
+      else this.#onError(partition, errorCode)
       return
     }
     if (divergingEpoch.epoch >= 0) {
@@ -281,6 +284,11 @@ export class ReplicaFetcher implements LinkUser {
     if (!hasRoom) this.#partitions.backOff(partition, ErrorCode.KafkaStorageError)
     else if (error !== ErrorCode.None) this.#onRejected(partition, error, data, block)
     else if (recordsLength > 0 && log.endOffset === requestedOffset) this.#onError(partition, ErrorCode.CorruptMessage)
+    else if (log.tier !== null && highWatermark > log.endOffset && this.#nowMs() >= partition.tierCheckMs) {
+      // A replica in the ISR is never behind the high watermark, so no producer waits for this.
+      partition.tierCheckMs = this.#nowMs() + TIER_CHECK_MS
+      this.#partitions.suspendDuring(partition, this.#options.changes.catchUp(log, highWatermark))
+    }
   }
 
   /**
@@ -312,6 +320,18 @@ export class ReplicaFetcher implements LinkUser {
       this.#options.log.warn(fields, 'fetching a partition from its leader failed: retrying')
     }
     this.#partitions.backOff(partition, error)
+  }
+
+  async #copyHistory(partition: FollowedPartition): Promise<void> {
+    const { changes, throttles, wake } = this.#options
+    this.#partitions.suspend(partition)
+    const bytes = await changes.copyAsConsumer(partition)
+    if (partition.isGone) return
+    throttles.onReceived(partition.log.identity, bytes)
+    this.#partitions.resume(partition)
+    if (bytes > 0) this.#partitions.onAppended(partition)
+    else this.#onError(partition, ErrorCode.OffsetMovedToTieredStorage)
+    wake()
   }
 
   /** Handles batches that the log has rejected. */

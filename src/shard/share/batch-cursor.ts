@@ -2,17 +2,17 @@
 // lacks it reads in the background, and then calls back.
 //
 // Owner: the shard. The cursor describes the batch that `seek` has found, until the next await.
+
 import type { AppendedBatch } from '../../log/appended-batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { AbortedSearch } from '../../log/read/aborted-search.ts'
 import type { StableRead } from '../../log/read/commit-limit.ts'
-import type { BatchHeader } from '../../log/segment/index-files.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { batchAttributes, batchProducerId, CONTROL, TRANSACTIONAL } from '../../wire/record-batch.ts'
-import type { FileRuns, Run } from './file-runs.ts'
+import type { FileRuns, Run, RunHeader } from './file-runs.ts'
 
 /** Each `seek` may look at all of a partition's runs. */
 const RUNS_MAX = 128
@@ -38,7 +38,7 @@ export class BatchCursor {
   #isClosed = false
   #inMemory: AppendedBatch<unknown> | null = null
   #run: Run | undefined
-  #header: BatchHeader | undefined
+  #header: RunHeader | undefined
   /** The last `seek` has failed, and a read is in flight. */
   isWaiting = false
   firstOffset = 0
@@ -69,7 +69,8 @@ export class BatchCursor {
     const index = tail === null ? -1 : tail.indexOf(offset)
     this.#inMemory = index < 0 ? null : tail!.at(index)
     this.isWaiting =
-      (needsAborted && !this.#findAborted(offset)) || (this.#inMemory === null && !this.#seekFile(offset, needsBytes))
+      (needsAborted && offset >= this.#log.localStartOffset && !this.#findAborted(offset)) ||
+      (this.#inMemory === null && !this.#seekFile(offset, needsBytes))
     if (this.#inMemory !== null) {
       this.firstOffset = this.#inMemory.baseOffset
       this.lastOffset = this.#inMemory.nextOffset - 1
@@ -80,7 +81,9 @@ export class BatchCursor {
 
   /** `seek` must have had `needsAborted`. A marker is not aborted. */
   isAborted(): boolean {
-    const found = this.#log.transactions === null ? [] : this.#stable!.found
+    const source = this.#inMemory === null ? this.#run!.segment : null
+    const found =
+      source !== null && 'table' in source ? source.aborted : this.#log.transactions === null ? [] : this.#stable!.found
     if (found.length === 0) return false
     const batch = this.#inMemory
     const view = batch && this.#options.arenas[batch.arena]!.view
@@ -106,7 +109,9 @@ export class BatchCursor {
     if (batch !== null) tables.addMemory(batch.arena, batch.offset, batch.length, batch.block)
     else {
       const { segment } = this.#run!
-      tables.addFile(files.fileOf(segment)!.descriptor, files.holderOf(segment), this.#header!.position, this.length)
+      if ('table' in segment) tables.addFile(segment.descriptor, segment.holder, this.#header!.position, this.length)
+      else
+        tables.addFile(files.fileOf(segment)!.descriptor, files.holderOf(segment), this.#header!.position, this.length)
     }
   }
 
@@ -114,6 +119,7 @@ export class BatchCursor {
   bytesFrom(offset: number, limit: number, bytesMax: number): number {
     const log = this.#log
     const { tail } = log
+    if (offset < log.localStartOffset) return bytesMax
     let bytes = 0
     if (offset < log.drainedOffset) {
       const segment = log.segmentOf(offset)
@@ -156,7 +162,11 @@ export class BatchCursor {
   #seekFile(offset: number, needsBytes: boolean): boolean {
     const { files, runs } = this.#options
     const run = this.#runOf(offset, needsBytes)
-    if (run === undefined || files.fileOf(run.segment) === null || !files.mayHold(run.segment)) {
+    if (
+      run === undefined ||
+      (!('table' in run.segment) &&
+        (offset < this.#log.localStartOffset || files.fileOf(run.segment) === null || !files.mayHold(run.segment)))
+    ) {
       if (run !== undefined) runs.forget(run)
       this.#read(() => this.#readRun(offset, needsBytes))
       return false
@@ -225,7 +235,7 @@ export class BatchCursor {
 }
 
 /** Returns the run's first batch that ends at or after `offset`. */
-function headerOf({ headers }: Run, offset: number): BatchHeader | undefined {
+function headerOf({ headers }: Run, offset: number): RunHeader | undefined {
   let [low, high] = [0, headers.length - 1]
   while (low < high) {
     const middle = (low + high) >>> 1
@@ -235,7 +245,7 @@ function headerOf({ headers }: Run, offset: number): BatchHeader | undefined {
   return headers[low]
 }
 
-function bytesIn({ headers, bytes }: Run, { position, length }: BatchHeader): Uint8Array {
+function bytesIn({ headers, bytes }: Run, { position, length }: RunHeader): Uint8Array {
   const at = position - headers[0]!.position
   return bytes!.subarray(at, at + length)
 }

@@ -2,6 +2,7 @@
 // must know each batch before it sends it. The records are read only for groups that open batches.
 //
 // Owner: the shard.
+
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { CorruptSegmentError } from '../../log/read/reader.ts'
@@ -10,6 +11,7 @@ import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
+import type { Lease, TierReads } from '../fetch/tier-reads.ts'
 
 /** A run ends after this many batches or bytes. */
 const RUN_BATCHES = 2048
@@ -19,12 +21,15 @@ const OPENED_RUN_BYTES = 256 << 10
 const KEPT_BYTES_MAX = 32 << 20
 const HEADER_BYTES = 128
 
+export type RunHeader = Omit<BatchHeader, 'leaderEpoch' | 'maxTimestamp'>
+
 /** A run has every batch with an offset in [from, to). It has none if compaction has removed the rest of the segment. */
 export interface Run {
-  readonly segment: Segment
+  /** Evicted batches lie in a chunk of the tier. */
+  readonly segment: Segment | Lease
   readonly from: number
   readonly to: number
-  readonly headers: readonly BatchHeader[]
+  readonly headers: readonly RunHeader[]
   /** The batches themselves, from the first one's position on. */
   readonly bytes: Uint8Array | null
   /** The run after this one has been asked for. */
@@ -36,6 +41,7 @@ export interface FileRunsOptions {
   files: SegmentFiles
   holds: DescriptorHolds
   indexes: LoadedIndexes
+  tierReads: TierReads
 }
 
 export class FileRuns {
@@ -66,6 +72,7 @@ export class FileRuns {
 
   /** `offset` must be drained. Resolves to null if the segment is gone, or if slow readers hold too many files. */
   async read(log: PartitionLog, offset: number, withBytes: boolean): Promise<Run | null> {
+    if (offset < log.localStartOffset && log.tier !== null) return this.#readEvicted(log, offset, withBytes)
     const { files, holds } = this.#options
     const segment = log.segmentOf(offset)
     const file = await files.openToRead(segment)
@@ -90,6 +97,22 @@ export class FileRuns {
     } finally {
       holds.release(holder)
     }
+  }
+
+  async #readEvicted(log: PartitionLog, from: number, withBytes: boolean): Promise<Run | null> {
+    const { tierReads } = this.#options
+    const lease = await tierReads.lease(log, from)
+    if (lease === null) return null
+    const { table } = lease
+    const headers: RunHeader[] = []
+    let size = 0
+    for (let row = table.rowAfter('endOffset', from); row < table.count; row++) {
+      const header = table.headerOf(row)
+      size += header.length
+      if (headers.push(header) >= RUN_BATCHES || size >= (withBytes ? OPENED_RUN_BYTES : RUN_BYTES)) break
+    }
+    const bytes = withBytes ? await tierReads.copy(lease, headers[0]!.position, size) : null
+    return { segment: lease, from, to: headers.at(-1)!.lastOffset + 1, headers, bytes, isFollowed: false }
   }
 
   /** The headers end before bytes that are known to be corrupt. Rejects if the first batch cannot be reached. */

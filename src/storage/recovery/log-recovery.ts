@@ -24,9 +24,10 @@ import { ProducerState } from '../../log/producers/producer-state.ts'
 import { producersAt } from '../../log/read/producers-at.ts'
 import { checkEnd, type Walked, type WalkOptions, walkSegments } from '../../log/read/segment-walk.ts'
 import { loadIndexes } from '../../log/segment/index-files.ts'
-import { removeLaterSnapshots } from '../../log/segment/producer-snapshot.ts'
+import { removeLaterSnapshots, stateOf } from '../../log/segment/producer-snapshot.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
 import { removeAllSegments, removeSegmentFiles } from '../../log/segment/segment-files.ts'
+import { loadTier, type StoredTier, seedAt, TIER_FILE } from '../../log/tier-state.ts'
 import { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import { endBefore } from '../removal/truncations.ts'
 import { recoverTransactions } from '../transaction-recovery.ts'
@@ -48,9 +49,11 @@ export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog
   const { directory } = options.identity
   const isThere = !options.hasNoDirectory && (await disk.exists(directory))
   const names = isThere ? await recoverSwaps(disk, directory, await disk.list(directory)) : []
-  if (fullTruncationOffset !== null) return recoverFullyTruncated(options, names, fullTruncationOffset)
+  const tier = names.includes(TIER_FILE) ? await loadTier(disk, directory) : undefined
+  if (fullTruncationOffset !== null) return recoverFullyTruncated(options, names, fullTruncationOffset, tier)
   const recovered = await recoverFiles(checkpointRow?.isSparse ? { ...options, isSparse: true } : options, names)
   await removeLaterSnapshots(disk, directory, names, recovered.endOffset)
+  if (tier !== undefined) recovered.tier = tier
   return checkpointRow?.isSparse ? { ...recovered, isSparse: true } : recovered
 }
 
@@ -59,12 +62,16 @@ export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog
  * later batches.
  */
 async function recoverFullyTruncated(
-  { disk, identity, leaderEpoch }: RecoveryOptions,
+  { disk, identity, leaderEpoch, nowMs }: RecoveryOptions,
   names: readonly string[],
   offset: number,
+  tier: StoredTier | undefined,
 ): Promise<RecoveredLog> {
   await removeAllSegments(disk, identity.directory, names)
-  return emptyLogAt(identity, offset, leaderEpoch)
+  const [empty, seed] = [{ ...emptyLogAt(identity, offset, leaderEpoch), ...(tier && { tier }) }, seedAt(tier, offset)]
+  if (seed === null) return empty
+  empty.segments[0]!.producers = [...seed.producers]
+  return { ...empty, leaderEpochs: LeaderEpochs.of(seed.epochs), producers: stateOf(seed.producers, nowMs) }
 }
 
 async function recoverFiles(options: RecoveryOptions, names: readonly string[]): Promise<RecoveredLog> {

@@ -61,6 +61,8 @@ export interface ShardRecoveryOptions {
   cleanOffsets: readonly PartitionOffset[]
   /** How far another broker had fsynced each log. */
   recoveryPoints: readonly PartitionOffset[]
+  /** The records that only another broker's remote tier has are given up. */
+  ignoresForeignTier: boolean
   nowMs: number
 }
 
@@ -311,6 +313,13 @@ async function openLogs(
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
       nowMs,
     })
+    const isForeignTier = isForeign && config.tiering.isOn && state.tier === undefined && !options.ignoresForeignTier
+    if (isForeignTier && state.logStartOffset > (starts.get(`${identity.topic} ${identity.partition}`) ?? 0)) {
+      throw new Error(
+        `${identity.topic}-${identity.partition}: the records before offset ${state.logStartOffset} are only in the remote tier of Apache Kafka, ` +
+          'which millrace cannot read. Reassign the replicas to a new node, or give those records up with millrace.metadata.ignore=tiering',
+      )
+    }
     const highWatermark = fullTruncationOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, truncationOffset)
     const log = manager.open(route, state, highWatermark)
     log.markClean(cleanOffset)

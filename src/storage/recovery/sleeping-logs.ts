@@ -33,8 +33,11 @@ interface Piece {
 }
 
 /** A log may sleep if it is durable, and if no coordinator, cleaner or retention hold needs it without a request. */
-export function maySleep({ topic }: PartitionRoute, { durable, cleanupPolicy, retentionHold }: TopicSettings): boolean {
-  return durable && !topic.isInternal && !cleanupPolicy.compact && retentionHold.groups.length === 0
+export function maySleep(
+  { topic }: PartitionRoute,
+  { durable, cleanupPolicy, retentionHold, tiering }: TopicSettings,
+): boolean {
+  return durable && !tiering.isOn && !topic.isInternal && !cleanupPolicy.compact && retentionHold.groups.length === 0
 }
 
 export class SleepingLogs {

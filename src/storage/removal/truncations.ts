@@ -32,6 +32,7 @@ import {
 import { removeLaterSnapshots } from '../../log/segment/producer-snapshot.ts'
 import { Segment } from '../../log/segment/segment.ts'
 import { removeAllSegments, removeSegmentFiles, type SegmentFiles } from '../../log/segment/segment-files.ts'
+import { storeTier } from '../../log/tier-state.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { FileChanges } from '../disk/file-changes.ts'
 import { rebuildTransactions } from '../transaction-recovery.ts'
@@ -113,6 +114,13 @@ export class Truncations {
 
   async #truncateFully(log: PartitionLog, offset: number): Promise<void> {
     const { disk, drainer, files, entries } = this.#options
+    const { tier } = log
+    // The offsets from here on are used again, so the old start must not hide them after an eviction.
+    if (tier?.stored && tier.stored.startOffset > offset && !log.isClosed) {
+      const stored = { ...tier.stored, startOffset: offset }
+      await storeTier(disk, log.identity.directory, stored)
+      tier.stored = stored
+    }
     let gone: Segment[] = []
     await entries.write(log, ENTRY_TRUNCATE_FULLY, offset, () => {
       if (!log.isClosed) gone = log.truncateFullyAt(offset)

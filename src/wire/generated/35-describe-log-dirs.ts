@@ -4,6 +4,7 @@
 // v2 flexible   v3 top-level error   v4 total and usable bytes   v5 cordoned directories
 //
 // The tags from 10000 on are millrace's own. With `onlyLoad` it returns the broker's traffic counters.
+// `tiers` has the state of tiered storage.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -95,6 +96,7 @@ export interface DescribeLogDirsResponse {
   errorCode: number
   results: DescribeLogDirsResult[]
   loads: BrokerLoad[] | null
+  tiers: BrokerTier[] | null
 }
 
 export function readDescribeLogDirsResponse(reader: Reader, version: number): DescribeLogDirsResponse {
@@ -104,6 +106,7 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
     errorCode: 0,
     results: [],
     loads: null,
+    tiers: null,
   }
   into.throttleTimeMs = reader.readInt32()
   if (version >= 3) into.errorCode = reader.readInt16()
@@ -115,6 +118,9 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
       if (tag === 10000) {
         const loadsCount = reader.readNullableArrayCount(true, 47, 248)
         into.loads = loadsCount < 0 ? null : readItems(reader, version, loadsCount, readBrokerLoad)
+      } else if (tag === 10001) {
+        const tiersCount = reader.readNullableArrayCount(true, 31, 136)
+        into.tiers = tiersCount < 0 ? null : readItems(reader, version, tiersCount, readBrokerTier)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -143,6 +149,15 @@ export function writeDescribeLogDirsResponse(
       writer.writeNullableArrayCount(value.loads === null ? -1 : value.loads.length, true)
       if (value.loads !== null) {
         for (const item of value.loads) writeBrokerLoad(writer, version, item)
+      }
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.tiers !== null) {
+      const mark = writer.beginTag(10001)
+      writer.writeNullableArrayCount(value.tiers === null ? -1 : value.tiers.length, true)
+      if (value.tiers !== null) {
+        for (const item of value.tiers) writeBrokerTier(writer, version, item)
       }
       writer.endTag(mark)
       tags++
@@ -308,5 +323,46 @@ function writeBrokerLoad(writer: Writer, _version: number, value: BrokerLoad): v
   writer.writeInt64s(value.produces)
   writer.writeArrayCount(value.syncs.length, true)
   writer.writeInt64s(value.syncs)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface BrokerTier {
+  tieredBytes: number
+  pendingBytes: number
+  pendingMs: number
+  failures: number
+  problem: string | null
+  waitsFor: string | null
+}
+
+function readBrokerTier(reader: Reader, _version: number): BrokerTier {
+  const into: BrokerTier = {
+    tieredBytes: 0,
+    pendingBytes: 0,
+    pendingMs: 0,
+    failures: 0,
+    problem: '',
+    waitsFor: '',
+  }
+  const { view } = reader
+  const at = reader.take(28)
+  into.tieredBytes = getInt64(view, at)
+  into.pendingBytes = getInt64(view, at + 8)
+  into.pendingMs = getInt64(view, at + 16)
+  into.failures = view.getInt32(at + 24)
+  into.problem = reader.readNullableString(true)
+  into.waitsFor = reader.readNullableString(true)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeBrokerTier(writer: Writer, _version: number, value: BrokerTier): void {
+  const at = writer.reserve(28)
+  setInt64(writer.view, at, value.tieredBytes)
+  setInt64(writer.view, at + 8, value.pendingBytes)
+  setInt64(writer.view, at + 16, value.pendingMs)
+  writer.view.setInt32(at + 24, value.failures)
+  writer.writeNullableString(value.problem, true)
+  writer.writeNullableString(value.waitsFor, true)
   writer.writeUnsignedVarint(0)
 }

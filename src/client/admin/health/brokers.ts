@@ -1,9 +1,10 @@
 // Queries each broker about itself. DescribeLogDirs passes through all of its threads, so a response also proves that none of them hangs.
+
 import { listOf } from '../../../config/config-value.ts'
 import { OPEN_LISTENERS } from '../../../config/describe.ts'
 import { formatAddress } from '../../../config/listeners.ts'
 import { ErrorCode } from '../../../model/error-codes.ts'
-import { describeLogDirsApi } from '../../../wire/generated/35-describe-log-dirs.ts'
+import { type BrokerTier, describeLogDirsApi } from '../../../wire/generated/35-describe-log-dirs.ts'
 import type { DescribeClusterResponse } from '../../../wire/generated/60-describe-cluster.ts'
 import { type Client, throwIfError } from '../../client.ts'
 import { type Unknown, unknownOf } from '../brokers.ts'
@@ -26,6 +27,8 @@ interface BrokerFacts {
   readonly openListeners: readonly string[]
   readonly fullDirectories: readonly string[]
   readonly failedDirectories: readonly string[]
+  /** It is missing without tiered topics. */
+  readonly tier?: BrokerTier | undefined
   /** It is null if the broker's version does not report the feature. */
   readonly isElrOn: boolean | null
 }
@@ -61,5 +64,6 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     fullDirectories: pathsOf(directories.results.filter(({ usableBytes }) => usableBytes === 0)),
     failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
     isElrOn: elr,
+    tier: directories.tiers?.[0],
   }
 }

@@ -1,6 +1,7 @@
 // Decides whether a cluster is healthy, and describes each problem. Pure.
 //
 // Invariant: a cluster is healthy only if everything about its nodes and partitions is known. A rolling upgrade stops the next node on this verdict.
+
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import type { Unknown } from '../brokers.ts'
 import { nameOf } from '../partitions.ts'
@@ -8,6 +9,7 @@ import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
 import type { NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
+import { judgeTier } from './tier.ts'
 import { DENIED, type StuckTransaction } from './transactions.ts'
 import { summaryOf } from './unhealthy-partitions.ts'
 
@@ -36,6 +38,7 @@ export function judge(survey: Survey): Status {
   const known = 'unknown' in controllers ? null : controllers
   const quorum = known?.quorum ?? null
   const judged = nodeIdsOf(brokers, quorum).map((node) => judgeNode(node, brokers, quorum, topics))
+  const { tier, problems: tierProblems } = judgeTier(brokers)
   const problems = [
     ...('unknown' in controllers ? [noControllerProblem(controllers)] : []),
     ...judged.flatMap(({ problem }) => problem ?? []),
@@ -44,6 +47,7 @@ export function judge(survey: Survey): Status {
       ? [`this user may not describe ${hiddenTopics} of the topics, so their state is unknown`]
       : []),
     ...(transactions === DENIED ? [] : transactionProblems(transactions)),
+    ...tierProblems,
   ]
   const advice = [
     ...openListenerAdvice(brokers),
@@ -58,6 +62,7 @@ export function judge(survey: Survey): Status {
     partitionCount: partitionCountOf(topics),
     moving: known === null ? null : partitionCountOf(known.reassignments),
     lacking,
+    ...(tier && { tier }),
   }
 }
 

@@ -18,6 +18,13 @@ export interface Status {
   /** The number of partitions that are being reassigned, or null if it is unknown. */
   readonly moving: number | null
   readonly lacking: readonly UnhealthyPartition[]
+  /** The sums over the brokers that responded. It is missing without tiered topics. */
+  readonly tier?: {
+    readonly tieredBytes: number
+    readonly pendingBytes: number
+    readonly pendingMs: number
+    readonly waitsFor: string | null
+  }
 }
 
 export interface Quorum {

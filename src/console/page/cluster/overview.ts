@@ -3,7 +3,7 @@ import type { NodeStatus, UnhealthyPartition } from '../../../client/admin/healt
 import type { Status } from '../../responses.ts'
 import { get, isDenied } from '../api.ts'
 import { element, facts, fill, linkTo, problemList } from '../dom.ts'
-import { count, NONE, plural, UNKNOWN } from '../format.ts'
+import { bytes, count, NONE, plural, UNKNOWN } from '../format.ts'
 import { table } from '../table.ts'
 import { keepPolling, type ViewContext } from '../view.ts'
 import { LoadPlots } from './load-plots.ts'
@@ -48,18 +48,21 @@ function drawDenied(state: HTMLElement, nodes: HTMLElement): void {
 }
 
 function drawState(section: HTMLElement, status: Status): void {
-  const { isWell, clusterId, topics, partitionCount, moving, lackingCount, lacking, brokers, problems, advice } = status
+  const { isWell, clusterId, topics, partitionCount, moving, lackingCount, lacking, brokers, problems, advice, tier } =
+    status
   fill(
     section,
     element('h1', { class: isWell ? 'well' : 'ill' }, isWell ? 'All is well' : 'Something is wrong'),
     element('p', { class: 'quiet' }, `Cluster ${clusterId}`),
     problemList(problems),
+    ...(tier?.waitsFor ? [element('p', {}, `The upload of ${tier.waitsFor}.`)] : []),
     ...advice.map((text) => element('p', {}, `Advice: ${text}`)),
     facts({
       Topics: count(topics),
       Partitions: count(partitionCount),
       Brokers: count(brokers.length),
       ...(moving !== 0 && { Reassignments: count(moving, UNKNOWN) }),
+      ...(tier && { 'In the tier': bytes(tier.tieredBytes), 'Not uploaded': bytes(tier.pendingBytes) }),
     }),
     ...(lackingCount === 0 ? [] : unhealthyTable(lacking, lackingCount)),
   )

@@ -12,6 +12,8 @@ export class ListOffsetsMessage implements Request {
   currentLeaderEpoch = 0
   /** No offset beyond the limit of this isolation is returned: see log/read/commit-limit.ts. */
   isolation = HIGH_WATERMARK
+  /** It limits the wait for the tier. 0 stands for the default. */
+  timeoutMs = 0
 
   write(words: Int32Array, at: number): void {
     words[at] = LIST_OFFSETS
@@ -22,6 +24,7 @@ export class ListOffsetsMessage implements Request {
     words[at + 5] = highWord(this.timestamp)
     words[at + 6] = this.currentLeaderEpoch
     words[at + 7] = this.isolation
+    words[at + 8] = this.timeoutMs
   }
 
   read(words: Int32Array, at: number): this {
@@ -31,6 +34,7 @@ export class ListOffsetsMessage implements Request {
     this.timestamp = fromWords(words[at + 4]!, words[at + 5]!)
     this.currentLeaderEpoch = words[at + 6]!
     this.isolation = words[at + 7]!
+    this.timeoutMs = words[at + 8]!
     return this
   }
 }

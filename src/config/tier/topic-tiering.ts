@@ -1,0 +1,45 @@
+// The rules between the configs of a tiered topic. Pure.
+
+type Configs = ReadonlyMap<string, string | null>
+
+export const TIERED = 'remote.storage.enable'
+export const TIER_FOLDER = 'millrace.tier.folder'
+export const TIER_FIRST_EPOCH = 'millrace.tier.first.epoch'
+/** A local retention with this value is the total one. */
+export const AS_TOTAL = -2
+
+export interface TopicTiering {
+  readonly isOn: boolean
+  /** Segments are uploaded and evicted. */
+  readonly copies: boolean
+  /** Tiering is off, and what the tier has is to be deleted. */
+  readonly isCleared: boolean
+  readonly localRetentionBytes: number
+  readonly localRetentionMs: number
+  /** Only a restored topic has these two. Otherwise they are empty and 0. */
+  readonly folder: string
+  readonly firstEpoch: number
+}
+
+export function isTrue(configs: Configs | undefined, name: string): boolean {
+  return configs?.get(name)?.trim().toLowerCase() === 'true'
+}
+
+export function validateTiering(configs: Configs): string | null {
+  if (!isTrue(configs, TIERED)) return null
+  for (const name of ['retention.bytes', 'retention.ms']) {
+    const [local, total] = [Number(configs.get(`local.${name}`) ?? AS_TOTAL), Number(configs.get(name) ?? -1)]
+    if (local === AS_TOTAL || local === total) continue
+    if (isTrue(configs, 'remote.log.copy.disable'))
+      return `With remote.log.copy.disable=true, local.${name} must be -2 or equal to ${name}.`
+    if (total >= 0 && (local < 0 || local > total)) return `local.${name}=${local} must not exceed ${name}=${total}.`
+  }
+  return null
+}
+
+export function validateTieringChange(before: Configs, after: Configs): string | null {
+  const fixed = [TIER_FOLDER, TIER_FIRST_EPOCH].find((name) => before.get(name) !== after.get(name))
+  if (fixed !== undefined) return `${fixed} is set by a restore, and cannot change.`
+  if (!isTrue(before, TIERED) || isTrue(after, TIERED) || isTrue(after, 'remote.log.delete.on.disable')) return null
+  return 'Switching tiered storage off deletes the records in the tier, so it needs remote.log.delete.on.disable=true. To keep them and upload no more, set remote.log.copy.disable=true.'
+}

@@ -1,0 +1,118 @@
+// The calls of a node's tier thread. Shards reach it through the control thread, so all arguments are plain data. Every call may reject.
+import type { PartitionLog } from '../log/partition-log.ts'
+import type { SnapshotProducer } from '../log/producers/producer-state.ts'
+import type { TimedOffset } from '../log/read/record-search.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import type { Manifest, TopicDescription } from './format/manifest.ts'
+import type { Aborted } from './format/run-index.ts'
+import type { Compaction } from './partition/compaction.ts'
+import type { Leader } from './partition/tier-writer.ts'
+import type { Upload } from './partition/upload.ts'
+
+export interface Place {
+  readonly folder: string
+  readonly partition: number
+  readonly topicId: string
+}
+
+/** A replica reads these offsets from the tier. */
+export interface Evicted {
+  readonly from: number
+  readonly to: number
+}
+
+/** A chunk stays in the cache for at most this long before its reader has had it. */
+export const UNREAD_MS_MAX = 30_000
+
+export interface LoadedChunk {
+  readonly descriptor: number
+  /** The receiver releases one hold on it. */
+  readonly holder: number
+  /** See format/batch-table.ts. */
+  readonly batches: Float64Array
+  readonly aborted: readonly Aborted[]
+}
+
+export interface TierApi {
+  read(place: Place): Promise<Manifest | null>
+  /** The first three are those of `TierWriter`. */
+  claim(place: Place, leader: Leader): Promise<Manifest>
+  align(place: Place, leader: Leader): Promise<Manifest>
+  clear(place: Place, leader: Leader): Promise<Manifest>
+  upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest>
+  compact(place: Place, leader: Leader, job: Compaction): Promise<Manifest>
+  /** `offset` is the end of a run. */
+  producersAt(place: Place, offset: number): Promise<readonly SnapshotProducer[]>
+  /** Resolves to the first chunk with a batch that ends after `from`. */
+  chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk>
+  /** The caller has a hold on the chunk. */
+  copy(holder: number, position: number, length: number): Promise<Uint8Array>
+  /** A null timestamp stands for the largest. */
+  findTime(place: Place, evicted: Evicted, timestamp: number | null): Promise<TimedOffset | null>
+  /** See `removePartition`. It takes all partitions that `deleted` describes. */
+  removeTopic(folder: string, deleted: Manifest, isDue: boolean): Promise<boolean>
+  shrinkCache(): Promise<void>
+  traffic(): Promise<TierTraffic>
+}
+
+export type RelayToTier = (name: keyof TierApi, args: unknown[]) => Promise<unknown>
+
+export type CallTier = <Name extends keyof TierApi>(
+  name: Name,
+  ...args: Parameters<TierApi[Name]>
+) => ReturnType<TierApi[Name]>
+
+export interface TierTraffic {
+  readonly uploaded: number
+  readonly downloaded: number
+  readonly cached: number
+}
+
+/** The state of a shard's or a node's tiered partitions. Only leaders count bytes. */
+export interface TierReport {
+  readonly tieredBytes: number
+  /** The bytes that only disks have, those of active segments included. */
+  readonly pendingBytes: number
+  /** The time for which the oldest sealed segment has waited for its upload. */
+  readonly pendingMs: number
+  readonly failures: number
+  /** The last error of one of these. */
+  readonly problem: string | null
+  /** The reason why a sealed segment waits, if that is no error. */
+  readonly waitsFor: string | null
+}
+
+export function totalOf(reports: readonly Partial<TierReport>[]): TierReport {
+  const sum = (key: 'tieredBytes' | 'pendingBytes' | 'failures') =>
+    reports.reduce((total, each) => total + (each[key] ?? 0), 0)
+  const first = (key: 'problem' | 'waitsFor') => reports.find((each) => each[key])?.[key] ?? null
+  return {
+    ...{
+      tieredBytes: sum('tieredBytes'),
+      pendingBytes: sum('pendingBytes'),
+      failures: sum('failures'),
+    },
+    pendingMs: reports.reduce((longest, { pendingMs = 0 }) => Math.max(longest, pendingMs), 0),
+    ...{ problem: first('problem'), waitsFor: first('waitsFor') },
+  }
+}
+
+/** A file name has at most 255 bytes. */
+export function defaultFolder(topic: string, topicId: string): string {
+  return `${topic.slice(0, 200)}-${topicId}`
+}
+
+export function placeOf({ identity: { topic, topicId, partition }, config }: PartitionLog): Place {
+  return { folder: config.tiering.folder || defaultFolder(topic, topicId), partition, topicId }
+}
+
+export function describeTopic({ topics, configs }: MetadataImage, topicId: string): TopicDescription {
+  const { name, partitions } = topics.byId(topicId)!
+  const { replicas = [], addingReplicas = [] } = partitions[0] ?? {}
+  return {
+    name,
+    partitions: partitions.length,
+    replicationFactor: replicas.length - addingReplicas.length,
+    configs: Object.fromEntries(configs.ofTopic(name) ?? []),
+  }
+}

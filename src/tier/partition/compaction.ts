@@ -1,0 +1,124 @@
+// Compacts the runs of a partition, from the oldest on, with the rules of the local cleaner. One manifest write swaps each group.
+//
+// Only this pass removes the tombstones and markers of a tiered topic: the local cleaner cannot see the older values in the tier.
+import { BatchCleaner, type CleaningRules } from '../../cleaner/batch-cleaner.ts'
+import { type CleaningMemory, mapKeys, newOffsetMap } from '../../cleaner/clean-log.ts'
+import type { KeyHash } from '../../cleaner/key-hash.ts'
+import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
+import type { Manifest, Run } from '../format/manifest.ts'
+import type { RunIndex } from '../format/run-index.ts'
+import type { RunReader } from './run-reader.ts'
+import { RunWriter, type Transfers } from './run-writer.ts'
+import type { Leader, TierWriter } from './tier-writer.ts'
+
+export interface Compaction {
+  /** The runs that end here or earlier are compacted. */
+  readonly endOffset: number
+  /** Tombstones and markers from this offset on stay, however old. */
+  readonly keptOffset: number
+  readonly timeMs: number
+  readonly deleteRetentionMs: number
+  /** Adjacent runs are merged up to this size. */
+  readonly groupBytes: number
+}
+
+export interface CompactionWorld {
+  readonly writer: TierWriter
+  readonly reader: RunReader
+  readonly transfers: Transfers
+  readonly hash: KeyHash
+  readonly memory: Pick<CleaningMemory, 'mapBytes' | 'mapLoadFactor'>
+}
+
+export async function compactRuns(leader: Leader, job: Compaction, world: CompactionWorld): Promise<Manifest> {
+  const { writer, reader, transfers } = world
+  const before = await writer.claim(leader)
+  const runs = before.runs.filter(({ endOffset }) => endOffset <= job.endOffset)
+  const { map, mappedEndOffset } = await mapDirty(
+    runs,
+    Math.max(before.cleanOffset, before.startOffset),
+    job.endOffset,
+    world,
+  )
+  let current: RunIndex
+  const rules: CleaningRules = {
+    ...{ ...job, map, mappedEndOffset, keepsTombstones: false, crc32c: transfers.crc32c },
+    // The indexes have the producers, so no empty batch has to stay for one.
+    producers: new Map(),
+    aborted: { has: (producerId, offset) => isAborted(current, producerId, offset) },
+    hold: { keeps: (offset) => offset >= job.keptOffset },
+  }
+  const cleaner = new BatchCleaner(rules)
+
+  /** Resolves to null if a single run stays as it is. */
+  async function rewrite(group: readonly Run[]): Promise<Run | null> {
+    const [{ baseOffset }, last] = [group[0]!, group.at(-1)!]
+    const begin = () =>
+      new RunWriter(writer.object, writer.object.newName(baseOffset, leader.leaderEpoch), transfers, job.groupBytes)
+    let output = group.length > 1 ? begin() : null
+    for await (const { batch, view, index } of reader.batches(group, 0)) {
+      current = index
+      const left = cleaner.clean(batch)
+      if (output === null && left !== batch) {
+        output = begin()
+        for await (const kept of reader.batches([{ ...last, endOffset: batchBaseOffset(view, 0) }], 0))
+          await output.add(kept.batch)
+      }
+      if (left !== null) await output?.add(left)
+    }
+    // No aborted record is left, and an entry whose marker is gone would hide its producer's later records.
+    return (
+      output?.finish({ ...last, baseOffset }, { aborted: [], producers: (await reader.indexOf(last)).producers }) ??
+      null
+    )
+  }
+
+  for (const group of groupsOf(
+    runs.filter(({ baseOffset }) => baseOffset < mappedEndOffset),
+    job.groupBytes,
+  )) {
+    await writer.change(leader, async (manifest) => {
+      const at = manifest.runs.findIndex(({ name }) => name === group[0]!.name)
+      if (group.some(({ name }, i) => manifest.runs[at + i]?.name !== name))
+        throw new Error('the runs have changed during their compaction')
+      const run = await rewrite(group)
+      return run === null ? manifest : { ...manifest, runs: manifest.runs.toSpliced(at, group.length, run) }
+    })
+  }
+  return writer.change(leader, async (manifest) => ({ ...manifest, cleanOffset: mappedEndOffset }))
+}
+
+async function mapDirty(runs: readonly Run[], dirtyOffset: number, endOffset: number, world: CompactionWorld) {
+  const map = newOffsetMap({ dirtyOffset, endOffset }, world)
+  for await (const { batch, view, index } of world.reader.batches(runs, dirtyOffset)) {
+    const baseOffset = batchBaseOffset(view, 0)
+    if (
+      batchIsControl(view, 0) ||
+      (batchIsTransactional(view, 0) && isAborted(index, batchProducerId(view, 0), baseOffset))
+    )
+      continue
+    const fullAt = mapKeys(map, batch, view, dirtyOffset)
+    if (fullAt !== null) return { map, mappedEndOffset: Math.max(fullAt, baseOffset) }
+  }
+  return { map, mappedEndOffset: endOffset }
+}
+
+function isAborted({ aborted }: RunIndex, producerId: number, offset: number): boolean {
+  return aborted.some(
+    (each) => each.producerId === producerId && each.firstOffset <= offset && offset <= each.lastOffset,
+  )
+}
+
+function groupsOf(runs: readonly Run[], bytesMax: number): Run[][] {
+  const groups: Run[][] = []
+  let bytes = Number.POSITIVE_INFINITY
+  for (const run of runs) {
+    if (bytes + run.bytes > bytesMax) {
+      groups.push([])
+      bytes = 0
+    }
+    groups.at(-1)!.push(run)
+    bytes += run.bytes
+  }
+  return groups
+}

@@ -1,0 +1,124 @@
+// Reads and writes one partition's manifest, and removes the objects that it does not list.
+//
+// Invariants: a write replaces exactly the manifest that it was derived from. An object is removed only by the writer of a manifest that
+//             lacks it, after that write has succeeded. The caller runs one write or upload at a time.
+import type { Random } from '../../lib/env.ts'
+import { forEachLimited } from '../../lib/limited.ts'
+import { decodeDocument, encodeDocument } from '../format/documents.ts'
+import type { Manifest, Run } from '../format/manifest.ts'
+import type { Store } from '../stores/store.ts'
+
+const PAGE_RUNS = 1000
+const AT_ONCE = 8
+const NAME = /^\d{20}-(\d+)-[\da-f]{16}$/
+
+/** Old runs lie in pages, which never change, so that a write stays small. */
+type Pages = ReadonlyMap<string, readonly Run[]>
+
+/** A manifest as it was read or written. */
+export interface Revision {
+  readonly manifest: Manifest
+  readonly etag: string
+  readonly pages: Pages
+}
+
+export class ManifestObject {
+  readonly store: Store
+  /** It ends with a slash. */
+  readonly folder: string
+  /** The latest revision that this node has seen. */
+  known: Revision | null = null
+  readonly #random: Random
+  readonly #pageRuns: number
+
+  constructor(store: Store, topicFolder: string, partition: number, random: Random, pageRuns = PAGE_RUNS) {
+    this.store = store
+    this.folder = `${topicFolder}/${partition}/`
+    this.#random = random
+    this.#pageRuns = pageRuns
+  }
+
+  newName(baseOffset: number, leaderEpoch: number): string {
+    return `${`${baseOffset}`.padStart(20, '0')}-${leaderEpoch}-${Buffer.from(this.#random.bytes(8)).toString('hex')}`
+  }
+
+  async read(): Promise<Revision | null> {
+    const key = `${this.folder}manifest`
+    const found = await this.store.get(key)
+    if (found === null) return null
+    if (found.etag !== '' && found.etag === this.known?.etag) return this.known
+    const { pages: names, ...stored } = decodeDocument<Manifest & { pages: string[] }>(found.bytes, key)
+    const pages = new Map(names.map((name) => [name, this.known?.pages.get(name) ?? []]))
+    await forEachLimited(
+      pages,
+      AT_ONCE,
+      async ([name, runs]) => runs.length > 0 || pages.set(name, await this.document(name, 'page')),
+    )
+    const runs = [...[...pages.values()].flat(), ...stored.runs].filter(
+      ({ endOffset }) => endOffset > stored.startOffset,
+    )
+    this.known = { manifest: { ...stored, runs }, etag: found.etag, pages }
+    return this.known
+  }
+
+  /** Names come from the store, so they must not lead out of the folder. */
+  keyOf(name: string, extension: string): string {
+    if (!NAME.test(name) || !/^(\d+\.)?\w+$/.test(extension))
+      throw new Error(`${this.folder}manifest names an invalid object`)
+    return `${this.folder}${name}.${extension}`
+  }
+
+  async document<Body>(name: string, extension: string): Promise<Body> {
+    const key = this.keyOf(name, extension)
+    const found = await this.store.get(key)
+    if (found === null) throw new Error(`${key} is missing`)
+    return decodeDocument(found.bytes, key)
+  }
+
+  /** If it rejects, the write may have landed, or may land later. The next read tells. */
+  async write(before: Revision | null, changed: Manifest): Promise<Revision> {
+    const manifest = { ...changed, counter: (before?.manifest.counter ?? 0) + 1 }
+    const { pages, runs } = await this.#paged(before?.pages ?? new Map(), manifest)
+    const bytes = encodeDocument({ ...manifest, pages: [...pages.keys()], runs })
+    const etag = await this.store.put(`${this.folder}manifest`, bytes, before?.etag ?? null)
+    if (etag === null) throw new Error(`${this.folder}manifest was changed by another writer`)
+    this.known = { manifest, etag, pages }
+    return this.known
+  }
+
+  /** `written` is the result of the caller's own write. Objects of a later epoch may be a successor's uploads. Resolves to their number. */
+  async sweep({ manifest, pages }: Revision): Promise<number> {
+    const listed = new Set([...pages.keys(), ...manifest.runs.map(({ name }) => name)])
+    const orphans = (await this.store.list(this.folder)).filter((object) => {
+      const [name = ''] = object.split('.')
+      return !listed.has(name) && Number(NAME.exec(name)?.[1]) <= manifest.leaderEpoch
+    })
+    await forEachLimited(orphans, AT_ONCE, (object) => this.store.remove(this.folder + object))
+    return orphans.length
+  }
+
+  /** A page stays if its runs have changed by nothing but the start. Returns the runs that are in no page. */
+  async #paged(
+    before: Pages,
+    { runs, startOffset, leaderEpoch }: Manifest,
+  ): Promise<{ pages: Pages; runs: readonly Run[] }> {
+    const pages = new Map<string, readonly Run[]>()
+    const rest = [...runs]
+    const add = async (some: readonly Run[]) => {
+      const name = this.newName(some[0]!.baseOffset, leaderEpoch)
+      await this.store.put(this.keyOf(name, 'page'), encodeDocument(some))
+      pages.set(name, some)
+    }
+    for (const [name, old] of before) {
+      const some = rest.splice(0, rest.findLastIndex(({ baseOffset }) => baseOffset < old.at(-1)!.endOffset) + 1)
+      const live = old.filter(({ endOffset }) => endOffset > startOffset)
+      const isSame =
+        live.length === some.length &&
+        live.every((run, i) => run.name === some[i]!.name && run.endOffset === some[i]!.endOffset)
+      if (some.length > 0 && isSame) pages.set(name, old)
+      else if (some.length > 0) await add(some)
+    }
+    while (rest.length > this.#pageRuns) await add(rest.splice(0, this.#pageRuns))
+    return { pages, runs: rest }
+  }
+}

@@ -1,0 +1,28 @@
+// What tiered storage needs of an object store. Keys are relative to the store's prefix, and have `/` between their parts.
+
+export interface StoredObject {
+  readonly bytes: Buffer
+  /** It changes with the content. A read of a range may leave it empty. */
+  readonly etag: string
+}
+
+export interface Range {
+  readonly position: number
+  readonly length: number
+}
+
+/** A call that rejects may have taken effect, or may still do so. */
+export interface Store {
+  /** With `expected` the object must have this etag, or must not exist if it is null. Resolves to the new etag, or to null if that fails. */
+  put(key: string, bytes: Uint8Array, expected?: string | null): Promise<string | null>
+  /** Resolves to null if there is no such object. The caller owns the bytes. */
+  get(key: string, range?: Range): Promise<StoredObject | null>
+  /** Resolves to the names directly in the folder, which is empty or ends with `/`. So do the names of its subfolders. */
+  list(folder: string): Promise<string[]>
+  /** An object that is missing counts as removed. */
+  remove(key: string): Promise<void>
+  close(): void
+}
+
+/** It bounds a read without a range. */
+export const OBJECT_BYTES_MAX = 256 << 20

@@ -1,0 +1,251 @@
+// Serves the calls of contract.ts with a node's store and its cache.
+//
+// Thread: the tier's. The changes of a partition take turns, and its reads do not wait for them.
+import { KeyHash } from '../cleaner/key-hash.ts'
+import { Throttle } from '../cleaner/throttle.ts'
+import type { Settings } from '../config/settings.ts'
+import type { Crc32c } from '../lib/crc32c.ts'
+import type { Env } from '../lib/env.ts'
+import { forEachLimited, Limited } from '../lib/limited.ts'
+import { Turns } from '../lib/turns.ts'
+import type { ChunkCache, Wanted } from './chunk-cache.ts'
+import { defaultFolder, type Evicted, type LoadedChunk, type Place, type TierApi } from './contract.ts'
+import type { Manifest, Run } from './format/manifest.ts'
+import { type Compaction, compactRuns } from './partition/compaction.ts'
+import { ManifestObject } from './partition/manifest-object.ts'
+import { removePartition } from './partition/removal.ts'
+import { Indexes, type Located, RunReader } from './partition/run-reader.ts'
+import { RunWriter, type Transfers } from './partition/run-writer.ts'
+import { type Leader, requireOwner, TierWriter } from './partition/tier-writer.ts'
+import { type Upload, uploadSegment } from './partition/upload.ts'
+import { probeConditions } from './stores/open-store.ts'
+import type { Store } from './stores/store.ts'
+
+/** Each upload has one object in memory, and each search one chunk. */
+const AT_ONCE = 8
+const CHUNKS_AHEAD = 4
+
+export interface TierOptions {
+  readonly settings: Settings
+  readonly env: Env
+  readonly store: Store
+  readonly cache: ChunkCache
+  readonly crc32c: Crc32c
+  onError(message: string): void
+}
+
+interface Partition {
+  readonly object: ManifestObject
+  readonly writer: TierWriter
+  readonly reader: RunReader
+}
+
+export class Tier implements TierApi {
+  readonly #options: TierOptions
+  readonly #transfers: Transfers
+  readonly #partitions = new Map<string, Partition>()
+  readonly #indexes = new Indexes()
+  readonly #turns = new Turns<Partition>()
+  readonly #uploads = new Limited(AT_ONCE)
+  readonly #searches = new Limited(AT_ONCE)
+  readonly #compactions = new Limited(1)
+  readonly #traffic = { uploaded: 0, downloaded: 0 }
+  #probe: Promise<void> | null = null
+
+  constructor(options: TierOptions) {
+    const { settings, env, crc32c } = options
+    const throttles = {
+      uploaded: new Throttle(env.clock, settings['remote.log.manager.copy.max.bytes.per.second']),
+      downloaded: new Throttle(env.clock, settings['remote.log.manager.fetch.max.bytes.per.second']),
+    }
+    this.#options = options
+    this.#transfers = {
+      crc32c,
+      pace: async (direction, bytes) => {
+        const waitMs = throttles[direction].take(bytes)
+        if (waitMs > 0) await env.clock.sleep(waitMs)
+        this.#traffic[direction] += bytes
+      },
+    }
+  }
+
+  async read(place: Place): Promise<Manifest | null> {
+    const { object } = this.#of(place)
+    const manifest = (await object.read())?.manifest ?? null
+    if (manifest !== null) requireOwner(manifest, place.topicId, object.folder)
+    return manifest
+  }
+
+  claim(place: Place, leader: Leader): Promise<Manifest> {
+    return this.#change(place, leader, ({ writer }) => writer.claim(leader))
+  }
+
+  align(place: Place, leader: Leader): Promise<Manifest> {
+    const onDiverged = (offset: number) =>
+      this.#options.onError(
+        `${leader.topic.name}-${place.partition}: the tier differs from this leader's log, and is truncated to offset ${offset}`,
+      )
+    return this.#change(place, leader, ({ writer }) => writer.align(leader, onDiverged))
+  }
+
+  clear(place: Place, leader: Leader): Promise<Manifest> {
+    return this.#change(place, leader, ({ writer }) => writer.clear(leader))
+  }
+
+  upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest> {
+    const [{ env }, transfers] = [this.#options, this.#transfers]
+    return this.#change(place, leader, ({ object, writer }) =>
+      writer.append(leader, uploads, (upload, name) =>
+        this.#uploads.run(() =>
+          uploadSegment(upload, new RunWriter(object, name, transfers, upload.bytes), env, transfers),
+        ),
+      ),
+    )
+  }
+
+  compact(place: Place, leader: Leader, job: Compaction): Promise<Manifest> {
+    const { settings, env } = this.#options
+    const memory = {
+      mapBytes: settings['log.cleaner.dedupe.buffer.size'],
+      mapLoadFactor: settings['log.cleaner.io.buffer.load.factor'],
+    }
+    const world = { memory, hash: new KeyHash(env.random), transfers: this.#transfers }
+    return this.#compactions.run(() =>
+      this.#change(place, leader, (partition) => compactRuns(leader, job, { ...partition, ...world })),
+    )
+  }
+
+  producersAt(place: Place, offset: number) {
+    return this.#reading(place, { from: offset - 1, to: offset }, async (reader, runs) => {
+      if (runs.at(-1)?.endOffset !== offset) throw new Error(`no run ends at offset ${offset} any more`)
+      return (await reader.indexOf(runs.at(-1)!)).producers
+    })
+  }
+
+  chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk> {
+    return this.#reading(place, evicted, async (reader, _, runs) => {
+      const chunks = reader.chunks(runs, evicted.from)
+      const { value: located } = await chunks.next()
+      if (located === undefined) throw new Error(`the tier has no batch from offset ${evicted.from} on`)
+      const cached = this.#options.cache.take(wantedOf(reader, located))
+      // The reader reports a failure when it gets there.
+      if (readsAhead && located.endOffset < evicted.to)
+        this.#readAhead(reader, chunks, evicted.to).catch(() => undefined)
+      return {
+        ...(await cached),
+        aborted: located.index.aborted.filter(
+          ({ firstOffset, lastOffset }) => firstOffset < located.endOffset && lastOffset >= evicted.from,
+        ),
+      }
+    })
+  }
+
+  copy(holder: number, position: number, length: number): Promise<Uint8Array> {
+    return this.#options.cache.copy(holder, position, length)
+  }
+
+  findTime(place: Place, evicted: Evicted, timestamp: number | null) {
+    return this.#searches.run(() =>
+      this.#reading(place, evicted, (reader, runs) =>
+        timestamp === null ? reader.findLargest(runs, evicted.from) : reader.findTime(runs, evicted.from, timestamp),
+      ),
+    )
+  }
+
+  async removeTopic(folder: string, deleted: Manifest, isDue: boolean): Promise<boolean> {
+    const first = { folder, partition: 0, topicId: deleted.owner }
+    if (!(await this.#ownsFolder(first, deleted.topic.name))) return true
+    await this.#probed()
+    let isDone = true
+    await forEachLimited(Array(deleted.topic.partitions).keys(), AT_ONCE, async (index) => {
+      const partition = this.#of({ ...first, partition: index })
+      if (!(await this.#turns.run(partition, () => removePartition(partition.object, deleted, isDue)))) isDone = false
+      this.#partitions.delete(`${deleted.owner} ${index}`)
+    })
+    return isDone
+  }
+
+  async shrinkCache(): Promise<void> {
+    this.#options.cache.shrink()
+  }
+
+  async traffic() {
+    return { ...this.#traffic, cached: this.#options.cache.bytes }
+  }
+
+  #of({ folder, partition, topicId }: Place): Partition {
+    const key = `${topicId} ${partition}`
+    if (!this.#partitions.has(key)) {
+      const object = new ManifestObject(this.#options.store, folder, partition, this.#options.env.random)
+      this.#partitions.set(key, {
+        object,
+        writer: new TierWriter(object),
+        reader: new RunReader(object, this.#indexes, this.#transfers),
+      })
+    }
+    return this.#partitions.get(key)!
+  }
+
+  #probed(): Promise<void> {
+    this.#probe ??= probeConditions(
+      this.#options.store,
+      this.#options.settings['millrace.tier.url'] ?? 'the store',
+    ).catch((error) => {
+      this.#probe = null
+      throw error
+    })
+    return this.#probe
+  }
+
+  /** Anybody who may create a topic can name a folder, but only a restore, with the store's keys, hands over its first manifest. */
+  async #ownsFolder(place: Place, topic: string): Promise<boolean> {
+    const { object } = this.#of({ ...place, partition: 0 })
+    if (place.folder === defaultFolder(topic, place.topicId) || object.known?.manifest.owner === place.topicId)
+      return true
+    return (await object.read())?.manifest.owner === place.topicId
+  }
+
+  async #change(place: Place, leader: Leader, change: (partition: Partition) => Promise<Manifest>): Promise<Manifest> {
+    const partition = this.#of(place)
+    await this.#probed()
+    if (!(await this.#ownsFolder(place, leader.topic.name)))
+      throw new Error(`${place.folder} waits for \`millrace tier restore\` to hand it over`)
+    return this.#turns.run(partition, () => change(partition))
+  }
+
+  /** `read` gets the runs with evicted offsets, and all runs. After a failure it is tried with a fresh manifest: objects may have been replaced. */
+  async #reading<Result>(
+    place: Place,
+    { from, to }: Evicted,
+    read: (reader: RunReader, evicted: readonly Run[], all: readonly Run[]) => Promise<Result>,
+  ): Promise<Result> {
+    const { object, reader } = this.#of(place)
+    const attempt = async (manifest: Manifest | undefined) => {
+      if (manifest === undefined || from < manifest.startOffset || to > manifest.endOffset)
+        throw new Error(`${object.folder} lacks some of the offsets from ${from} to ${to - 1}`)
+      return read(
+        reader,
+        manifest.runs.filter(({ baseOffset }) => baseOffset < to),
+        manifest.runs,
+      )
+    }
+    return attempt(object.known?.manifest).catch(async () => attempt((await object.read())?.manifest))
+  }
+
+  async #readAhead(reader: RunReader, chunks: AsyncIterable<Located>, to: number): Promise<void> {
+    let count = 0
+    for await (const located of chunks)
+      if (
+        !this.#options.cache.readAhead(wantedOf(reader, located)) ||
+        located.endOffset >= to ||
+        ++count === CHUNKS_AHEAD
+      )
+        return
+  }
+}
+
+/** A run's name is unique, also across partitions. */
+function wantedOf(reader: RunReader, located: Located): Wanted {
+  const { run, chunk, endOffset } = located
+  return { key: `${run.name} ${endOffset}`, length: chunk.length, endOffset, download: () => reader.download(located) }
+}

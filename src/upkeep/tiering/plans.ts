@@ -1,0 +1,87 @@
+// Decides what a replica of a tiered partition uploads, evicts and compacts. Pure.
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Segment } from '../../log/segment/segment.ts'
+import { dateOfRun, runsWithin, type TieredRun } from '../../log/tier-state.ts'
+import type { Manifest } from '../../tier/format/manifest.ts'
+import type { Compaction } from '../../tier/partition/compaction.ts'
+
+/** One manifest write takes at most this many runs, or the first that exceed these bytes. */
+const UPLOADS_MAX = 16
+const UPLOAD_BYTES_MAX = 2 ** 30
+
+export interface Sealed {
+  readonly segment: Segment
+  readonly baseOffset: number
+  readonly endOffset: number
+}
+
+/** Returns the next sealed segments below the last stable offset. The first begins at `from`, which may lie within it. */
+export function uploadable({ segments, lastStableOffset }: PartitionLog, from: number): Sealed[] {
+  const found: Sealed[] = []
+  for (let i = 0, bytes = 0; i + 1 < segments.length && found.length < UPLOADS_MAX && bytes < UPLOAD_BYTES_MAX; i++) {
+    const endOffset = segments[i + 1]!.baseOffset
+    if (endOffset <= from || endOffset > lastStableOffset) continue
+    found.push({ segment: segments[i]!, baseOffset: found.at(-1)?.endOffset ?? from, endOffset })
+    bytes += segments[i]!.appendedBytes
+  }
+  return found
+}
+
+/** Returns the local start that local retention asks for. A disk that is short of space keeps nothing that the tier has. */
+export function evictableEnd(log: PartitionLog, timeMs: number, isShort: boolean): number {
+  const { segments, tier, config } = log
+  const limit = config.tiering.copies ? Math.min(tier!.endOffset, log.lastStableOffset) : 0
+  const runs = runsWithin(tier!.runs, log.localStartOffset, limit)
+  // A run with timestamps in the future ages by its file's time.
+  const youngOffset =
+    runs.find((run) => timeMs - Math.min(dateOfRun(run), run.writtenMs) <= config.tiering.localRetentionMs)
+      ?.baseOffset ?? limit
+  let spareBytes = bytesFrom(log, 0) - config.tiering.localRetentionBytes
+  let end = log.localStartOffset
+  for (let i = 1; i < segments.length && segments[i]!.baseOffset <= limit; i++) {
+    spareBytes -= segments[i - 1]!.appendedBytes
+    if (!isShort && spareBytes < 0 && segments[i]!.baseOffset > youngOffset) break
+    end = Math.max(end, segments[i]!.baseOffset)
+  }
+  return end
+}
+
+/** Counts the bytes of the segments that end after the offset. */
+export function bytesFrom({ segments, endOffset }: PartitionLog, offset: number): number {
+  return segments.reduce(
+    (sum, { appendedBytes }, i) => sum + ((segments[i + 1]?.baseOffset ?? endOffset) > offset ? appendedBytes : 0),
+    0,
+  )
+}
+
+export function bytesOf(runs: readonly TieredRun[]): number {
+  return runs.reduce((sum, { bytes }) => sum + bytes, 0)
+}
+
+/** Returns null if no pass is due. A replica that is behind may still need the tombstones. */
+export function compactionOf(
+  log: PartitionLog,
+  { runs, cleanOffset }: Manifest,
+  timeMs: number,
+  areAllInSync: boolean,
+): Compaction | null {
+  const {
+    cleanupPolicy,
+    minCompactionLagMs,
+    maxCompactionLagMs,
+    minCleanableDirtyRatio,
+    deleteRetentionMs,
+    segmentBytes,
+  } = log.config
+  if (!cleanupPolicy.compact) return null
+  const young = runs.findIndex((run) => minCompactionLagMs > 0 && dateOfRun(run) > timeMs - minCompactionLagMs)
+  const old = young < 0 ? runs : runs.slice(0, young)
+  const dirty = old.filter(({ endOffset }) => endOffset > cleanOffset)
+  if (
+    bytesOf(dirty) <= bytesOf(old) * minCleanableDirtyRatio &&
+    !dirty.some((run) => dateOfRun(run) < timeMs - maxCompactionLagMs)
+  )
+    return null
+  const keptOffset = areAllInSync ? Math.min(log.localStartOffset, log.retentionHold?.readOffset ?? log.endOffset) : 0
+  return { endOffset: old.at(-1)!.endOffset, keptOffset, timeMs, deleteRetentionMs, groupBytes: segmentBytes }
+}

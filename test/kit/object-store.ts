@@ -1,0 +1,85 @@
+// MinIO on loopback with dummy keys, behind a proxy that can delay, drop and damage its responses.
+import { spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync } from 'node:fs'
+import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { loadSettings } from '../../src/config/settings.ts'
+import { loadNative } from '../../src/native/load.ts'
+import { openStore } from '../../src/tier/stores/open-store.ts'
+import type { Store } from '../../src/tier/stores/store.ts'
+import { cached, install } from './cache.ts'
+import { NodeProcess } from './node-process.ts'
+import { freePorts } from './ports.ts'
+import { type NodeSettings, propertiesOf } from './settings.ts'
+import { retry } from './until.ts'
+
+const VERSION = '2025.01.20.14.49.07'
+export const SECRET = 'dummy-secret-key'
+
+/** MinIO comes from conda-forge, so tests that need it are skipped without micromamba. */
+export const hasMinio = spawnSync('micromamba', ['--version']).status === 0
+
+export function storeOf(settings: NodeSettings): Store {
+  return openStore(loadSettings({ overrides: propertiesOf(settings) }).settings.tier!, loadNative())
+}
+
+export async function keysIn(store: Store, folder = ''): Promise<string[]> {
+  const keys = (await store.list(folder)).map((name) => folder + name)
+  return (await Promise.all(keys.map((key) => (key.endsWith('/') ? keysIn(store, key) : key)))).flat().sort()
+}
+
+export type Minio = Awaited<ReturnType<typeof startMinio>>
+
+export async function startMinio(directory: string) {
+  const folder = cached(`minio-${VERSION}`, (empty) =>
+    install(['micromamba', 'create', '-y', '-p', join(empty, 'env'), '-c', 'conda-forge', `minio-server=${VERSION}`]),
+  )
+  const [port, proxyPort] = await freePorts(2)
+  mkdirSync(join(directory, 'minio/history'), { recursive: true })
+  const server = new NodeProcess(
+    [join(folder, 'env/bin/minio'), 'server', '--address', `127.0.0.1:${port}`, join(directory, 'minio')],
+    {
+      stderrPath: join(directory, 'minio.stderr'),
+      environment: {
+        MINIO_ROOT_USER: 'dummy',
+        MINIO_ROOT_PASSWORD: SECRET,
+        MINIO_UPDATE: 'off',
+        MINIO_BROWSER: 'off',
+        HOME: directory,
+      },
+    },
+  )
+  const faults = { isDown: false, delayMs: 0, rangesToDamage: 0, writesToLose: 0 }
+  const requests: string[] = []
+  const relay = async (from: IncomingMessage, to: ServerResponse) => {
+    if (faults.isDown) return void to.destroy()
+    if (faults.delayMs > 0) await sleep(faults.delayMs)
+    const { method, url: path, headers } = from
+    requests.push(`${method} ${path}`)
+    const forwarded = request({ host: '127.0.0.1', port, method, path, headers }, (response) => {
+      if (headers['if-match'] && faults.writesToLose > 0 && faults.writesToLose--) return void to.destroy()
+      if (headers.range && faults.rangesToDamage > 0 && faults.rangesToDamage--)
+        response.once('data', (bytes) => bytes[bytes.length >> 1]++)
+      response.pipe(to.writeHead(response.statusCode!, response.headers))
+    })
+    from.pipe(forwarded).on('error', () => to.destroy())
+    to.on('close', () => to.writableFinished || forwarded.destroy())
+  }
+  const proxy = createServer(relay).listen(proxyPort, '127.0.0.1').unref()
+  await once(proxy, 'listening')
+  const settings = (prefix: string, isProxied = false) => ({
+    'millrace.tier.url': `s3://history/${prefix}`,
+    'millrace.tier.s3.endpoint': `http://127.0.0.1:${isProxied ? proxyPort : port}`,
+    'millrace.tier.s3.access.key.id': 'dummy',
+    'millrace.tier.s3.secret.access.key': SECRET,
+  })
+  const store = storeOf(settings('ready'))
+  await retry(() => store.put('ready', Buffer.from('yes')), 60_000).finally(() => store.close())
+  const close = () => {
+    proxy.close().closeAllConnections()
+    return server.kill()
+  }
+  return { settings, faults, requests, close }
+}

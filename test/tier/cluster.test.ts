@@ -1,0 +1,58 @@
+// Replicas of a tiered partition: new ones, and leaders that lack what the tier has.
+import { existsSync } from 'node:fs'
+import { expect, onTestFinished, test } from 'vitest'
+import { createTopics, reassign } from '../kit/admin.ts'
+import { Client, deleteRecords, epochEnd } from '../kit/client.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { SmallCluster } from '../kit/small-cluster.ts'
+import { until } from '../kit/until.ts'
+import { fill, numbers, OFTEN, offsetOf, read, TIERED, untilEvicted } from './history.ts'
+
+async function start(replicas: number[], settings = {}, configs = {}) {
+  const directory = temporaryDirectory('tier')
+  const cluster = await SmallCluster.start({ ...OFTEN, 'millrace.tier.url': `file://${directory}`, ...settings })
+  onTestFinished(() => cluster.close().then(() => removeDirectory(directory)))
+  await createTopics(cluster.anyClient, [
+    { name: 'events', assignments: [replicas], configs: { ...TIERED, 'min.insync.replicas': '1', ...configs } },
+  ])
+  return { cluster, at: (id: number) => Client.connect(cluster.portOf(id)) }
+}
+
+test("a new replica begins at the tier's end, and has its start, epochs and producers after a kill", async () => {
+  const { cluster, at } = await start([1], { 'millrace.tier.roll.ms': 500 }, { 'local.retention.bytes': '0' })
+  await fill(await at(1), 0, 200)
+  await cluster.stop(1)
+  await cluster.start(1)
+  await fill(await at(1), 200, 450)
+  await untilEvicted(await at(1), 450)
+  await deleteRecords(await at(1), 'events', [[0, 15]])
+  await reassign(cluster.anyClient, 'events', [2])
+  await cluster.untilReplicas('events', [2])
+  expect(cluster.processOf(2).log).toContain("begins anew at the tier's end")
+  await cluster.kill(2)
+  await cluster.start(2)
+  await until(() => !existsSync(`${cluster.dataOf(1)}/events-0`))
+  const client = await at(2)
+  expect(await fill(client, 440, 450)).toBe(440)
+  expect([await offsetOf(client, -2), (await epochEnd(client, 'events', 0, 0)).endOffset]).toEqual([15, 200])
+  await fill(client, 450, 600)
+  await untilEvicted(client, 600)
+  expect(await read(client, 15)).toEqual(numbers(15, 600))
+})
+
+test("an unclean leader begins at the tier's end, and the old leader follows it", async () => {
+  const { cluster, at } = await start([1, 2], {}, { 'unclean.leader.election.enable': 'true' })
+  await fill(await at(1), 0, 50)
+  await cluster.stop(2)
+  await fill(await at(1), 50, 450)
+  await untilEvicted(await at(1), 400)
+  await cluster.kill(1)
+  await cluster.start(2)
+  expect(await fill(await at(2), 1000, 1150, 8)).toBe(540)
+  await cluster.start(1)
+  await cluster.untilReplicas('events', [1, 2])
+  await cluster.stop(2)
+  await fill(await at(1), 1150, 1250, 8)
+  await untilEvicted(await at(1), 600)
+  expect(await read(await at(1))).toEqual([...numbers(0, 400), ...numbers(1000, 1250)])
+})

@@ -1,0 +1,330 @@
+// Tiered topics on one node with two shards.
+
+import { readdirSync, renameSync, rmSync } from 'node:fs'
+import { expect, onTestFinished, test } from 'vitest'
+import { ErrorCode } from '../../src/model/error-codes.ts'
+import { listOffsetsApi } from '../../src/wire/generated/02-list-offsets.ts'
+import { millrace } from '../cli/millrace.ts'
+import { batchOf } from '../kit/batches.ts'
+import {
+  alterGroup,
+  alterTopic,
+  createTopic,
+  deleteRecords,
+  deleteTopic,
+  fetch,
+  fetchAll,
+  produce,
+} from '../kit/client.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { hasMinio, keysIn, SECRET, startMinio, storeOf } from '../kit/object-store.ts'
+import { runToEnd } from '../kit/run.ts'
+import type { NodeSettings } from '../kit/settings.ts'
+import { TestBroker } from '../kit/test-broker.ts'
+import { endTransaction, initProducer, whenComplete, write } from '../kit/transaction-client.ts'
+import { until } from '../kit/until.ts'
+import { FIRST_MS, fill, numbers, OFTEN, offsetOf, padded, read, TIERED, untilEvicted } from './history.ts'
+
+const RETAINING = { 'log.initial.task.delay.ms': 0, 'log.retention.check.interval.ms': 50 }
+
+function scratch(): string {
+  const directory = temporaryDirectory('tier')
+  onTestFinished(() => removeDirectory(directory))
+  return directory
+}
+
+async function start(given: NodeSettings = {}, configs: Record<string, string | number> | null = {}) {
+  const directory = scratch()
+  const settings = { ...OFTEN, 'millrace.tier.url': `file://${directory}`, ...given }
+  const broker = await TestBroker.start(settings)
+  onTestFinished(() => broker.destroy())
+  const node = {
+    ...{ broker, directory, settings, client: await broker.connect() },
+    runs: async () => (await keysIn(storeOf(settings))).filter((key) => key.endsWith('.log')).length,
+    command: async (line: string) => (await millrace(`${line} --bootstrap 127.0.0.1:${broker.port}`)).join('\n'),
+    restore: (flags: string) =>
+      node.command(`tier restore ${flags} -o millrace.tier.url=${settings['millrace.tier.url']}`),
+    untilStatus: (text: string) => until(async () => (await node.command('status')).includes(text), 30_000, text),
+    kcat: (...flags: string[]) =>
+      runToEnd(['kcat', '-b', `127.0.0.1:${broker.port}`, '-t', 'events', '-p', '0', '-Ceq', ...flags]),
+    async crash(changed: NodeSettings = {}) {
+      await broker.crash()
+      await broker.start({ ...settings, ...changed })
+      node.client = await broker.connect()
+    },
+  }
+  if (configs !== null)
+    expect((await createTopic(node.client, 'events', 2, { ...TIERED, ...configs })).errorCode).toBe(0)
+  return node
+}
+
+async function startFilled(given: NodeSettings = {}, configs = {}) {
+  const node = await start(given, configs)
+  await fill(node.client, 0, 450)
+  await untilEvicted(node.client, 400)
+  return node
+}
+
+test.each(['durable', 'os'])(
+  '%s: evicted records read back by offset and time, also after crashes',
+  async (durability) => {
+    const node = await startFilled({}, { 'millrace.durability': durability })
+    for (const shards of [1, 3, 2]) {
+      for (const client of await node.broker.connectMany(2)) expect(await read(client)).toEqual(numbers(0, 450))
+      expect(await read(node.client, 255)).toEqual(numbers(255, 450))
+      const marks = [-2, -4, -5, -6, -3, 0, FIRST_MS + 123, FIRST_MS + 420, FIRST_MS + 450]
+      expect(await Promise.all(marks.map((mark) => offsetOf(node.client, mark)))).toEqual([
+        0, 400, 399, 400, 449, 0, 123, 420, -1,
+      ])
+      await node.crash({ 'millrace.shards': shards })
+    }
+    expect(await node.broker.logBytes('events-0')).toBeLessThan(1 << 20)
+    expect(await node.command('status')).toMatch(/all is well.*tiered storage: /s)
+    await node.broker.stop()
+    expect(await millrace(`log check ${node.broker.directory}`)).toContain('exit 0')
+  },
+)
+
+test('an idle segment rolls, and a timestamp in the future neither keeps it on disk nor is forgotten', async () => {
+  const node = await start({ 'millrace.tier.roll.ms': 50 }, { 'local.retention.bytes': -2, 'local.retention.ms': 1 })
+  await produce(node.client, 'events', 0, batchOf(['0', { value: '1', timestampMs: Date.now() + 3_000_000 }]))
+  await untilEvicted(node.client, 2)
+  await node.crash({ 'millrace.tier.roll.ms': 3_600_000 })
+  await produce(node.client, 'events', 0, batchOf(['2']))
+  expect([await offsetOf(node.client, -3), await read(node.client)]).toEqual([1, [0, 1, 2]])
+})
+
+test('DeleteRecords and retention move the start through the tier, and remove objects', async () => {
+  const node = await startFilled(RETAINING)
+  expect(await deleteRecords(node.client, 'events', [[0, 135]])).toEqual([[0, 135]])
+  await node.crash()
+  expect((await fetch(node.client, 'events', 0, 134)).errorCode).toBe(ErrorCode.OffsetOutOfRange)
+  expect([await offsetOf(node.client, 0), await read(node.client, 135)]).toEqual([135, numbers(135, 450)])
+  await until(async () => (await node.runs()) === 3)
+  await alterTopic(node.client, 'events', { 'retention.bytes': 2_000_000 })
+  await until(async () => (await node.runs()) === 2)
+  expect(await offsetOf(node.client, -2)).toBe(200)
+  await alterTopic(node.client, 'events', { 'retention.ms': 1000 })
+  await until(async () => (await node.runs()) === 0)
+  expect(await offsetOf(node.client, -2)).toBe(450)
+})
+
+test('a retention hold keeps the start, and not the local start', async () => {
+  const node = await startFilled(RETAINING, { 'retention.bytes': 1, 'millrace.retention.hold.groups': 'slow' })
+  expect(await read(node.client)).toEqual(numbers(0, 450))
+  await alterTopic(node.client, 'events', { 'millrace.retention.hold.groups': null })
+  await until(async () => (await offsetOf(node.client, -2)) === 400)
+})
+
+test('a wrong, missing or unset store is named, and loses nothing', async () => {
+  const node = await startFilled()
+  const cases = [
+    [`file://${scratch()}`, 'has evicted up to 400'],
+    [`file://${node.directory}/typo`, 'typo'],
+    ['', 'millrace.tier.url is not set'],
+  ]
+  for (const [i, [url, message]] of cases.entries()) {
+    await node.crash({ 'millrace.tier.url': url! })
+    await fill(node.client, 450 + i * 100, 550 + i * 100)
+    await node.untilStatus(message!)
+    expect([await offsetOf(node.client, -2), await offsetOf(node.client, -4)]).toEqual([0, 400])
+    expect((await fetch(node.client, 'events', 0, 0)).errorCode).toBe(0)
+  }
+  await node.crash()
+  await untilEvicted(node.client, 700)
+  expect(await read(node.client)).toEqual(numbers(0, 750))
+})
+
+test('retention goes on while the store is gone', async () => {
+  const node = await startFilled(RETAINING)
+  await node.crash({ 'millrace.tier.url': `file://${node.directory}/gone` })
+  await alterTopic(node.client, 'events', { 'retention.ms': 1000 })
+  await until(async () => (await offsetOf(node.client, -2)) === 450)
+})
+
+test('switching off needs consent, and switching on again works', async () => {
+  const { client, runs } = await startFilled()
+  for (const refused of [
+    { 'remote.storage.enable': 'false' },
+    { 'remote.log.copy.disable': 'true' },
+    { 'retention.bytes': 0 },
+    { 'millrace.tier.first.epoch': 5 },
+  ])
+    expect(await alterTopic(client, 'events', refused)).toBe(ErrorCode.InvalidConfig)
+  await alterTopic(client, 'events', { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })
+  await until(async () => (await runs()) === 0)
+  expect(await offsetOf(client, -2)).toBe(400)
+  await alterTopic(client, 'events', { 'remote.storage.enable': 'true' })
+  await fill(client, 450, 650)
+  await untilEvicted(client, 600)
+  expect(await read(client, 400)).toEqual(numbers(400, 650))
+})
+
+test('the duty to remove a deleted topic survives a restart and a dead store', async () => {
+  const node = await startFilled({ 'millrace.tier.delete.delay.ms': 0 })
+  renameSync(node.directory, `${node.directory}.away`)
+  await deleteTopic(node.client, 'events')
+  await node.untilStatus('deleting events-')
+  await node.crash()
+  renameSync(`${node.directory}.away`, node.directory)
+  await until(async () => (await keysIn(storeOf(node.settings))).every((key) => key.endsWith('/manifest')))
+})
+
+test('a deleted topic is restored, deleted again, and removed', async () => {
+  const node = await startFilled()
+  const tier = (line: string) => millrace(`tier ${line} -o millrace.tier.url=file://${node.directory}`)
+  const listed = async () => JSON.parse((await tier('list --json')).slice(1).join('\n'))[0]
+  const { folder } = await listed()
+  expect((await tier(`remove --folder ${folder}`)).join()).toContain('not marked as deleted')
+  expect(await node.restore('--all')).toContain('has a topic events already')
+  await deleteTopic(node.client, 'events')
+  await until(async () => (await listed()).deletedAt !== null)
+  await until(async () => (await node.restore('--topic events')).includes('restored events: 2 partitions'))
+  await untilEvicted(node.client, 400)
+  expect(await read(node.client)).toEqual(numbers(0, 400))
+  await deleteTopic(node.client, 'events')
+  await until(async () => (await tier(`remove --folder ${folder}`)).includes('exit 0'))
+  expect([await node.runs(), await listed()]).toEqual([0, undefined])
+})
+
+test('a restore forgets producers, and fences the cluster that still lives', async () => {
+  const old = await startFilled()
+  const node = await start(old.settings, null)
+  for (const _ of [1, 2]) expect(await node.restore('--all')).toContain('exit 0')
+  expect(await fill(node.client, 390, 400)).toBe(400)
+  await node.crash()
+  await fill(old.client, 450, 650)
+  await old.untilStatus('belongs to the topic with the id')
+  expect(await offsetOf(old.client, -4)).toBe(400)
+  await fill(node.client, 400, 550)
+  await untilEvicted(node.client, 500)
+  expect(await read(node.client)).toEqual([...numbers(0, 400), ...numbers(390, 550)])
+})
+
+test("a topic that names another topic's folder gets none of it", async () => {
+  const node = await startFilled()
+  const [folder] = await storeOf(node.settings).list('')
+  await createTopic(node.client, 'copy', 1, {
+    ...TIERED,
+    'millrace.tier.folder': folder!.slice(0, -1),
+    'millrace.tier.first.epoch': 9,
+  })
+  await fetch(node.client, 'copy', 0, 0)
+  await node.untilStatus('to hand it over')
+  expect((await fetch(node.client, 'copy', 0, 0)).bytes).toHaveLength(0)
+  expect(await read(node.client)).toEqual(numbers(0, 450))
+})
+
+test('aborted records stay hidden across runs, from consumers and from share groups', async () => {
+  const node = await start()
+  const { client } = node
+  const committed: string[] = []
+  for (const [i, commits] of [true, false, true, false, true].entries()) {
+    const producer = await initProducer(client, 'shop')
+    for (const n of numbers(0, 7)) await write(client, producer, 'events', [[0, `${i}.${n}`.padEnd(300_000)]], n)
+    if (i === 0) await node.untilStatus('events-0 waits for an open transaction')
+    await endTransaction(client, producer, commits)
+    await whenComplete(client, 'shop')
+    if (commits) committed.push(...numbers(0, 7).map((n) => `${i}.${n}`))
+  }
+  await untilEvicted(client, 33)
+  expect((await node.kcat()).match(/\d\.\d/g)).toEqual(committed)
+  expect((await node.kcat('-o', '12')).match(/\d\.\d/g)).toEqual(committed.slice(7))
+  await alterGroup(client, 'workers', {
+    'share.auto.offset.reset': 'earliest',
+    'share.isolation.level': 'read_committed',
+  })
+  expect((await node.command('consume events --share workers --count 21')).match(/\d\.\d/g)).toEqual(committed)
+})
+
+test('compaction of the tier keeps the last values, and no deleted key returns', async () => {
+  const node = await start(
+    { 'log.cleaner.backoff.ms': 50 },
+    {
+      'cleanup.policy': 'compact',
+      'delete.retention.ms': 0,
+      'min.cleanable.dirty.ratio': 0.01,
+      'local.retention.bytes': 1_500_000,
+    },
+  )
+  const send = (lines: string[]) =>
+    runToEnd(['kcat', '-b', `127.0.0.1:${node.broker.port}`, '-t', 'events', '-p', '0', '-PZ', '-K:'], {
+      input: `${lines.join('\n')}\n`,
+    })
+  const last = async () =>
+    new Map(
+      (await node.kcat('-K:'))
+        .trim()
+        .split('\n')
+        .map((line) => line.trim().split(':') as [string, string]),
+    )
+  let filler = 0
+  const pushOn = () => send(numbers(0, 100).map(() => `filler${filler++}:${padded('x')}`))
+  for (const round of numbers(0, 3)) await send(numbers(0, 200).map((key) => `${key}:${padded(round)}`))
+  await send(numbers(0, 100).map((key) => `${key}:`))
+  await until(async () => {
+    await pushOn()
+    const values = await last()
+    expect(numbers(0, 200).map((key) => values.get(`${key}`) ?? '')).toEqual(
+      numbers(0, 200).map((key) => (key < 100 ? '' : '2')),
+    )
+    return !values.has('0')
+  }, 90_000)
+})
+
+test("another broker's directory with evicted segments is refused by name", async () => {
+  const { broker, settings } = await startFilled()
+  await broker.stop()
+  for (const name of [
+    'events-0/millrace.tier',
+    'log-start-offset-checkpoint',
+    ...readdirSync(broker.directory).filter((name) => name.startsWith('millrace')),
+  ])
+    rmSync(`${broker.directory}/${name}`, { recursive: true })
+  await expect(broker.start(settings)).rejects.toThrow(
+    'events-0: the records before offset 400 are only in the remote tier',
+  )
+  await broker.start({ ...settings, 'millrace.metadata.ignore': 'tiering' })
+  expect(await offsetOf(await broker.connect(), -2)).toBe(400)
+})
+
+test.runIf(hasMinio)(
+  'a bucket that is down, loses responses and damages chunks holds up no other partition',
+  async () => {
+    const { faults, settings, close } = await startMinio(scratch())
+    onTestFinished(async () => void (await close()))
+    const node = await startFilled(settings('faults', true))
+    faults.isDown = true
+    await fill(node.client, 450, 650)
+    await produce(node.client, 'events', 1, batchOf(['local']))
+    const { partitions } = await fetchAll(
+      node.client,
+      'events',
+      [
+        [0, 0],
+        [1, 0],
+      ],
+      { maxWaitMs: 600_000 },
+    )
+    expect(partitions.map(({ errorCode, bytes }) => [errorCode, bytes.length > 0])).toEqual([
+      [0, false],
+      [0, true],
+    ])
+    await node.untilStatus('tiered storage fails')
+    const configs = await node.command('config describe --broker 1 --all')
+    expect([configs.includes('secret.access.key'), configs.includes(SECRET)], configs).toEqual([true, false])
+    Object.assign(faults, { isDown: false, rangesToDamage: 3, writesToLose: 2 })
+    await untilEvicted(node.client, 600)
+    expect(await read(node.client)).toEqual(numbers(0, 650))
+    expect(faults.rangesToDamage).toBe(0)
+    await until(async () => (await node.runs()) === 6)
+    faults.delayMs = 3000
+    const topics = [
+      { name: 'events', partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: FIRST_MS + 5 }] },
+    ]
+    for (const client of await node.broker.connectMany(2)) {
+      const response = await client.call(listOffsetsApi, { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 100 })
+      expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.RequestTimedOut)
+    }
+  },
+)

@@ -1,0 +1,71 @@
+// One contract for all stores.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { MemoryStore } from '../../src/tier/stores/memory-store.ts'
+import { probeConditions } from '../../src/tier/stores/open-store.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { hasMinio, keysIn, type Minio, startMinio, storeOf } from '../kit/object-store.ts'
+
+const [directory, files] = [temporaryDirectory('minio'), temporaryDirectory('store')]
+let minio: Minio
+beforeAll(async () => {
+  if (hasMinio) minio = await startMinio(directory)
+})
+afterAll(async () => {
+  await minio?.close()
+  await Promise.all([directory, files].map(removeDirectory))
+})
+
+const stores = {
+  memory: () => new MemoryStore(),
+  directory: () => storeOf({ 'millrace.tier.url': `file://${files}/` }),
+  ...(hasMinio && { s3: () => storeOf(minio.settings('a/b=c')) }),
+}
+
+test.each(Object.entries(stores))('%s: conditions, ranges, lists and removals', async (name, open) => {
+  const store = open()
+  await probeConditions(store, name)
+  expect(await store.get('t/0/manifest')).toBeNull()
+  const first = await store.put('t/0/manifest', Buffer.from('one'), null)
+  expect(await store.get('t/0/manifest')).toMatchObject({ bytes: Buffer.from('one'), etag: first })
+  expect(await store.put('t/0/manifest', Buffer.from('two'), first)).not.toBeNull()
+  for (const stale of [first, null]) expect(await store.put('t/0/manifest', Buffer.from('three'), stale)).toBeNull()
+  await store.put('t/1/a.log', Buffer.from('0123456789'))
+  expect(`${(await store.get('t/1/a.log', { position: 3, length: 4 }))!.bytes}`).toBe('3456')
+  expect(await keysIn(store)).toEqual(['t/0/manifest', 't/1/a.log'])
+  for (const _ of [1, 2]) await store.remove('t/1/a.log')
+  expect(await keysIn(store)).toEqual(['t/0/manifest'])
+  store.close()
+})
+
+test('a store that ignores conditions is refused by name', async () => {
+  const store = new MemoryStore()
+  store.put = (key, bytes) => MemoryStore.prototype.put.call(store, key, bytes)
+  await expect(probeConditions(store, 's3://lax')).rejects.toThrow('s3://lax does not honour If-Match')
+})
+
+test('a missing directory is an error, and no empty store', async () => {
+  await expect(storeOf({ 'millrace.tier.url': `file://${files}/unmounted` }).get('t/0/manifest')).rejects.toThrow(
+    'unmounted',
+  )
+})
+
+test.runIf(hasMinio).each([
+  ['millrace.tier.url', 's3://misspelt', 'NoSuchBucket'],
+  ['millrace.tier.s3.secret.access.key', 'wrong', 'SignatureDoesNotMatch'],
+])('a wrong %s is named', async (key, value, message) => {
+  await expect(storeOf({ ...minio.settings('x'), [key]: value }).get('t/0/manifest')).rejects.toThrow(message)
+})
+
+test.each([
+  [{ 'remote.log.storage.system.enable': 'TRUE' }, 'needs millrace.tier.url'],
+  [{ 'remote.log.storage.system.enable': 'false', 'millrace.tier.url': 's3://b' }, 'contradicts'],
+  [{ 'millrace.tier.url': '/srv/tier' }, 'is neither file:///path'],
+  [{ 'millrace.tier.url': 's3://b/../c' }, 'is neither file:///path'],
+  [{ 'millrace.tier.url': 's3://b', 'millrace.tier.s3.endpoint': 'minio:9000' }, 'is not https://'],
+  [
+    { 'millrace.tier.url': 's3://b', 'millrace.tier.s3.secret.access.key': 'sesame' },
+    /^(?!.*sesame).*needs millrace.tier.s3.access/,
+  ],
+])('%j is refused', (settings, message) => {
+  expect(() => storeOf(settings)).toThrow(message)
+})
