@@ -1,4 +1,5 @@
 // A node's cache of chunks. Each is a file without a name, so a start finds it empty, and shards send from its file descriptor.
+// A chunk of a store on a local disk is checked, and then sent from the store's own file.
 //
 // Owner: the tier's thread. A file is closed only while its holder has no hold, and only this class takes a hold on such a one.
 // Invariants: the files, with those that responses still hold, stay within the limit, unless a single chunk exceeds it. Readers get room in
@@ -15,13 +16,16 @@ import { batchTableOf } from './format/batch-table.ts'
 /** Shards release their holds without a notification. */
 const ROOM_RETRY_MS = 2
 const LOADS_AT_ONCE = 32
+const CHECKS_AT_ONCE = 4
 const SHRUNK_MS = 60_000
 
 export interface Wanted {
   readonly key: string
   readonly length: number
   readonly endOffset: number
-  download(): Promise<Buffer>
+  readonly position: number
+  openLocal(): Promise<DiskFile | null> | undefined
+  download(read?: () => Promise<Buffer>): Promise<Buffer>
 }
 
 interface Entry {
@@ -46,6 +50,8 @@ export class ChunkCache {
   readonly #admissions = new Limited(1)
   readonly #creations = new Limited(1)
   readonly #loads = new Limited(LOADS_AT_ONCE)
+  readonly #checks = new Limited(CHECKS_AT_ONCE)
+  readonly #checkBuffers: Buffer[] = []
   #isShort = false
   #shrunk = { bytes: 0, untilMs: 0 }
 
@@ -96,6 +102,12 @@ export class ChunkCache {
     return true
   }
 
+  /** An open file would keep the space of a removed object. */
+  closeLocalFiles(): void {
+    if (this.#checkBuffers.length === 0) return
+    for (const [key, entry] of this.#entries) if (this.#isIdle(entry)) this.#remove(key, entry)
+  }
+
   /** The disk is short of space. */
   shrink(): void {
     this.#shrunk = { bytes: Math.min(this.bytes, this.#limit) / 2, untilMs: this.#env.clock.nowMs() + SHRUNK_MS }
@@ -142,7 +154,28 @@ export class ChunkCache {
     return entry
   }
 
-  async #load({ download, endOffset }: Wanted): Entry['loaded'] {
+  async #load(wanted: Wanted): Entry['loaded'] {
+    const file = await wanted.openLocal()
+    return file ? this.#checks.run(() => this.#check(wanted, file)) : this.#download(wanted)
+  }
+
+  async #check({ download, position, length, endOffset }: Wanted, file: DiskFile): Entry['loaded'] {
+    let buffer = this.#checkBuffers.pop() ?? Buffer.alloc(0)
+    try {
+      const bytes = await download(async () => {
+        if (buffer.length < length) buffer = Buffer.allocUnsafeSlow(length)
+        return buffer.subarray(0, await file.read(buffer.subarray(0, length), position))
+      })
+      return { file, batches: batchTableOf(bytes, endOffset, position) }
+    } catch (error) {
+      await file.close()
+      throw error
+    } finally {
+      this.#checkBuffers.push(buffer)
+    }
+  }
+
+  async #download({ download, endOffset }: Wanted): Entry['loaded'] {
     const bytes = await download()
     const batches = batchTableOf(bytes, endOffset)
     const file = await this.#creations.run(() => this.#create())

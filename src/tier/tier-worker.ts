@@ -8,7 +8,7 @@ import { ThreadCalls } from '../lib/thread-calls.ts'
 import { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { loadNative } from '../native/load.ts'
 import { ChunkCache } from './chunk-cache.ts'
-import type { TierApi } from './contract.ts'
+import { type TierApi, UNREAD_MS_MAX } from './contract.ts'
 import { openStore, prepareStore } from './stores/open-store.ts'
 import { Tier } from './tier.ts'
 
@@ -42,6 +42,8 @@ const tier = new Tier({
   onError,
 })
 const prepared = prepareStore(settings.tier!).catch(({ message }: Error) => onError(message))
+
+setInterval(() => cache.closeLocalFiles(), UNREAD_MS_MAX)
 
 const api: TierThreadApi = { call: (name, args) => prepared.then(() => Reflect.apply(tier[name], tier, args)) }
 const control = new ThreadCalls<{ onError: typeof onError }, TierThreadApi>(parentPort!, api, { rejecting: ['call'] })

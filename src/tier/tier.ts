@@ -247,5 +247,12 @@ export class Tier implements TierApi {
 /** A run's name is unique, also across partitions. */
 function wantedOf(reader: RunReader, located: Located): Wanted {
   const { run, chunk, endOffset } = located
-  return { key: `${run.name} ${endOffset}`, length: chunk.length, endOffset, download: () => reader.download(located) }
+  return {
+    key: `${run.name} ${endOffset}`,
+    length: chunk.length,
+    endOffset,
+    position: chunk.position,
+    openLocal: () => reader.openLocal(located),
+    download: (read) => reader.download(located, read),
+  }
 }

@@ -1,6 +1,6 @@
 // Tiered topics on one node with two shards.
 
-import { readdirSync, renameSync, rmSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { listOffsetsApi } from '../../src/wire/generated/02-list-offsets.ts'
@@ -328,3 +328,17 @@ test.runIf(hasMinio)(
     }
   },
 )
+
+test('a run of several chunks is served from any of them, but never from a corrupt one', async () => {
+  const node = await start({}, { 'segment.bytes': 10_100_000 })
+  await fill(node.client, 0, 1050)
+  await untilEvicted(node.client, 1000)
+  const path = `${node.directory}/${(await keysIn(storeOf(node.settings))).find((key) => key.endsWith('.log'))}`
+  const intact = readFileSync(path)
+  writeFileSync(path, Buffer.from(intact).fill(1, 500, 501))
+  expect(await read(node.client, 505)).toEqual(numbers(505, 1050))
+  const reading = read(node.client)
+  await node.untilStatus('is corrupt from position 0 on')
+  writeFileSync(path, intact)
+  expect(await reading).toEqual(numbers(0, 1050))
+})

@@ -6,10 +6,10 @@ import { indexAfter } from './manifest.ts'
 const COLUMNS = { baseOffset: 0, endOffset: 1, position: 2, endPosition: 3, attributes: 4, producerId: 5 } as const
 const WIDTH = 6
 
-export function batchTableOf(chunk: Uint8Array, endOffset: number): Float64Array {
+export function batchTableOf(chunk: Uint8Array, endOffset: number, firstPosition = 0): Float64Array {
   const cells: number[] = []
   for (const { batch, view } of batchesIn(chunk)) {
-    const [position, end] = [batch.byteOffset - chunk.byteOffset, batchLastOffset(view, 0) + 1]
+    const [position, end] = [firstPosition + batch.byteOffset - chunk.byteOffset, batchLastOffset(view, 0) + 1]
     if (end <= endOffset)
       cells.push(
         batchBaseOffset(view, 0),

@@ -1,6 +1,8 @@
 // Finds and downloads the chunks of one partition.
+
 import { batchesIn } from '../../client/records.ts'
 import { LIMITS } from '../../config/limits.ts'
+import type { DiskFile } from '../../lib/env.ts'
 import { freeIfAlone } from '../../lib/free-now.ts'
 import { findRecord, type TimedOffset } from '../../log/read/record-search.ts'
 import { batchLastOffset, batchMaxTimestamp } from '../../wire/record-batch.ts'
@@ -70,12 +72,17 @@ export class RunReader {
   }
 
   /** Rejects unless the bytes are exactly those that were uploaded. */
-  async download({ run, chunk }: Located): Promise<Buffer> {
+  openLocal({ run, chunk }: Located): Promise<DiskFile | null> | undefined {
+    return this.#object.store.openLocal?.(this.#object.keyOf(run.name, `${chunk.object}.log`))
+  }
+
+  /** `read` takes the place of the store's own. */
+  async download({ run, chunk }: Located, read?: () => Promise<Buffer>): Promise<Buffer> {
     const key = this.#object.keyOf(run.name, `${chunk.object}.log`)
     if (!(chunk.length <= OBJECT_BYTES_MAX))
       throw new Error(`${key} has a chunk of more than ${OBJECT_BYTES_MAX} bytes`)
     await this.#transfers.pace('downloaded', chunk.length)
-    const bytes = (await this.#object.store.get(key, chunk))?.bytes
+    const bytes = read ? await read() : (await this.#object.store.get(key, chunk))?.bytes
     if (bytes === undefined) throw new Error(`${key} is missing`)
     if (bytes.length !== chunk.length || this.#transfers.crc32c(bytes, 0, bytes.length, 0) !== chunk.crc)
       throw new Error(`${key} is corrupt from position ${chunk.position} on`)

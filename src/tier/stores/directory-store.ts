@@ -1,11 +1,15 @@
 // A store in a directory, which several nodes may share. A put is fsynced with its name, and a conditional one holds a file lock.
+
 import { createHash, randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
-import { readdir } from '../../lib/node-files.ts'
+import type { DiskFile } from '../../lib/env.ts'
+import { readdir, statfs } from '../../lib/node-files.ts'
 import { realDisk as disk } from '../../lib/real-env.ts'
 import type { Native } from '../../native/contract.ts'
 import { OBJECT_BYTES_MAX, type Range, type Store, type StoredObject } from './store.ts'
 
+/** These are ext4, XFS, Btrfs, ZFS and tmpfs. A shard must never send from a network file system, which may hang. */
+const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0x01021994]
 const LOCK_FILE = '.lock'
 const [LOCK_RETRY_MS, LOCK_TRIES_MAX] = [5, 2000]
 
@@ -48,6 +52,11 @@ export class DirectoryStore implements Store {
     } finally {
       await file.close()
     }
+  }
+
+  async openLocal(key: string): Promise<DiskFile | null> {
+    const path = `${this.#root}/${key}`
+    return LOCAL_FILE_SYSTEMS.includes((await statfs(path)).type) ? disk.open(path, 'read') : null
   }
 
   async list(folder: string): Promise<string[]> {

@@ -1,4 +1,5 @@
 // What tiered storage needs of an object store. Keys are relative to the store's prefix, and have `/` between their parts.
+import type { DiskFile } from '../../lib/env.ts'
 
 export interface StoredObject {
   readonly bytes: Buffer
@@ -21,6 +22,8 @@ export interface Store {
   list(folder: string): Promise<string[]>
   /** An object that is missing counts as removed. */
   remove(key: string): Promise<void>
+  /** Opens the object if it is a file on a local disk, which then needs no copy in the cache. */
+  openLocal?(key: string): Promise<DiskFile | null>
   close(): void
 }
 
