@@ -29,6 +29,7 @@ const TIMED = [
   'secure-hostile',
   'sendfile',
   'test-runners',
+  'tiering',
 ]
 /** The other scripts wait for timeouts and disks about a third of their time, so this many fill two cores. */
 const LANES = 3
