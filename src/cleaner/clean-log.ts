@@ -83,6 +83,7 @@ class CleaningPass {
   readonly #world: CleaningWorld
   readonly #bufferBytes: number
   readonly #map: OffsetMap
+  readonly #cursor = new RecordCursor()
   readonly #aborted = new AbortedTransactions()
   #knowsAborted = false
   /** The first offset of the earliest transaction that has no marker yet. */
@@ -154,7 +155,7 @@ class CleaningPass {
         const fullAt =
           batchIsControl(view, 0) || this.#isAborted(view)
             ? null
-            : mapKeys(this.#map, batch, view, this.#job.dirtyOffset)
+            : mapKeys(this.#map, batch, view, this.#job.dirtyOffset, this.#cursor)
         mappedEndOffset = Math.max(mappedEndOffset, fullAt ?? lastOffset + 1)
         return fullAt === null
       })
@@ -335,10 +336,15 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
 /**
  * Maps the batch's keys and returns null. If the map fills up, returns the offset after the last record that fitted.
  */
-export function mapKeys(map: OffsetMap, batch: Uint8Array, view: DataView, dirtyOffset: number): number | null {
+export function mapKeys(
+  map: OffsetMap,
+  batch: Uint8Array,
+  view: DataView,
+  dirtyOffset: number,
+  cursor: RecordCursor,
+): number | null {
   const decompressed =
     batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
-  const cursor = new RecordCursor()
   const baseOffset = batchBaseOffset(view, 0)
   let mappedOffset = 0
   cursor.reset(decompressed, decompressed === batch ? view : viewOf(decompressed), 0, decompressed.length)

@@ -1,10 +1,12 @@
 // Compacts the runs of a partition, from the oldest on, with the rules of the local cleaner. One manifest write swaps each group.
 //
 // Only this pass removes the tombstones and markers of a tiered topic: the local cleaner cannot see the older values in the tier.
+
 import { BatchCleaner, type CleaningRules } from '../../cleaner/batch-cleaner.ts'
 import { type CleaningMemory, mapKeys, newOffsetMap } from '../../cleaner/clean-log.ts'
 import type { KeyHash } from '../../cleaner/key-hash.ts'
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
+import { RecordCursor } from '../../wire/record-cursor.ts'
 import type { Manifest, Run } from '../format/manifest.ts'
 import type { RunIndex } from '../format/run-index.ts'
 import type { RunReader } from './run-reader.ts'
@@ -89,6 +91,7 @@ export async function compactRuns(leader: Leader, job: Compaction, world: Compac
 }
 
 async function mapDirty(runs: readonly Run[], dirtyOffset: number, endOffset: number, world: CompactionWorld) {
+  const cursor = new RecordCursor()
   const map = newOffsetMap({ dirtyOffset, endOffset }, world)
   for await (const { batch, view, index } of world.reader.batches(runs, dirtyOffset)) {
     const baseOffset = batchBaseOffset(view, 0)
@@ -97,7 +100,7 @@ async function mapDirty(runs: readonly Run[], dirtyOffset: number, endOffset: nu
       (batchIsTransactional(view, 0) && isAborted(index, batchProducerId(view, 0), baseOffset))
     )
       continue
-    const fullAt = mapKeys(map, batch, view, dirtyOffset)
+    const fullAt = mapKeys(map, batch, view, dirtyOffset, cursor)
     if (fullAt !== null) return { map, mappedEndOffset: Math.max(fullAt, baseOffset) }
   }
   return { map, mappedEndOffset: endOffset }
