@@ -7,7 +7,7 @@
 // The active segment is deleted too, unless it is empty. Records beyond the high watermark stay. A follower takes its log start offset from
 // its leader.
 //
-// Pure, and free of allocations, because every log is checked in turn and most are idle.
+// Pure, and free of allocations unless segments are evicted, because every log is checked in turn and most are idle.
 
 import type { PartitionLog } from './partition-log.ts'
 import type { Segment } from './segment/segment.ts'

@@ -1,4 +1,4 @@
-// What a replica knows about its partition's tier, and the file `millrace.tier` in the partition's directory that keeps part of it.
+// This module holds what a replica knows about its partition's tier, and the file `millrace.tier` in the partition's directory that keeps part of it.
 //
 // Owner: the shard. Invariant: the file has the log start offset before any segment is evicted. The journal has only the local start.
 import type { Disk } from '../lib/env.ts'

@@ -28,7 +28,7 @@ test("a new replica begins at the tier's end, and has its start, epochs and prod
   await deleteRecords(await at(1), 'events', [[0, 15]])
   await reassign(cluster.anyClient, 'events', [2])
   await cluster.untilReplicas('events', [2])
-  expect(cluster.processOf(2).log).toContain("begins anew at the tier's end")
+  expect(cluster.processOf(2).log).toContain("truncating the log fully, to start at the tier's end")
   await cluster.kill(2)
   await cluster.start(2)
   await until(() => !existsSync(`${cluster.dataOf(1)}/events-0`))

@@ -54,7 +54,7 @@ export class FollowerChanges {
     })
   }
 
-  /** Begins anew at the tier's end, if the log is behind it. */
+  /** A log that is behind the tier's end is truncated fully, and starts there. */
   catchUp(log: PartitionLog, highWatermark: number): Promise<void> {
     return this.#run(() => this.#options.tiering.catchUp(log, highWatermark))
   }

@@ -1,4 +1,4 @@
-// What tiered storage needs of an object store. Keys are relative to the store's prefix, and have `/` between their parts.
+// `Store` is what tiered storage needs of an object store. Keys are relative to the store's prefix, and have `/` between their parts.
 import type { DiskFile } from '../../lib/env.ts'
 
 export interface StoredObject {

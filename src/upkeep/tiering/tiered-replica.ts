@@ -1,4 +1,4 @@
-// Keeps one replica in step with its tier. A leader uploads and compacts, every replica evicts, and one that is behind begins anew.
+// Keeps one replica in step with its tier. A leader uploads and compacts, every replica evicts, and one that is behind is truncated fully.
 //
 // Owner: the shard. Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets and epochs.
 import { isDeepStrictEqual } from 'node:util'
@@ -184,7 +184,10 @@ export class TieredReplica {
     const producers =
       runs.length > 0 && offset > producersAfter ? still(await call('producersAt', this.#place, offset)) : []
     const { topic, partition } = log.identity
-    lines.info({ topic, partition, offset, endOffset: log.endOffset }, "the log begins anew at the tier's end")
+    lines.info(
+      { topic, partition, offset, endOffset: log.endOffset },
+      "truncating the log fully, to start at the tier's end",
+    )
     log.tier!.runs = runs
     still(await starts.prepareEviction(log, offset, { offset, epochs, producers }, manifest.startOffset))
     still(await starts.truncateFully(log, offset))
