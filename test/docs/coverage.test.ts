@@ -1,8 +1,10 @@
 // Every code block of the manual has a runner, and every name in its prose exists.
+
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { leafCommands } from '../../scripts/pages/options.ts'
 import { DEFINITIONS } from '../../src/config/definitions.ts'
+import { topicConfigs } from '../../src/config/topic-configs.ts'
 import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
 /** sessions.test.ts and command.test.ts run all of their blocks. A script must name each of its own. */
@@ -57,9 +59,13 @@ test('npm scripts, settings and metrics in the prose exist', () => {
     readPage(`src/broker/directories/${name}`),
   )
   const unknown = spans.filter(({ span }) => {
-    const [, script, setting, metric] = /^(?:npm run ([\w:]+)|(millrace\.[a-z.-]+)|(millrace_\w+))/.exec(span) ?? []
+    const [, script, setting, metric] = /^(?:npm run ([\w:]+)|(millrace\.[a-z\d.-]+)|(millrace_\w+))/.exec(span) ?? []
     if (setting !== undefined)
-      return !DEFINITIONS.has(setting) && !stateFiles.some((text) => text.includes(`'${setting}'`))
+      return (
+        !DEFINITIONS.has(setting) &&
+        !topicConfigs.has(setting) &&
+        !stateFiles.some((text) => text.includes(`'${setting}'`))
+      )
     if (metric !== undefined) return !metrics.includes(`| \`${metric}\` |`)
     return script !== undefined && !(script in scripts)
   })
