@@ -29,6 +29,8 @@ test('each group that forms leaves an entry with its cause and member', async ()
       new ScriptedMember(connect(groupId), { groupId, memberId: `of-${groupId}`, subscribedTopicNames: ['orders'] }),
   )
   const entries = async () => (await valuesIn(cluster.clients.get(1)!, 'rebalances', 0)).map((text) => JSON.parse(text))
+  // Another node may have created the topic, and node 1 hears of it later.
+  await retry(entries)
   await until(async () => (await entries()).length >= groups.length)
   const found = (await entries()).map(({ group, cause, member, movedPartitions }) => [
     group,
