@@ -1,16 +1,19 @@
 // Is this build compatible with earlier releases? Each listed release writes data and ends by a clean stop or by kill -9. This build must
 // find all of it, and write more. Then the release's tests of the engine, the embedded broker and the examples run against this package,
 // its command runs against this broker, and the command lines of its tests run against this command.
+// A release without tiered storage must refuse a directory with evicted segments.
 //
 //   npm run verify -- releases [--small]     needs a clone with its history, a JDK, and Maven once
 //
 // With `--small` each release ends in only one of the two ways, and only two files of the last release's tests run.
-import { copyFileSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from '../../test/kit/broker-process.ts'
-import { Client } from '../../test/kit/client.ts'
+import { alterTopic, Client } from '../../test/kit/client.ts'
 import { kafkaClassPath, kafkaCommand } from '../../test/kit/kafka.ts'
 import { type Environment, run, runToEnd } from '../../test/kit/run.ts'
+import { until } from '../../test/kit/until.ts'
+import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../../test/tier/history.ts'
 import { append, createTopic, initProducerId, recordBatch } from './lib/records.ts'
 import { installRelease, RELEASES, unpackRelease } from './lib/releases.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
@@ -46,6 +49,8 @@ await verify('releases', {}, async ({ small }, report) => {
       await checkEngine(release, join(directory, `${format}-engine-${end}`), end, report)
     }
     if (small && i < RELEASES.length - 1) continue
+    if (format === 2)
+      for (const end of ENDS) await checkDowngrade(release, join(directory, `${format}-tiered-${end}`), end, report)
     const folder = join(directory, `${format}-tests`)
     unpackRelease(commit, folder)
     copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))
@@ -81,6 +86,36 @@ async function checkBroker(release: string, directory: string, end: End, report:
   const restarted = await startBroker({ directory, shards: 2 })
   compare('what this build has added, after a kill', extended, await contents(restarted, 'read'), report)
   await restarted.stop()
+}
+
+async function checkDowngrade(release: string, directory: string, end: End, { check }: Report): Promise<void> {
+  mkdirSync(`${directory}-tier`)
+  const start = () =>
+    startBroker({ directory, shards: 2, settings: { ...OFTEN, 'millrace.tier.url': `file://${directory}-tier` } })
+  let current = await start()
+  let client = await Client.connect(current.port)
+  await createTopic(client, 'events', 1, TIERED)
+  await fill(client, 0, 250)
+  await untilEvicted(client, 200)
+  await current[end]()
+  const refusal = await startBroker({ directory, shards: 2, release }).then(
+    (earlier) => earlier.kill().then(() => 'it has started'),
+    ({ message }: Error) => message,
+  )
+  const reason = /version 3|entry of kind 8/.exec(refusal)?.[0]
+  check(reason !== undefined, `it refuses evicted segments after a ${end}: ${reason ?? refusal}`)
+  current = await start()
+  client = await Client.connect(current.port)
+  check((await read(client)).length === 250, 'this build still has every record')
+  await alterTopic(client, 'events', { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })
+  await until(() => !existsSync(join(directory, 'events-0/millrace.tier')))
+  await current.stop()
+  // Both checkpoint slots have to be written again.
+  await (await start()).stop()
+  await (await start()).stop()
+  const earlier = await startBroker({ directory, shards: 2, release })
+  check((await offsetOf(await Client.connect(earlier.port), -2)) === 200, 'it starts once tiering is switched off')
+  await earlier.stop()
 }
 
 /** With millrace.durability=os, acknowledged records survive the end of the process. */

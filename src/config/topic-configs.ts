@@ -524,6 +524,7 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
       isOn: isTiered,
       copies: text('remote.log.copy.disable') !== 'true' && isTiered,
       isCleared: !isTiered && text('remote.log.delete.on.disable') === 'true',
+      mayTruncate: text('unclean.leader.election.enable') === 'true',
       localRetentionBytes: localLimit('retention.bytes'),
       localRetentionMs: localLimit('retention.ms'),
       folder: text(TIER_FOLDER),

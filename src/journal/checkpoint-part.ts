@@ -24,9 +24,10 @@
 //            4  the row has transaction state, before any batches
 //            8  offsets may be missing between batches
 //           16  the log has no transactions unless flag 4 is set; without 16 its writer did not track them
+//           32  records before the log start may be in the tier
 //
-// A part has version 1, or version 2 if one of its rows has flag 8. A release that does not know the flag would take a
-// gap for the log end, so the version makes it reject the checkpoint.
+// A part has version 1, version 2 if one of its rows has flag 8, or version 3 with flag 32. A release that does not know these flags
+// would take a gap for the log end, or evicted records for deleted ones, so the version makes it reject the checkpoint.
 //
 //   transactions: u32 producers, u32 segments that have a .txnindex, then for each producer i64 id, i32 epoch, i32 coordinator
 //   epoch, i64 first offset of its open transaction, i64 timestamp, and for each segment i64 base offset
@@ -41,16 +42,18 @@ import type { PartitionCheckpoint } from './checkpoint-row.ts'
 export const PART_HEADER_BYTES = 72
 export const PART_BASE = 1
 export const PART_DELTA = 2
+export const PART_VERSION = 1
 
 const MAGIC = 0x504b434d
-const VERSION = 1
 const VERSION_SPARSE = 2
+const VERSION_TIERED = 3
 const ROW_BYTES = 92
 const FLAG_WALKED = 1
 const FLAG_KEPT = 2
 const FLAG_TRANSACTIONS = 4
 const FLAG_SPARSE = 8
 const FLAG_FOLLOWS_TRANSACTIONS = 16
+const FLAG_TIERED = 32
 const KEPT_LENGTH_BYTES = 4
 /** The offset of the batches in a row that has nothing else. */
 const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
@@ -64,8 +67,7 @@ export const REMOVED_BYTES = 20
 
 export interface PartHeader {
   kind: number
-  /** Whether one of its rows belongs to a sparse log. */
-  isSparse: boolean
+  version: number
   generation: number
   replayFromSequence: number
   unsyncedSequence: number
@@ -84,7 +86,7 @@ export function encodePartHeader(header: PartHeader, checksum: Crc32c): Uint8Arr
   const bytes = new Uint8Array(PART_HEADER_BYTES)
   const view = new DataView(bytes.buffer)
   view.setUint32(0, MAGIC, true)
-  view.setUint32(8, header.isSparse ? VERSION_SPARSE : VERSION, true)
+  view.setUint32(8, header.version, true)
   view.setUint32(12, header.kind, true)
   setInt64Little(view, 16, header.generation)
   setInt64Little(view, 24, header.replayFromSequence)
@@ -109,11 +111,11 @@ export function decodePartHeader(bytes: Uint8Array, path: string, checksum: Crc3
   view.setUint32(4, 0, true)
   if (view.getUint32(0, true) !== MAGIC || checksum(copy, 0, PART_HEADER_BYTES, 0) !== expected) return null
   const version = view.getUint32(8, true)
-  if (version !== VERSION && version !== VERSION_SPARSE) {
-    throw new Error(`${path}: unsupported checkpoint version ${version}; the latest known is ${VERSION_SPARSE}`)
+  if (version < PART_VERSION || version > VERSION_TIERED) {
+    throw new Error(`${path}: unsupported checkpoint version ${version}; the latest known is ${VERSION_TIERED}`)
   }
   return {
-    isSparse: version === VERSION_SPARSE,
+    version,
     kind: view.getUint32(12, true),
     generation: getInt64Little(view, 16),
     replayFromSequence: getInt64Little(view, 24),
@@ -126,6 +128,11 @@ export function decodePartHeader(bytes: Uint8Array, path: string, checksum: Crc3
     removed: view.getUint32(60, true),
     unsyncedSequence: getInt64Little(view, 64),
   }
+}
+
+export function versionFor({ isTiered, isSparse }: PartitionCheckpoint): number {
+  if (isTiered) return VERSION_TIERED
+  return isSparse ? VERSION_SPARSE : PART_VERSION
 }
 
 export function rowBytes(row: PartitionCheckpoint): number {
@@ -153,7 +160,11 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
   const transactionsFlag = row.transactions === undefined ? 0 : FLAG_TRANSACTIONS
   const followsFlag = row.followsTransactions ? FLAG_FOLLOWS_TRANSACTIONS : 0
   const contentFlags = (row.kept === undefined ? 0 : FLAG_KEPT) | transactionsFlag | followsFlag
-  const flags = (row.isWalked ? FLAG_WALKED : 0) | contentFlags | (row.isSparse ? FLAG_SPARSE : 0)
+  const flags =
+    (row.isWalked ? FLAG_WALKED : 0) |
+    contentFlags |
+    (row.isSparse ? FLAG_SPARSE : 0) |
+    (row.isTiered ? FLAG_TIERED : 0)
   view.setUint32(start + 88, flags, true)
   let at = start + ROW_BYTES
   for (const [epoch, startOffset] of row.leaderEpochs) {
@@ -340,6 +351,7 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
   }
   if ((flags & FLAG_WALKED) !== 0) row.isWalked = true
   if ((flags & FLAG_SPARSE) !== 0) row.isSparse = true
+  if ((flags & FLAG_TIERED) !== 0) row.isTiered = true
   if ((flags & FLAG_FOLLOWS_TRANSACTIONS) !== 0) row.followsTransactions = true
   for (let i = 0; i < epochs; i++) {
     row.leaderEpochs.push([view.getInt32(at, true), getInt64Little(view, at + 4)])

@@ -12,6 +12,8 @@ export interface PartitionCheckpoint {
   isWalked?: true
   /** Offsets may be missing between and within its batches. */
   isSparse?: true
+  /** Its log start may be only the local one: see log/tier-state.ts. */
+  isTiered?: true
   logStartOffset: number
   /** All records before this offset are in fsynced segments. */
   drainedOffset: number

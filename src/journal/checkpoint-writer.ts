@@ -15,10 +15,12 @@ import {
   PART_BASE,
   PART_DELTA,
   PART_HEADER_BYTES,
+  PART_VERSION,
   type PartHeader,
   type PartitionKey,
   REMOVED_BYTES,
   rowBytes,
+  versionFor,
 } from './checkpoint-part.ts'
 import type { PartitionCheckpoint } from './checkpoint-row.ts'
 
@@ -110,7 +112,7 @@ export class CheckpointWriter {
     const { runEpoch, shard, shards } = this.#options
     return {
       kind: isBase ? PART_BASE : PART_DELTA,
-      isSparse: body.isSparse,
+      version: body.version,
       generation: this.#generation + 1,
       replayFromSequence,
       unsyncedSequence,
@@ -162,7 +164,7 @@ class Body {
   byteLength = 0
   checksum = 0
   rows = 0
-  isSparse = false
+  version = PART_VERSION
   removed = 0
 
   constructor(files: Copies, position: number, checksum: Crc32c) {
@@ -176,7 +178,7 @@ class Body {
       const bytes = rowBytes(row)
       if (!this.#hasRoom(bytes)) await this.#makeRoom(bytes)
       this.#filled = encodeRow(this.#view, this.#filled, row)
-      if (row.isSparse) this.isSparse = true
+      this.version = Math.max(this.version, versionFor(row))
       this.rows++
     }
     for (const key of rows.removed) {

@@ -12,7 +12,9 @@ export const ENTRY_APPEND_SPARSE = 5
 export const ENTRY_LEADER_EPOCH = 6
 /** The log is truncated fully: all earlier entries are void, and it begins empty at the offset. */
 export const ENTRY_TRUNCATE_FULLY = 7
-export const ENTRY_KIND_MAX = ENTRY_TRUNCATE_FULLY
+/** An eviction follows. The entry changes nothing, but a release that would take the eviction for a deletion rejects the journal. */
+export const ENTRY_TIERED = 8
+export const ENTRY_KIND_MAX = ENTRY_TIERED
 
 export function isBatchEntry(kind: number): boolean {
   return kind === ENTRY_APPEND || kind === ENTRY_APPEND_SPARSE

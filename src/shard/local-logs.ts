@@ -29,6 +29,7 @@ import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import { LogStarts } from '../upkeep/log-starts.ts'
 import type { OtherReplicasRecords } from '../upkeep/segment-repairs.ts'
 import { TierCalls } from '../upkeep/tiering/tier-calls.ts'
+import { TierFiles } from '../upkeep/tiering/tier-files.ts'
 import { Tiering } from '../upkeep/tiering/tiering.ts'
 import { Upkeep } from '../upkeep/upkeep.ts'
 import type { InternTable } from '../wire/intern.ts'
@@ -64,6 +65,7 @@ export class LocalLogs {
   readonly moves: LogMoves
   readonly starts: LogStarts
   readonly upkeep: Upkeep
+  readonly tierFiles: TierFiles
   readonly tierCalls: TierCalls
   readonly tiering: Tiering
   readonly rolls: RollSource
@@ -185,9 +187,9 @@ export class LocalLogs {
       nowMs: () => env.clock.nowMs(),
       wallMs: () => env.clock.wallMs(),
     })
+    this.tierFiles = new TierFiles(env.disk, this.storage)
     this.starts = new LogStarts({
-      disk: env.disk,
-      storage: this.storage,
+      tierFiles: this.tierFiles,
       manager: this.manager,
       drainer,
       entries,
@@ -213,17 +215,17 @@ export class LocalLogs {
     })
     this.tierCalls = new TierCalls(shard.tier, env.clock, wake)
     this.tiering = new Tiering({
-      ...{
-        image,
-        log,
-        wake,
-        areAllInSync,
-        clock: env.clock,
-        storage: this.storage,
-        manager: this.manager,
-        starts: this.starts,
-        calls: this.tierCalls,
-      },
+      image,
+      log,
+      wake,
+      areAllInSync,
+      clock: env.clock,
+      storage: this.storage,
+      manager: this.manager,
+      starts: this.starts,
+      calls: this.tierCalls,
+      disk: env.disk,
+      tierFiles: this.tierFiles,
       aborted: new AbortedSearch(env.disk, this.storage.indexes),
       intervalMs: settings['remote.log.manager.task.interval.ms'],
       rollMs: settings['millrace.tier.roll.ms'],

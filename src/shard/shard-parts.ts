@@ -224,6 +224,7 @@ export abstract class ShardParts {
             throttles,
             isDiskFull,
             tiering,
+            tierFiles: this.logs.tierFiles,
             replicas,
           })
 

@@ -36,13 +36,15 @@ export interface LoadedChunk {
 export interface TierApi {
   read(place: Place): Promise<Manifest | null>
   /** The first three are those of `TierWriter`. */
-  claim(place: Place, leader: Leader): Promise<Manifest>
-  align(place: Place, leader: Leader): Promise<Manifest>
+  claim(place: Place, leader: Leader, forgetsProducers: boolean): Promise<Manifest>
+  align(place: Place, leader: Leader, mayTruncate: boolean): Promise<Manifest>
   clear(place: Place, leader: Leader): Promise<Manifest>
   upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest>
   compact(place: Place, leader: Leader, job: Compaction): Promise<Manifest>
   /** `offset` is the end of a run. */
   producersAt(place: Place, offset: number): Promise<readonly SnapshotProducer[]>
+  /** See `fingerprintOf`. */
+  fingerprintAt(place: Place, offset: number): Promise<number | null>
   /** Resolves to the first chunk with a batch that ends after `from`. */
   chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk>
   /** The caller has a hold on the chunk. */

@@ -10,7 +10,7 @@ import { forEachLimited, Limited } from '../lib/limited.ts'
 import { Turns } from '../lib/turns.ts'
 import type { ChunkCache, Wanted } from './chunk-cache.ts'
 import { defaultFolder, type Evicted, type LoadedChunk, type Place, type TierApi } from './contract.ts'
-import type { Manifest, Run } from './format/manifest.ts'
+import { fingerprintOf, type Manifest, type Run } from './format/manifest.ts'
 import { type Compaction, compactRuns } from './partition/compaction.ts'
 import { ManifestObject } from './partition/manifest-object.ts'
 import { removePartition } from './partition/removal.ts'
@@ -76,16 +76,16 @@ export class Tier implements TierApi {
     return manifest
   }
 
-  claim(place: Place, leader: Leader): Promise<Manifest> {
-    return this.#change(place, leader, ({ writer }) => writer.claim(leader))
+  claim(place: Place, leader: Leader, forgetsProducers: boolean): Promise<Manifest> {
+    return this.#change(place, leader, ({ writer }) => writer.claim(leader, forgetsProducers))
   }
 
-  align(place: Place, leader: Leader): Promise<Manifest> {
-    const onDiverged = (offset: number) =>
+  align(place: Place, leader: Leader, mayTruncate: boolean): Promise<Manifest> {
+    const onTruncated = (offset: number) =>
       this.#options.onError(
         `${leader.topic.name}-${place.partition}: the tier differs from this leader's log, and is truncated to offset ${offset}`,
       )
-    return this.#change(place, leader, ({ writer }) => writer.align(leader, onDiverged))
+    return this.#change(place, leader, ({ writer }) => writer.align(leader, mayTruncate ? onTruncated : null))
   }
 
   clear(place: Place, leader: Leader): Promise<Manifest> {
@@ -120,6 +120,15 @@ export class Tier implements TierApi {
       if (runs.at(-1)?.endOffset !== offset) throw new Error(`no run ends at offset ${offset} any more`)
       return (await reader.indexOf(runs.at(-1)!)).producers
     })
+  }
+
+  fingerprintAt(place: Place, offset: number): Promise<number | null> {
+    return this.#searches.run(() =>
+      this.#reading(place, { from: offset, to: offset + 1 }, async (reader, runs) => {
+        const { value } = await reader.batches(runs, offset).next()
+        return value ? fingerprintOf(value.view, offset) : null
+      }),
+    )
   }
 
   chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk> {

@@ -3,17 +3,15 @@
 // Owner: the shard. First the records to delete are drained, so that the journal need not keep them. Then the new start
 // offset is made durable in the journal, and takes effect at that moment. Last, the segments before it are deleted. So
 // recovery, which knows the start offsets, never misses a segment that it needs, and brings no deleted record back.
-// A tiered log stores its start in its own file before all that: see log/tier-state.ts.
+// A tiered log stores its start in its own file before all that: see tiering/tier-files.ts.
 
-import type { Disk } from '../lib/env.ts'
 import { forEachLimited } from '../lib/limited.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import { dateOfRun, runsWithin, type StoredTier, storeTier } from '../log/tier-state.ts'
 import type { LogManager } from '../storage/log-manager.ts'
-import type { Storage } from '../storage/storage.ts'
 import type { Drainer } from '../storage/write/drainer.ts'
 import type { JournalEntryWriter } from '../storage/write/journal-entry-writer.ts'
+import type { TierFiles } from './tiering/tier-files.ts'
 
 /** The number of logs that are drained, or lose their files, concurrently. */
 const AT_ONCE = 8
@@ -25,8 +23,7 @@ export interface NewLogStart {
 }
 
 export interface LogStartsOptions {
-  disk: Disk
-  storage: Pick<Storage, 'directories' | 'fileChanges' | 'onFailure'>
+  tierFiles: TierFiles
   manager: LogManager
   drainer: Drainer
   entries: JournalEntryWriter
@@ -47,45 +44,8 @@ export class LogStarts {
    */
   async advance(starts: readonly NewLogStart[]): Promise<void> {
     if (starts.some(({ log }) => log.tier !== null))
-      await forEachLimited(starts, AT_ONCE, ({ log, offset }) => this.advanceTier(log, offset))
+      await forEachLimited(starts, AT_ONCE, ({ log, offset }) => this.#options.tierFiles.advanceStart(log, offset))
     await this.advanceLocal(starts)
-  }
-
-  /** Deletes the evicted records before `offset`. The leader takes the new start to the manifest later. */
-  async advanceTier(log: PartitionLog, offset: number): Promise<void> {
-    if (log.tier !== null && offset > log.logStartOffset)
-      await this.storeTier(log, (stored) => ({ ...stored, startOffset: Math.max(stored.startOffset, offset) }))
-  }
-
-  /** After this, the local start can move to `offset` without the log start. */
-  prepareEviction(log: PartitionLog, offset: number, seed?: StoredTier['seed'], startOffset = 0): Promise<void> {
-    const runs = runsWithin(log.tier!.runs, 0, offset)
-    return this.storeTier(log, (stored) => ({
-      startOffset: Math.max(stored.startOffset, startOffset),
-      newestMs: runs.reduce((newest, run) => Math.max(newest, dateOfRun(run)), 0),
-      seed: seed ?? stored.seed,
-    }))
-  }
-
-  /** Changes what the log's directory says about its tier. Null removes that. */
-  storeTier(log: PartitionLog, change: (stored: StoredTier) => StoredTier | null): Promise<void> {
-    const { disk, storage } = this.#options
-    const store = async () => {
-      const { tier, identity, logStartOffset } = log
-      if (log.isClosed || tier === null) return
-      const stored = change(tier.stored ?? { startOffset: logStartOffset, newestMs: 0, seed: null })
-      await storage.directories.ensure(identity)
-      await storeTier(disk, identity.directory, stored)
-      tier.stored = stored
-      if (log.isClosed || log.logStartOffset === logStartOffset) return
-      log.beforeRowChange()
-      log.leaderEpochs.truncateBefore(log.logStartOffset)
-      log.waits.wakeReaders()
-    }
-    return storage.fileChanges.run(log, store).catch((error) => {
-      storage.onFailure(error)
-      throw error
-    })
   }
 
   truncateFully(log: PartitionLog, offset: number): Promise<unknown> {

@@ -317,18 +317,24 @@ test('a checkpoint has version 2 only if a log may have gaps, so that older rele
   expect((await readOne()).partitions.map(({ isSparse }) => isSparse)).toEqual([undefined, true])
 })
 
+test('a checkpoint with a tiered log has version 3', async () => {
+  await write(writer(), [row(0, { isTiered: true }), row(1, { isSparse: true })])
+  expect(new DataView(bytesOf(0).buffer).getUint32(8, true)).toBe(3)
+  expect((await readOne()).partitions.map(({ isTiered }) => isTiered)).toEqual([true, undefined])
+})
+
 test('an unknown version is an error, and a file that is no checkpoint is ignored', async () => {
   await write(writer(), [row(0)])
   const bytes = bytesOf(0)
   const view = new DataView(bytes.buffer)
-  view.setUint32(8, 3, true)
+  view.setUint32(8, 4, true)
   setBytes(0, bytes)
   // Its checksum tells a later version from a torn header.
   expect(await read()).toEqual([])
   view.setUint32(4, 0, true)
   view.setUint32(4, crc32c(bytes, 0, 72, 0), true)
   setBytes(0, bytes)
-  await expect(read()).rejects.toThrow(`${pathsOf(0)[0]}: unsupported checkpoint version 3; the latest known is 2`)
+  await expect(read()).rejects.toThrow(`${pathsOf(0)[0]}: unsupported checkpoint version 4; the latest known is 3`)
   setBytes(0, new TextEncoder().encode('a4b0c1d2\n{"version":1}'))
   expect(await read()).toEqual([])
 })

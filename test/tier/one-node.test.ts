@@ -1,6 +1,6 @@
 // Tiered topics on one node with two shards.
 
-import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { listOffsetsApi } from '../../src/wire/generated/02-list-offsets.ts'
@@ -62,6 +62,25 @@ async function startFilled(given: NodeSettings = {}, configs = {}) {
   const node = await start(given, configs)
   await fill(node.client, 0, 450)
   await untilEvicted(node.client, 400)
+  return node
+}
+
+/** The backup has 150 records, and the tier 400. */
+async function restoreBackup(changed: NodeSettings = {}) {
+  const [node, backup] = [await start(), scratch()]
+  const copy = async (from: string, to: string, given: NodeSettings) => {
+    await node.broker.stop()
+    rmSync(to, { recursive: true })
+    cpSync(from, to, { recursive: true })
+    await node.broker.start({ ...node.settings, ...given })
+    node.client = await node.broker.connect()
+  }
+  await fill(node.client, 0, 150)
+  await untilEvicted(node.client, 100)
+  await copy(node.broker.directory, backup, {})
+  await fill(node.client, 150, 450)
+  await untilEvicted(node.client, 400)
+  await copy(backup, node.broker.directory, changed)
   return node
 }
 
@@ -342,3 +361,28 @@ test('a run of several chunks is served from any of them, but never from a corru
   writeFileSync(path, intact)
   expect(await reading).toEqual(numbers(0, 1050))
 })
+
+test("a node from an old backup goes on at the tier's end, and forgets producers", async () => {
+  const { client } = await restoreBackup()
+  await untilEvicted(client, 400)
+  expect(await fill(client, 390, 400)).toBe(400)
+  expect(await read(client)).toEqual([...numbers(0, 400), ...numbers(390, 400)])
+})
+
+test.each([
+  [50, "lacks this log's batch at offset 199"],
+  [400, 'has another record than this log at offset 399'],
+])(
+  'a node from an old backup that takes %i records before it sees the store loses neither side',
+  async (count, message) => {
+    const node = await restoreBackup({ 'millrace.tier.url': '' })
+    await fill(node.client, 1000, 1000 + count, 8)
+    await node.crash()
+    await node.untilStatus(message)
+    expect(await read(node.client)).toEqual([...numbers(0, 150), ...numbers(1000, 1000 + count)])
+    await deleteTopic(node.client, 'events')
+    await until(async () => (await node.restore('--topic events')).includes('restored events'))
+    await untilEvicted(node.client, 400)
+    expect(await read(node.client)).toEqual(numbers(0, 400))
+  },
+)

@@ -18,6 +18,7 @@ import {
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
   ENTRY_SYNCED,
+  ENTRY_TIERED,
   ENTRY_TRUNCATE,
   ENTRY_TRUNCATE_FULLY,
   isBatchEntry,
@@ -35,6 +36,7 @@ const KINDS: Readonly<Record<number, string>> = {
   [ENTRY_APPEND_SPARSE]: 'append sparse',
   [ENTRY_LEADER_EPOCH]: 'leader epoch',
   [ENTRY_TRUNCATE_FULLY]: 'restart',
+  [ENTRY_TIERED]: 'tiered',
 }
 
 /**

@@ -14,6 +14,8 @@ export interface TopicTiering {
   readonly copies: boolean
   /** Tiering is off, and what the tier has is to be deleted. */
   readonly isCleared: boolean
+  /** The topic accepts unclean elections, so a leader may truncate a tier that has other leader epochs than its log. */
+  readonly mayTruncate: boolean
   readonly localRetentionBytes: number
   readonly localRetentionMs: number
   /** Only a restored topic has these two. Otherwise they are empty and 0. */

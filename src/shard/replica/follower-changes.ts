@@ -7,6 +7,7 @@ import type { Arena } from '../../memory/arena.ts'
 import type { Truncations } from '../../storage/removal/truncations.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
+import type { TierFiles } from '../../upkeep/tiering/tier-files.ts'
 import type { Tiering } from '../../upkeep/tiering/tiering.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -22,7 +23,8 @@ import type { ReplicaRecords } from './replica-records.ts'
 export interface FollowerChangesOptions {
   arena: Arena
   truncations: Pick<Truncations, 'truncate' | 'truncateFully'>
-  starts: Pick<LogStarts, 'advance' | 'advanceTier'>
+  starts: Pick<LogStarts, 'advance'>
+  tierFiles: Pick<TierFiles, 'advanceStart'>
   tiering: Pick<Tiering, 'catchUp'>
   replicas: Pick<ReplicaRecords, 'read'>
   followerAppends: Pick<FollowerAppends, 'append'>
@@ -46,10 +48,10 @@ export class FollowerChanges {
 
   /** Truncates the log fully, and starts it at `offset`, which is beyond its end. */
   truncateFully(log: PartitionLog, offset: number): Promise<void> {
-    const { starts, truncations } = this.#options
+    const { tierFiles, truncations } = this.#options
     const { leaderEpoch } = log.partition
     return this.#deleteBefore(log, offset, async () => {
-      if (log.tier !== null) await starts.advanceTier(log, offset)
+      if (log.tier !== null) await tierFiles.advanceStart(log, offset)
       if (log.partition.leaderEpoch === leaderEpoch) await truncations.truncateFully(log, offset)
     })
   }

@@ -25,7 +25,8 @@ import type { ReplicationThrottles } from './replication-throttles.ts'
 /** The backoff before a log is opened again while its earlier files are being removed. */
 const REOPEN_MS = 50
 
-export interface ReplicaFetcherManagerOptions extends Pick<FollowerChangesOptions, 'tiering' | 'replicas'> {
+export interface ReplicaFetcherManagerOptions
+  extends Pick<FollowerChangesOptions, 'tiering' | 'tierFiles' | 'replicas'> {
   shardIndex: number
   nodeId: number
   settings: Settings

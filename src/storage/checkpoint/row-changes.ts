@@ -145,6 +145,7 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
   }
   if (isWalked(log)) checkpointRow.isWalked = true
   if (log.isSparse) checkpointRow.isSparse = true
+  if (log.tier?.stored) checkpointRow.isTiered = true
   if (log.transactions !== null) checkpointRow.transactions = transactionsOf(log, log.transactions)
   if (isKept) checkpointRow.kept = keptOf(log, arenas)
   return checkpointRow

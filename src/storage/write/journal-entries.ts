@@ -6,6 +6,7 @@ import {
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
   ENTRY_SYNCED,
+  ENTRY_TIERED,
   ENTRY_TRUNCATE_FULLY,
   isBatchEntry,
 } from '../../log/entry-kinds.ts'
@@ -71,7 +72,7 @@ export class EntryCollector {
 
   /** `isInRows` says that the checkpoint's rows are newer than the entry. */
   note({ kind, topicIdWords, partition, baseOffset, leaderEpoch }: JournalEntry, isInRows: boolean): void {
-    if (isBatchEntry(kind)) return
+    if (isBatchEntry(kind) || kind === ENTRY_TIERED) return
     const entries = this.#of(uuidFromWords(topicIdWords), partition)
     if (kind === ENTRY_LOG_START) entries.logStartOffset = Math.max(entries.logStartOffset, baseOffset)
     else if (kind === ENTRY_TRUNCATE_FULLY) {

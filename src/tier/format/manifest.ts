@@ -1,12 +1,23 @@
 // A partition's manifest, and the rules that relate it to a replica's log. Pure.
 //
 // Invariant: the runs follow each other without a gap, and cover the offsets from `startOffset` up to `endOffset`.
+
 import type { EpochStarts, TieredRun } from '../../log/tier-state.ts'
+import {
+  batchAttributes,
+  batchBaseOffset,
+  batchCrc,
+  batchLastOffset,
+  batchRecordCount,
+  DELETE_HORIZON,
+} from '../../wire/record-batch.ts'
 
 /** A run is what a leader has uploaded of one segment, or what compaction has left of several. Its objects never change. */
 export interface Run extends TieredRun {
   /** `<base offset>-<leader epoch>-<random>`. The names of its objects begin with it and a dot. */
   readonly name: string
+  /** See `fingerprintOf`. It spares replicas the download of the last chunk. */
+  readonly lastFingerprint?: number | null
 }
 
 /** A restore creates the topic from this. */
@@ -61,9 +72,9 @@ export function startingAt(manifest: Manifest, offset: number): Manifest {
 
 /** The last run may keep batches beyond its new end, which readers leave out. */
 export function endingAt(manifest: Manifest, offset: number): Manifest {
-  const runs = manifest.runs.flatMap((run) =>
-    run.baseOffset < offset ? { ...run, endOffset: Math.min(run.endOffset, offset) } : [],
-  )
+  const runs = manifest.runs
+    .filter(({ baseOffset }) => baseOffset < offset)
+    .map((run) => (run.endOffset <= offset ? run : { ...run, endOffset: offset, lastFingerprint: null }))
   const epochs = manifest.epochs.filter(([, start]) => start < offset)
   return {
     ...manifest,
@@ -81,6 +92,14 @@ export function extended(manifest: Manifest, runs: readonly Run[], epochs: Epoch
   const added: EpochStarts = [[epochAt(epochs, from), from], ...epochs.filter(([, start]) => start > from)]
   const later = added.filter(([epoch, start]) => start < endOffset && epoch > epochAt(manifest.epochs, from))
   return { ...manifest, endOffset, runs: [...manifest.runs, ...runs], epochs: [...manifest.epochs, ...later] }
+}
+
+/** Returns the batch's CRC, which is the same on all replicas. Returns null if the batch lacks the offset, or if compaction has changed it. */
+export function fingerprintOf(header: DataView, offset: number): number | null {
+  const [first, last] = [batchBaseOffset(header, 0), batchLastOffset(header, 0)]
+  const isUnchanged =
+    batchRecordCount(header, 0) === last - first + 1 && (batchAttributes(header, 0) & DELETE_HORIZON) === 0
+  return isUnchanged && first <= offset && offset <= last ? batchCrc(header, 0) : null
 }
 
 export function epochAt(epochs: EpochStarts, offset: number): number {

@@ -34,7 +34,7 @@ export interface CompactionWorld {
 
 export async function compactRuns(leader: Leader, job: Compaction, world: CompactionWorld): Promise<Manifest> {
   const { writer, reader, transfers } = world
-  const before = await writer.claim(leader)
+  const before = await writer.claim(leader, false)
   const runs = before.runs.filter(({ endOffset }) => endOffset <= job.endOffset)
   const { map, mappedEndOffset } = await mapDirty(
     runs,

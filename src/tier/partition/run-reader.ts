@@ -71,12 +71,11 @@ export class RunReader {
     }
   }
 
-  /** Rejects unless the bytes are exactly those that were uploaded. */
   openLocal({ run, chunk }: Located): Promise<DiskFile | null> | undefined {
     return this.#object.store.openLocal?.(this.#object.keyOf(run.name, `${chunk.object}.log`))
   }
 
-  /** `read` takes the place of the store's own. */
+  /** Rejects unless the bytes are exactly those that were uploaded. `read` takes the place of the store's own. */
   async download({ run, chunk }: Located, read?: () => Promise<Buffer>): Promise<Buffer> {
     const key = this.#object.keyOf(run.name, `${chunk.object}.log`)
     if (!(chunk.length <= OBJECT_BYTES_MAX))

@@ -3,7 +3,7 @@ import type { Crc32c } from '../../lib/crc32c.ts'
 import { freeNow } from '../../lib/free-now.ts'
 import { batchLastOffset, batchMaxTimestamp } from '../../wire/record-batch.ts'
 import { encodeDocument } from '../format/documents.ts'
-import type { Run } from '../format/manifest.ts'
+import { fingerprintOf, type Run } from '../format/manifest.ts'
 import type { Chunk, RunIndex } from '../format/run-index.ts'
 import type { ManifestObject } from './manifest-object.ts'
 
@@ -24,6 +24,7 @@ export class RunWriter {
   #buffer: Buffer
   #length = 0
   #object = 0
+  #lastFingerprint: number | null = null
 
   /** The run is expected to have `bytes`. */
   constructor(manifest: ManifestObject, name: string, transfers: Transfers, bytes: number) {
@@ -55,6 +56,7 @@ export class RunWriter {
     this.#length += batch.length
     chunk.length += batch.length
     chunk.endOffset = batchLastOffset(view, 0) + 1
+    this.#lastFingerprint = fingerprintOf(view, chunk.endOffset - 1)
     chunk.largestTimestamp = Math.max(chunk.largestTimestamp, batchMaxTimestamp(view, 0))
   }
 
@@ -74,6 +76,7 @@ export class RunWriter {
       bytes,
       largestTimestamp: Math.max(-1, ...chunks.map((each) => each.largestTimestamp)),
       writtenMs,
+      lastFingerprint: this.endOffset === endOffset ? this.#lastFingerprint : null,
     }
   }
 

@@ -35,18 +35,20 @@ export class TierWriter {
     this.object = object
   }
 
-  /** Fences earlier leaders, and changes nothing else. */
-  claim(leader: Leader): Promise<Manifest> {
-    return this.change(leader, async (manifest) => manifest)
+  /** Fences earlier leaders, and keeps every record. */
+  claim(leader: Leader, forgetsProducers: boolean): Promise<Manifest> {
+    return this.change(leader, async (manifest) =>
+      forgetsProducers ? { ...manifest, producersAfter: manifest.endOffset } : manifest,
+    )
   }
 
-  /** Takes the leader's start, and ends the manifest where it differs from the leader's log. */
-  align(leader: Leader, onDiverged: (offset: number) => void): Promise<Manifest> {
+  /** Takes the leader's start. With `onTruncated` it also ends the manifest where it differs from the leader's log. */
+  align(leader: Leader, onTruncated: ((offset: number) => void) | null): Promise<Manifest> {
     return this.change(leader, async (before) => {
       const manifest = startingAt(before, leader.startOffset)
       const offset = divergenceOf(manifest, leader)
-      if (offset === null) return manifest
-      onDiverged(offset)
+      if (offset === null || onTruncated === null) return manifest
+      onTruncated(offset)
       return endingAt(manifest, offset)
     })
   }

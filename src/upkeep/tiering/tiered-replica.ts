@@ -1,6 +1,7 @@
 // Keeps one replica in step with its tier. A leader uploads and compacts, every replica evicts, and one that is behind is truncated fully.
 //
-// Owner: the shard. Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets and epochs.
+// Owner: the shard. Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets, epochs and records.
+
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -8,20 +9,20 @@ import type { AbortedSearch } from '../../log/read/aborted-search.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Log } from '../../observe/log.ts'
 import type { LogManager } from '../../storage/log-manager.ts'
-import type { Storage } from '../../storage/storage.ts'
 import { type CallTier, describeTopic, type Place, placeOf, type TierReport } from '../../tier/contract.ts'
 import { confirmedEnd, divergenceOf, type LocalRange, type Manifest } from '../../tier/format/manifest.ts'
 import type { Aborted } from '../../tier/format/run-index.ts'
 import type { Leader } from '../../tier/partition/tier-writer.ts'
 import type { Upload } from '../../tier/partition/upload.ts'
 import type { LogStarts } from '../log-starts.ts'
+import { type ComparisonOptions, compareAt } from './comparison.ts'
 import { bytesFrom, bytesOf, compactionOf, evictableEnd, type Sealed, uploadable } from './plans.ts'
+import type { TierFiles } from './tier-files.ts'
 
-export interface TieredReplicaOptions {
-  call: CallTier
+export interface TieredReplicaOptions extends ComparisonOptions {
   clock: Clock
   image: MetadataImage
-  storage: Storage
+  tierFiles: TierFiles
   manager: LogManager
   starts: LogStarts
   aborted: AbortedSearch
@@ -45,6 +46,8 @@ export class TieredReplica {
   readonly #place: Place
   /** It is undefined until it has been read. */
   #manifest: Manifest | null | undefined
+  /** The tier has gone further than this leader, so the node may also give out producer ids again. */
+  #isFromBackup = false
   #active = { baseOffset: -1, endOffset: -1, sinceMs: 0 }
   /** Each entry says since when the log is sealed up to an offset that the tier lacks. */
   #waiting: { readonly endOffset: number; readonly sinceMs: number }[] = []
@@ -97,9 +100,10 @@ export class TieredReplica {
   /** A leader whose log may lack what the tier has does this before it serves. */
   async claim(): Promise<void> {
     const [{ call }, still] = [this.#options, this.#guard()]
-    const manifest = still(await call('claim', this.#place, this.#leader))
+    const manifest = still(await call('claim', this.#place, this.#leader, this.#isFromBackup))
     if (manifest.endOffset > this.log.endOffset || divergenceOf(manifest, this.#range) !== null)
       await this.#beginAt(manifest, call, still)
+    this.#isFromBackup = false
   }
 
   /** A follower skips what the tier has. A tier beyond the leader's high watermark may not be that leader's. */
@@ -111,12 +115,12 @@ export class TieredReplica {
   }
 
   async #lead(still: Guard): Promise<boolean> {
-    const [{ log }, { call, starts, manager }] = [this, this.#options]
-    const manifest = still(await call('align', this.#place, this.#leader))
-    if (manifest.endOffset > log.endOffset) {
-      manager.leadAfterClaim(log)
-      return false
-    }
+    const [{ log }, { call, starts }] = [this, this.#options]
+    const manifest = still(await call('align', this.#place, this.#leader, log.config.tiering.mayTruncate))
+    const divergence = divergenceOf(manifest, this.#range)
+    if (divergence !== null) throw conflict(`has other leader epochs than this log from offset ${divergence} on`)
+    if (manifest.endOffset > log.endOffset) return this.#yieldTo(manifest, still).then(() => false)
+    await this.#confirm(manifest, still)
     const offset = Math.min(manifest.startOffset, log.highWatermark)
     if (offset > log.logStartOffset) still(await starts.advance([{ log, offset }]))
     await this.#evictBy(manifest, still)
@@ -129,13 +133,26 @@ export class TieredReplica {
       await this.#evictBy(still(await call('upload', this.#place, this.#leader, uploads)), still)
     }
     const job = this.#compaction
-    if (job !== null) this.#adopt(still(await call('compact', this.#place, this.#leader, job)))
+    if (job !== null) await this.#confirm(still(await call('compact', this.#place, this.#leader, job)), still)
     return sealed.length > 0 && uploadable(log, log.tier!.endOffset).length > 0
   }
 
+  /** The leader starts again at the tier's end, if that loses none of its records. */
+  async #yieldTo(manifest: Manifest, still: Guard): Promise<void> {
+    const [{ log }, { endOffset, localStartOffset }] = [this, this.log]
+    const isContained =
+      endOffset === localStartOffset || still(await compareAt(log, manifest, endOffset - 1, this.#options)) === 'same'
+    if (!isContained || log.endOffset > endOffset)
+      throw conflict(
+        `goes on to offset ${manifest.endOffset}, but lacks this log's batch at offset ${log.endOffset - 1}`,
+      )
+    this.#isFromBackup = true
+    this.#options.manager.leadAfterClaim(log)
+  }
+
   async #prepare(sealed: readonly Sealed[]): Promise<Upload[]> {
-    const [{ log }, { storage, starts }] = [this, this.#options]
-    if (log.tier!.stored === null) await starts.storeTier(log, (stored) => stored)
+    const [{ log }, { storage, tierFiles }] = [this, this.#options]
+    if (log.tier!.stored === null) await tierFiles.change(log, (stored) => stored)
     await storage.drainer.drainTo(log, sealed.at(-1)!.endOffset)
     await storage.drainer.syncLog(log).catch((error) => storage.onFailure(error))
     const uploads: Upload[] = []
@@ -165,21 +182,30 @@ export class TieredReplica {
     return [...all.values()]
   }
 
-  async #evictBy(manifest: Manifest | null, still: Guard): Promise<void> {
-    const [{ log }, { starts }] = [this, this.#options]
+  /** Adopts the manifest, unless it belongs to another log. */
+  async #confirm(manifest: Manifest | null, still: Guard): Promise<void> {
+    const { log } = this
     if (log.logStartOffset < log.localStartOffset && (manifest?.endOffset ?? 0) < log.localStartOffset)
       throw new Error(
         `the store lacks records before offset ${log.localStartOffset}, which this replica has evicted: check millrace.tier.url`,
       )
+    const end = manifest === null ? 0 : confirmedEnd(manifest, this.#range)
+    if (end > log.tier!.endOffset && still(await compareAt(log, manifest!, end - 1, this.#options)) === 'different')
+      throw conflict(`has another record than this log at offset ${end - 1}`)
     this.#adopt(manifest)
+  }
+
+  async #evictBy(manifest: Manifest | null, still: Guard): Promise<void> {
+    const [{ log }, { starts, tierFiles }] = [this, this.#options]
+    await this.#confirm(manifest, still)
     const offset = this.#evictableEnd
     if (offset <= log.localStartOffset || manifest!.startOffset > log.logStartOffset) return
-    still(await starts.prepareEviction(log, offset))
+    still(await tierFiles.prepareEviction(log, offset))
     still(await starts.advanceLocal([{ log, offset }]))
   }
 
   async #beginAt(manifest: Manifest, call: CallTier, still: Guard): Promise<void> {
-    const [{ log }, { starts, log: lines }] = [this, this.#options]
+    const [{ log }, { starts, tierFiles, log: lines }] = [this, this.#options]
     const { endOffset: offset, epochs, runs, producersAfter } = manifest
     const producers =
       runs.length > 0 && offset > producersAfter ? still(await call('producersAt', this.#place, offset)) : []
@@ -189,21 +215,21 @@ export class TieredReplica {
       "truncating the log fully, to start at the tier's end",
     )
     log.tier!.runs = runs
-    still(await starts.prepareEviction(log, offset, { offset, epochs, producers }, manifest.startOffset))
+    still(await tierFiles.prepareEviction(log, offset, { offset, epochs, producers }, manifest.startOffset))
     still(await starts.truncateFully(log, offset))
     this.#adopt(manifest)
   }
 
   /** A follower keeps the duty until the tier is empty, because it may lead next. */
   async #clear(still: Guard): Promise<void> {
-    const [{ log }, { call, starts, manager }] = [this, this.#options]
-    still(await starts.advanceTier(log, log.localStartOffset))
+    const [{ log }, { call, tierFiles, manager }] = [this, this.#options]
+    still(await tierFiles.advanceStart(log, log.localStartOffset))
     this.#adopt(null)
     const manifest = still(
       await (log.partition.isLeader ? call('clear', this.#place, this.#leader) : call('read', this.#place)),
     )
     if (manifest?.runs.length) return
-    if (log.tier!.stored !== null) still(await starts.storeTier(log, () => null))
+    if (log.tier!.stored !== null) still(await tierFiles.change(log, () => null))
     manager.endTiering(log)
   }
 
@@ -288,6 +314,10 @@ export class TieredReplica {
     }
     return still(still)
   }
+}
+
+function conflict(finding: string): Error {
+  return new Error(`the tier ${finding}. Both are kept: see "A log and its tier differ" in docs/tiered-storage.md`)
 }
 
 /** It passes on the result of an await, or throws `Outdated`. */
