@@ -13,6 +13,7 @@ const EXPECTED = process.env.MILLRACE_TESTS_FORMAT === '1' ? 'UNKNOWN_TOPIC_OR_P
 const PHRASES = {
   [WORDS]: EXPECTED,
   'connection refused': 'nobody listens there',
+  ", '--broker <id>' and '--group <group>'": " and '--broker <id>'",
   'replication factor': 'replicas',
   'there is no committed offset to shift': 'nothing is committed that could be shifted',
 }
