@@ -16,6 +16,7 @@
         'native/disk_queue.cc',
         'native/disk_ring.cc',
         'native/file_lock.cc',
+        'native/file_scan.cc',
         'native/file_sender.cc',
         'native/file_writes.cc',
         'native/frame_input.cc',

@@ -9,6 +9,7 @@
 #include "disk_queue.h"
 #include "disk_ring.h"
 #include "file_lock.h"
+#include "file_scan.h"
 #include "handshaker.h"
 #include "names.h"
 #include "reactor.h"
@@ -26,6 +27,7 @@ static Napi::Object init(Napi::Env env, Napi::Object exports) {
   millrace::register_handshaker(env, exports);
   millrace::register_thread(env, exports);
   millrace::register_file_lock(env, exports);
+  millrace::register_file_scan(env, exports);
   millrace::register_names(env, exports);
   return exports;
 }

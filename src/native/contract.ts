@@ -551,6 +551,12 @@ export interface Native {
    * syscall }`, with EAGAIN if another process has the lock.
    */
   lockFile(descriptor: number): void
+  /** Reads a range of batches on another thread, up to the file's end. `headers` has the first 61 bytes of each batch. */
+  scanFile(
+    descriptor: number,
+    position: number,
+    length: number,
+  ): Promise<{ length: number; crc: number; headers: Buffer }>
   readonly resolveName: ResolveName
   /** A handshake that takes longer than `timeoutMs` fails. */
   createHandshaker(timeoutMs: number, onHandshake: OnHandshake): Handshaker

@@ -29,7 +29,15 @@ import type { Handshaker, OnHandshake } from './tls-contract.ts'
 export interface Addon
   extends Pick<
     Native,
-    'crc32c' | 'ringDoorbell' | 'pinThread' | 'nameThread' | 'lockFile' | 'resolveName' | 'attachNote' | 'takeNote'
+    | 'crc32c'
+    | 'ringDoorbell'
+    | 'pinThread'
+    | 'nameThread'
+    | 'lockFile'
+    | 'scanFile'
+    | 'resolveName'
+    | 'attachNote'
+    | 'takeNote'
   > {
   readonly constants: Readonly<Record<string, number>>
   readonly Reactor: new (tables: ReactorTables, onTick: OnTick) => Reactor
@@ -109,6 +117,7 @@ function fromAddon(addon: Addon): Native {
     pinThread: addon.pinThread,
     nameThread: addon.nameThread,
     lockFile: addon.lockFile,
+    scanFile: addon.scanFile,
     resolveName: addon.resolveName,
     createHandshaker: (timeoutMs, onHandshake) => new addon.Handshaker(timeoutMs, onHandshake),
     attachNote: addon.attachNote,

@@ -16,7 +16,8 @@ import { batchTableOf } from './format/batch-table.ts'
 /** Shards release their holds without a notification. */
 const ROOM_RETRY_MS = 2
 const LOADS_AT_ONCE = 32
-const CHECKS_AT_ONCE = 4
+/** A check takes one of the four threads of libuv's pool, which the shards' file calls need too. */
+const CHECKS_AT_ONCE = 2
 const SHRUNK_MS = 60_000
 
 export interface Wanted {
@@ -25,7 +26,9 @@ export interface Wanted {
   readonly endOffset: number
   readonly position: number
   openLocal(): Promise<DiskFile | null> | undefined
-  download(read?: () => Promise<Buffer>): Promise<Buffer>
+  /** Both reject if the chunk is corrupt. */
+  scan(file: DiskFile): Promise<{ headers: Buffer }>
+  download(): Promise<Buffer>
 }
 
 interface Entry {
@@ -51,7 +54,7 @@ export class ChunkCache {
   readonly #creations = new Limited(1)
   readonly #loads = new Limited(LOADS_AT_ONCE)
   readonly #checks = new Limited(CHECKS_AT_ONCE)
-  readonly #checkBuffers: Buffer[] = []
+  #hasLocalFiles = false
   #isShort = false
   #shrunk = { bytes: 0, untilMs: 0 }
 
@@ -104,7 +107,7 @@ export class ChunkCache {
 
   /** An open file would keep the space of a removed object. */
   closeLocalFiles(): void {
-    if (this.#checkBuffers.length === 0) return
+    if (!this.#hasLocalFiles) return
     for (const [key, entry] of this.#entries) if (this.#isIdle(entry)) this.#remove(key, entry)
   }
 
@@ -159,25 +162,19 @@ export class ChunkCache {
     return file ? this.#checks.run(() => this.#check(wanted, file)) : this.#download(wanted)
   }
 
-  async #check({ download, position, length, endOffset }: Wanted, file: DiskFile): Entry['loaded'] {
-    let buffer = this.#checkBuffers.pop() ?? Buffer.alloc(0)
+  async #check({ scan, position, length, endOffset }: Wanted, file: DiskFile): Entry['loaded'] {
+    this.#hasLocalFiles = true
     try {
-      const bytes = await download(async () => {
-        if (buffer.length < length) buffer = Buffer.allocUnsafeSlow(length)
-        return buffer.subarray(0, await file.read(buffer.subarray(0, length), position))
-      })
-      return { file, batches: batchTableOf(bytes, endOffset, position) }
+      return { file, batches: batchTableOf((await scan(file)).headers, length, endOffset, position) }
     } catch (error) {
       await file.close()
       throw error
-    } finally {
-      this.#checkBuffers.push(buffer)
     }
   }
 
   async #download({ download, endOffset }: Wanted): Entry['loaded'] {
     const bytes = await download()
-    const batches = batchTableOf(bytes, endOffset)
+    const batches = batchTableOf(bytes, bytes.length, endOffset)
     const file = await this.#creations.run(() => this.#create())
     try {
       await file.write(bytes, 0)

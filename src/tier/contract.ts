@@ -47,6 +47,8 @@ export interface TierApi {
   fingerprintAt(place: Place, offset: number): Promise<number | null>
   /** Resolves to the first chunk with a batch that ends after `from`. */
   chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk>
+  /** As `chunk`, for a reader that has not got there yet. Resolves to null if the cache has no spare room. */
+  nextChunk(place: Place, evicted: Evicted): Promise<LoadedChunk | null>
   /** The caller has a hold on the chunk. */
   copy(holder: number, position: number, length: number): Promise<Uint8Array>
   /** A null timestamp stands for the largest. */

@@ -39,6 +39,7 @@ const tier = new Tier({
   store: openStore(settings.tier!, native),
   cache,
   crc32c: native.crc32c,
+  scanFile: native.scanFile,
   onError,
 })
 const prepared = prepareStore(settings.tier!).catch(({ message }: Error) => onError(message))

@@ -1,6 +1,7 @@
 // Serves the calls of contract.ts with a node's store and its cache.
 //
 // Thread: the tier's. The changes of a partition take turns, and its reads do not wait for them.
+
 import { KeyHash } from '../cleaner/key-hash.ts'
 import { Throttle } from '../cleaner/throttle.ts'
 import type { Settings } from '../config/settings.ts'
@@ -8,6 +9,7 @@ import type { Crc32c } from '../lib/crc32c.ts'
 import type { Env } from '../lib/env.ts'
 import { forEachLimited, Limited } from '../lib/limited.ts'
 import { Turns } from '../lib/turns.ts'
+import type { Native } from '../native/contract.ts'
 import type { ChunkCache, Wanted } from './chunk-cache.ts'
 import { defaultFolder, type Evicted, type LoadedChunk, type Place, type TierApi } from './contract.ts'
 import { fingerprintOf, type Manifest, type Run } from './format/manifest.ts'
@@ -23,7 +25,8 @@ import type { Store } from './stores/store.ts'
 
 /** Each upload has one object in memory, and each search one chunk. */
 const AT_ONCE = 8
-const CHUNKS_AHEAD = 4
+/** With the next chunk, which its shard leases, a reader has four ahead. */
+const CHUNKS_AHEAD = 3
 
 export interface TierOptions {
   readonly settings: Settings
@@ -31,6 +34,7 @@ export interface TierOptions {
   readonly store: Store
   readonly cache: ChunkCache
   readonly crc32c: Crc32c
+  readonly scanFile: Native['scanFile']
   onError(message: string): void
 }
 
@@ -131,22 +135,12 @@ export class Tier implements TierApi {
     )
   }
 
-  chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk> {
-    return this.#reading(place, evicted, async (reader, _, runs) => {
-      const chunks = reader.chunks(runs, evicted.from)
-      const { value: located } = await chunks.next()
-      if (located === undefined) throw new Error(`the tier has no batch from offset ${evicted.from} on`)
-      const cached = this.#options.cache.take(wantedOf(reader, located))
-      // The reader reports a failure when it gets there.
-      if (readsAhead && located.endOffset < evicted.to)
-        this.#readAhead(reader, chunks, evicted.to).catch(() => undefined)
-      return {
-        ...(await cached),
-        aborted: located.index.aborted.filter(
-          ({ firstOffset, lastOffset }) => firstOffset < located.endOffset && lastOffset >= evicted.from,
-        ),
-      }
-    })
+  async chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk> {
+    return (await this.#chunk(place, evicted, readsAhead, () => true))!
+  }
+
+  nextChunk(place: Place, evicted: Evicted): Promise<LoadedChunk | null> {
+    return this.#chunk(place, evicted, true, (wanted) => this.#options.cache.readAhead(wanted))
   }
 
   copy(holder: number, position: number, length: number): Promise<Uint8Array> {
@@ -241,11 +235,36 @@ export class Tier implements TierApi {
     return attempt(object.known?.manifest).catch(async () => attempt((await object.read())?.manifest))
   }
 
+  #chunk(
+    place: Place,
+    evicted: Evicted,
+    readsAhead: boolean,
+    mayTake: (wanted: Wanted) => boolean,
+  ): Promise<LoadedChunk | null> {
+    return this.#reading(place, evicted, async (reader, _, runs) => {
+      const chunks = reader.chunks(runs, evicted.from)
+      const { value: located } = await chunks.next()
+      if (located === undefined) throw new Error(`the tier has no batch from offset ${evicted.from} on`)
+      const wanted = wantedOf(reader, located, this.#options)
+      if (!mayTake(wanted)) return null
+      const cached = this.#options.cache.take(wanted)
+      // The reader reports a failure when it gets there.
+      if (readsAhead && located.endOffset < evicted.to)
+        this.#readAhead(reader, chunks, evicted.to).catch(() => undefined)
+      return {
+        ...(await cached),
+        aborted: located.index.aborted.filter(
+          ({ firstOffset, lastOffset }) => firstOffset < located.endOffset && lastOffset >= evicted.from,
+        ),
+      }
+    })
+  }
+
   async #readAhead(reader: RunReader, chunks: AsyncIterable<Located>, to: number): Promise<void> {
     let count = 0
     for await (const located of chunks)
       if (
-        !this.#options.cache.readAhead(wantedOf(reader, located)) ||
+        !this.#options.cache.readAhead(wantedOf(reader, located, this.#options)) ||
         located.endOffset >= to ||
         ++count === CHUNKS_AHEAD
       )
@@ -254,7 +273,7 @@ export class Tier implements TierApi {
 }
 
 /** A run's name is unique, also across partitions. */
-function wantedOf(reader: RunReader, located: Located): Wanted {
+function wantedOf(reader: RunReader, located: Located, { scanFile }: TierOptions): Wanted {
   const { run, chunk, endOffset } = located
   return {
     key: `${run.name} ${endOffset}`,
@@ -262,6 +281,7 @@ function wantedOf(reader: RunReader, located: Located): Wanted {
     endOffset,
     position: chunk.position,
     openLocal: () => reader.openLocal(located),
-    download: (read) => reader.download(located, read),
+    scan: ({ descriptor }) => reader.verified(located, () => scanFile(descriptor, chunk.position, chunk.length)),
+    download: () => reader.download(located),
   }
 }

@@ -32,6 +32,7 @@ export const standIn: Native = {
   resolveName,
   pinThread() {},
   nameThread() {},
+  scanFile: () => Promise.reject(systemError('pread', 'ENOSYS')),
   lockFile() {
     throw systemError('fcntl', 'ENOSYS')
   },

@@ -22,7 +22,10 @@ export interface Lease extends LoadedChunk {
   readonly from: number
   readonly to: number
   untilMs: number
-  isRead: boolean
+  /** A response has had its last batch, and ended at this offset. The fetch that follows ends the lease. */
+  readTo: number
+  /** Its reader goes on in order, so the first read leases the next chunk. Otherwise each chunk would begin with an empty response. */
+  wantsNext: boolean
   isGone: boolean
 }
 
@@ -62,7 +65,7 @@ export class TierReads {
 
   /** Returns true if it has written a table with the batches from `offset` on that end at or before `limit`. */
   read(log: PartitionLog, offset: number, limit: number, bytesMax: number, listsAborted: boolean): boolean {
-    const { tables, clock } = this.#options
+    const { tables } = this.#options
     const lease = this.#find(log, offset)
     if (lease === null) {
       this.#load(log, offset)
@@ -70,11 +73,7 @@ export class TierReads {
     }
     const { table } = lease
     const first = table.rowAfter('endOffset', offset)
-    const position = table.get(first, 'position')
-    let end = Math.min(
-      table.rowAfter('endOffset', limit),
-      Math.max(first + 1, table.rowAfter('endPosition', position + bytesMax)),
-    )
+    let end = Math.min(table.rowAfter('endOffset', limit), Math.max(first + 1, table.rowBeyond(first, bytesMax)))
     if (end <= first) return false
     const overlapping = () =>
       listsAborted
@@ -85,13 +84,23 @@ export class TierReads {
     let aborted = overlapping()
     for (; aborted.length > ABORTED_PER_RESPONSE_MAX && end > first + 1; aborted = overlapping())
       end = (first + end) >> 1
-    if (!tables.begin(1, aborted.length)) return false
-    tables.addFile(lease.descriptor, lease.holder, position, table.get(end - 1, 'endPosition') - position)
+    if (!tables.begin(2, aborted.length)) return false
+    this.#add(log, lease, first, end, limit)
+    // The response is filled from the next chunk, unless aborted transactions have to be listed.
+    const next = end === table.count ? this.#after(log, lease) : undefined
+    if (next !== undefined && aborted.length === 0 && !(listsAborted && next.aborted.length > 0)) {
+      const from = next.table.rowAfter('endOffset', next.from)
+      const to = Math.min(
+        next.table.rowAfter('endOffset', limit),
+        next.table.rowBeyond(from, bytesMax - tables.byteLength),
+      )
+      if (to > from && next.table.get(from, 'baseOffset') >= next.from) {
+        this.#add(log, next, from, to, limit)
+        lease.readTo = next.table.get(to - 1, 'endOffset')
+      }
+    }
     for (const { producerId, firstOffset } of aborted) tables.addAborted(producerId, firstOffset)
-    tables.hasMore = table.get(end - 1, 'endOffset') < limit
     tables.end()
-    lease.isRead = end === table.count
-    lease.untilMs = clock.nowMs() + (lease.isRead ? READ_MS : READING_MS)
     return true
   }
 
@@ -136,25 +145,48 @@ export class TierReads {
     const leases = this.#readings.get(log)?.leases
     for (const lease of leases ?? []) {
       if (offset >= lease.from && offset < lease.to) return lease
-      if (offset === lease.to && lease.isRead) this.#release(leases!, lease)
+      if (offset >= lease.to && offset <= lease.readTo) this.#release(leases!, lease)
     }
     return null
   }
 
-  #load(log: PartitionLog, offset: number): Promise<Lease | null> | null {
+  /** Adds the batches from the row `first` up to the row `end` to the open table. */
+  #add(log: PartitionLog, lease: Lease, first: number, end: number, limit: number): void {
+    const { tables, clock } = this.#options
+    const { table, wantsNext } = lease
+    const position = table.get(first, 'position')
+    tables.addFile(lease.descriptor, lease.holder, position, table.get(end - 1, 'endPosition') - position)
+    tables.hasMore = table.get(end - 1, 'endOffset') < limit
+    lease.readTo = end === table.count ? lease.to : -1
+    lease.untilMs = clock.nowMs() + (end === table.count ? READ_MS : READING_MS)
+    lease.wantsNext = false
+    if (wantsNext && lease.to < log.localStartOffset && this.#after(log, lease) === undefined)
+      this.#load(log, lease.to, true)
+  }
+
+  #after(log: PartitionLog, { to }: Lease): Lease | undefined {
+    for (const lease of this.#readings.get(log)!.leases) if (lease.from === to) return lease
+    return undefined
+  }
+
+  #load(log: PartitionLog, offset: number, isAhead = false): Promise<Lease | null> | null {
     if (!this.#readings.has(log))
       this.#readings.set(log, { leases: new Set(), loads: new Map(), ends: [], failure: null, usedMs: 0 })
     const reading = this.#readings.get(log)!
     const { loads } = reading
-    if (!loads.has(offset) && loads.size < LOADS_PER_LOG_MAX) loads.set(offset, this.#download(log, offset, reading))
+    if (!loads.has(offset) && loads.size < LOADS_PER_LOG_MAX)
+      loads.set(offset, this.#download(log, offset, reading, isAhead))
     return loads.get(offset) ?? null
   }
 
-  async #download(log: PartitionLog, from: number, reading: Reading): Promise<Lease | null> {
+  async #download(log: PartitionLog, from: number, reading: Reading, isAhead: boolean): Promise<Lease | null> {
     const { call, clock, onReadFailure, wake } = this.#options
     const sinceMs = reading.failure?.sinceMs ?? clock.nowMs()
     try {
-      const chunk = await call('chunk', placeOf(log), { from, to: log.localStartOffset }, reading.ends.includes(from))
+      const [place, evicted] = [placeOf(log), { from, to: log.localStartOffset }]
+      const isInOrder = reading.ends.includes(from)
+      const chunk = await (isAhead ? call('nextChunk', place, evicted) : call('chunk', place, evicted, isInOrder))
+      if (chunk === null) return null
       const table = new BatchTable(chunk.batches)
       const lease = {
         ...chunk,
@@ -162,7 +194,8 @@ export class TierReads {
         from,
         to: table.get(table.count - 1, 'endOffset'),
         untilMs: clock.nowMs() + UNREAD_MS_MAX,
-        isRead: false,
+        readTo: -1,
+        wantsNext: isInOrder,
         isGone: false,
       }
       reading.leases.add(lease)
@@ -170,7 +203,7 @@ export class TierReads {
       reading.failure = null
       return lease
     } catch (error) {
-      if (this.#isClosed || log.isClosed || from < log.logStartOffset) return null
+      if (isAhead || this.#isClosed || log.isClosed || from < log.logStartOffset) return null
       if (reading.failure === null) onReadFailure(error as Error)
       reading.failure = { sinceMs, message: (error as Error).message }
       await clock.sleep(RETRY_MS)

@@ -75,17 +75,28 @@ export class RunReader {
     return this.#object.store.openLocal?.(this.#object.keyOf(run.name, `${chunk.object}.log`))
   }
 
-  /** Rejects unless the bytes are exactly those that were uploaded. `read` takes the place of the store's own. */
-  async download({ run, chunk }: Located, read?: () => Promise<Buffer>): Promise<Buffer> {
+  async download(located: Located): Promise<Buffer> {
+    const { bytes } = await this.verified(located, async (key) => {
+      const bytes = (await this.#object.store.get(key, located.chunk))?.bytes
+      if (bytes === undefined) throw new Error(`${key} is missing`)
+      return { bytes, length: bytes.length, crc: this.#transfers.crc32c(bytes, 0, bytes.length, 0) }
+    })
+    return bytes
+  }
+
+  /** Rejects unless `read` finds exactly the bytes that were uploaded. */
+  async verified<Found extends Pick<Chunk, 'length' | 'crc'>>(
+    { run, chunk }: Located,
+    read: (key: string) => Promise<Found>,
+  ): Promise<Found> {
     const key = this.#object.keyOf(run.name, `${chunk.object}.log`)
     if (!(chunk.length <= OBJECT_BYTES_MAX))
       throw new Error(`${key} has a chunk of more than ${OBJECT_BYTES_MAX} bytes`)
     await this.#transfers.pace('downloaded', chunk.length)
-    const bytes = read ? await read() : (await this.#object.store.get(key, chunk))?.bytes
-    if (bytes === undefined) throw new Error(`${key} is missing`)
-    if (bytes.length !== chunk.length || this.#transfers.crc32c(bytes, 0, bytes.length, 0) !== chunk.crc)
+    const found = await read(key)
+    if (found.length !== chunk.length || found.crc !== chunk.crc)
       throw new Error(`${key} is corrupt from position ${chunk.position} on`)
-    return bytes
+    return found
   }
 
   /** Yields the batches that end after the offset. Each is valid until the next. */

@@ -40,9 +40,12 @@ export class RunWriter {
   }
 
   async add(batch: Uint8Array): Promise<void> {
-    if (this.#length + batch.length > this.#buffer.length) await this.#flush()
+    const isChunkFull = this.#length > 0 && this.#chunks.at(-1)!.length + batch.length > CHUNK_BYTES
+    // A short chunk in the rest of the object would cost every reader a request.
+    const isObjectFull = isChunkFull && this.#length + CHUNK_BYTES > OBJECT_BYTES
+    if (isObjectFull || this.#length + batch.length > this.#buffer.length) await this.#flush()
     if (batch.length > this.#buffer.length) this.#buffer = Buffer.allocUnsafeSlow(batch.length)
-    if (this.#length === 0 || this.#chunks.at(-1)!.length + batch.length > CHUNK_BYTES)
+    if (this.#length === 0 || isChunkFull)
       this.#chunks.push({
         object: this.#object,
         position: this.#length,

@@ -16,6 +16,7 @@ const [LOCK_RETRY_MS, LOCK_TRIES_MAX] = [5, 2000]
 export class DirectoryStore implements Store {
   readonly #root: string
   readonly #lockFile: Native['lockFile']
+  #isLocal: boolean | undefined
 
   constructor(root: string, lockFile: Native['lockFile']) {
     this.#root = root
@@ -56,7 +57,8 @@ export class DirectoryStore implements Store {
 
   async openLocal(key: string): Promise<DiskFile | null> {
     const path = `${this.#root}/${key}`
-    return LOCAL_FILE_SYSTEMS.includes((await statfs(path)).type) ? disk.open(path, 'read') : null
+    this.#isLocal ??= LOCAL_FILE_SYSTEMS.includes((await statfs(path)).type)
+    return this.#isLocal ? disk.open(path, 'read') : null
   }
 
   async list(folder: string): Promise<string[]> {
