@@ -7,7 +7,6 @@ import type { AppendedBatch } from '../../log/appended-batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { AbortedSearch } from '../../log/read/aborted-search.ts'
 import type { StableRead } from '../../log/read/commit-limit.ts'
-import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -19,7 +18,6 @@ const RUNS_MAX = 128
 
 export interface BatchCursorOptions {
   arenas: readonly ArenaView[]
-  files: SegmentFiles
   runs: FileRuns
   aborted: AbortedSearch
   /** Logs a failed read, and returns its error for the client. */
@@ -81,9 +79,8 @@ export class BatchCursor {
 
   /** `seek` must have had `needsAborted`. A marker is not aborted. */
   isAborted(): boolean {
-    const source = this.#inMemory === null ? this.#run!.segment : null
-    const found =
-      source !== null && 'table' in source ? source.aborted : this.#log.transactions === null ? [] : this.#stable!.found
+    const evicted = this.#inMemory === null ? this.#run!.aborted : undefined
+    const found = evicted ?? (this.#log.transactions === null ? [] : this.#stable!.found)
     if (found.length === 0) return false
     const batch = this.#inMemory
     const view = batch && this.#options.arenas[batch.arena]!.view
@@ -105,14 +102,8 @@ export class BatchCursor {
 
   addTo(tables: SliceTables): void {
     const batch = this.#inMemory
-    const { files } = this.#options
     if (batch !== null) tables.addMemory(batch.arena, batch.offset, batch.length, batch.block)
-    else {
-      const { segment } = this.#run!
-      if ('table' in segment) tables.addFile(segment.descriptor, segment.holder, this.#header!.position, this.length)
-      else
-        tables.addFile(files.fileOf(segment)!.descriptor, files.holderOf(segment), this.#header!.position, this.length)
-    }
+    else this.#options.runs.send(this.#run!, this.#header!, tables)
   }
 
   /** Estimates the bytes from `offset` up to `limit`, and stops counting at `bytesMax`. */
@@ -160,13 +151,9 @@ export class BatchCursor {
   }
 
   #seekFile(offset: number, needsBytes: boolean): boolean {
-    const { files, runs } = this.#options
+    const { runs } = this.#options
     const run = this.#runOf(offset, needsBytes)
-    if (
-      run === undefined ||
-      (!('table' in run.segment) &&
-        (offset < this.#log.localStartOffset || files.fileOf(run.segment) === null || !files.mayHold(run.segment)))
-    ) {
+    if (run === undefined || !runs.maySend(run, offset < this.#log.localStartOffset)) {
       if (run !== undefined) runs.forget(run)
       this.#read(() => this.#readRun(offset, needsBytes))
       return false

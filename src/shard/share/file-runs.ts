@@ -11,6 +11,7 @@ import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
+import type { SliceTables } from '../../memory/slices.ts'
 import type { Lease, TierReads } from '../fetch/tier-reads.ts'
 
 /** A run ends after this many batches or bytes. */
@@ -27,6 +28,8 @@ export type RunHeader = Omit<BatchHeader, 'leaderEpoch' | 'maxTimestamp'>
 export interface Run {
   /** Evicted batches lie in a chunk of the tier. */
   readonly segment: Segment | Lease
+  /** Only a chunk brings its aborted transactions along. */
+  readonly aborted?: Lease['aborted']
   readonly from: number
   readonly to: number
   readonly headers: readonly RunHeader[]
@@ -68,6 +71,18 @@ export class FileRuns {
     this.#kept.get(run)!.delete(run)
     this.#kept.delete(run)
     this.#keptBytes -= bytesOf(run)
+  }
+
+  /** Whether a response can take batches from the run's file now. */
+  maySend({ segment }: Run, isEvicted: boolean): boolean {
+    const { files } = this.#options
+    return isLease(segment) || (!isEvicted && files.fileOf(segment) !== null && files.mayHold(segment))
+  }
+
+  send({ segment }: Run, { position, length }: RunHeader, tables: SliceTables): void {
+    const { files } = this.#options
+    if (isLease(segment)) tables.addFile(segment.descriptor, segment.holder, position, length)
+    else tables.addFile(files.fileOf(segment)!.descriptor, files.holderOf(segment), position, length)
   }
 
   /** `offset` must be drained. Resolves to null if the segment is gone, or if slow readers hold too many files. */
@@ -112,7 +127,15 @@ export class FileRuns {
       if (headers.push(header) >= RUN_BATCHES || size >= (withBytes ? OPENED_RUN_BYTES : RUN_BYTES)) break
     }
     const bytes = withBytes ? await tierReads.copy(lease, headers[0]!.position, size) : null
-    return { segment: lease, from, to: headers.at(-1)!.lastOffset + 1, headers, bytes, isFollowed: false }
+    return {
+      segment: lease,
+      aborted: lease.aborted,
+      from,
+      to: headers.at(-1)!.lastOffset + 1,
+      headers,
+      bytes,
+      isFollowed: false,
+    }
   }
 
   /** The headers end before bytes that are known to be corrupt. Rejects if the first batch cannot be reached. */
@@ -140,6 +163,10 @@ export class FileRuns {
     if (headers.length === 0 && end < drainedBytes) throw new CorruptSegmentError(segment.path)
     return headers
   }
+}
+
+function isLease(source: Segment | Lease): source is Lease {
+  return 'table' in source
 }
 
 function bytesOf({ headers, bytes }: Run): number {
