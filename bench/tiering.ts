@@ -116,7 +116,7 @@ async function compare(
 /** Both consumers resolve to the milliseconds of each pass. */
 async function readWithJava(port: number): Promise<number[]> {
   const flags = ['--bootstrap-server', `127.0.0.1:${port}`, '--topic', TOPIC, '--num-records', records]
-  const output = await runToEnd(javaCommand(join(import.meta.dirname, 'peers/ConsumeTwice.java'), flags), {
+  const output = await runToEnd(javaCommand(join(import.meta.dirname, 'compare/ConsumeTwice.java'), flags), {
     timeoutSeconds: 600,
   })
   const rows = (output.match(/^\d{4}-.*/gm) ?? []).map((line) => line.split(', ').map(Number))
