@@ -18,6 +18,7 @@ import { checkRecords } from './console/records.ts'
 import { checkSchemas, REGISTRY_SETTINGS } from './console/schemas.ts'
 import { checkSearch } from './console/search.ts'
 import { isUntouched, withSecured } from './console/secured.ts'
+import { checkTier } from './console/tier.ts'
 import { BUSY_TOPIC, fillWorld, HOSTILE_TOPIC, keepBusy, LAGGING, MARKUP } from './console/world.ts'
 import { runParts } from './lib/parts.ts'
 import { readThreads, watched } from './lib/thread-watch.ts'
@@ -55,6 +56,7 @@ await verify('console', { images: { type: 'boolean' }, only: { type: 'string' } 
     search: (part: Report) => withSecured(browser, part, (secured) => checkSearch(secured, flags.small)),
     schemas: (part: Report) =>
       withSecured(browser, part, (secured) => checkSchemas(secured, flags.images), REGISTRY_SETTINGS),
+    tier: (part: Report) => checkTier(browser, part),
     login: (part: Report) => checkLogin(browser, part),
     cluster: (part: Report) =>
       withSecured(browser, part, (secured) => checkCluster(secured, flags.images), CLUSTER_SETTINGS),

@@ -5,14 +5,14 @@
 import { createSocket } from 'node:dgram'
 import { prepareKafka } from '../../test/kit/kafka.ts'
 import { killNodes } from '../../test/kit/node-process.ts'
-import { backup, earlierRelease, failures, growth, ranApart, tryOut } from './hosts/cluster.ts'
+import { backup, earlierRelease, failures, growth, ranApart, tiering, tryOut } from './hosts/cluster.ts'
 import { Hosts } from './hosts/hosts.ts'
 import { docker, nat } from './hosts/listeners.ts'
 import { migration } from './hosts/migration.ts'
 import { currentNetwork, inNetwork } from './lib/test-network.ts'
 import { requirePrograms, requireRoot, verify } from './lib/verify.ts'
 
-const PARTS = { tryOut, ranApart, growth, backup, migration, docker, nat, failures }
+const PARTS = { tryOut, ranApart, growth, backup, tiering, migration, docker, nat, failures }
 const SMALL_PARTS = ['tryOut', 'backup', 'nat']
 const HOST_COUNT = 5
 const NAME_SERVER = 254

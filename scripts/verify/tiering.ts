@@ -3,6 +3,7 @@
 //   npm run verify -- tiering [--only history,kills,…] [--small]     needs kcat, micromamba, Python, a JDK and Maven
 //
 //   history     1 GB of real lines leaves the disk, and reads back from any offset and time, also after kill -9
+//   requests    counts the requests for 1 GB in a segment of the default size
 //   cache       50 partitions pass through a cache of 32 MiB
 //   outage      the bucket is down for a minute, and then slow
 //   compaction  10,000 keys with 20 values each, and some deleted
@@ -13,13 +14,14 @@
 import { runParts } from './lib/parts.ts'
 import { type Report, requirePrograms, verify } from './lib/verify.ts'
 import { kafka, kills, replica } from './tiering/clusters.ts'
-import { cache, compaction, disk, history, outage } from './tiering/one-node.ts'
+import { cache, compaction, disk, history, outage, requests } from './tiering/one-node.ts'
 
 await verify('tiering', { only: { type: 'string' } }, ({ only, small }, report) => {
   requirePrograms('kcat', 'micromamba')
   const bytes = small ? 2e8 : 1e9
   const parts = {
     history: (report: Report) => history(report, bytes),
+    requests: (report: Report) => requests(report, bytes),
     cache: (report: Report) => cache(report, bytes),
     outage: (report: Report) => outage(report, small ? 10_000 : 60_000),
     compaction,

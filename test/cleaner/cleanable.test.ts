@@ -1,9 +1,11 @@
 // Which part of a log is to be cleaned, and when it is due.
+
 import { describe, expect, test } from 'vitest'
 import { cleanable, segmentsToDate } from '../../src/cleaner/cleanable.ts'
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { Transactions } from '../../src/log/producers/transactions.ts'
+import { TierState } from '../../src/log/tier-state.ts'
 import { logOf as segmentedLog } from '../log/segmented-log.ts'
 
 /** Offsets from 0 on, ten to a segment of this many bytes; the last one is active. */
@@ -58,6 +60,14 @@ test('nothing beyond the high watermark is cleanable', () => {
   expect(cleanable(log, NOW_MS)).toMatchObject({ endOffset: 20, dirtyBytes: 300 })
   log.partition.begin(9, [2], 1)
   expect(cleanable(log, NOW_MS)).toBe(null)
+})
+
+test('nothing that the tier lacks is cleanable', () => {
+  const log = logOf([100, 200, 300, 50], { tiering: { copies: true } as TopicSettings['tiering'] })
+  log.tier = new TierState(null)
+  expect(cleanable(log, NOW_MS)).toBe(null)
+  log.tier.endOffset = 25
+  expect(cleanable(log, NOW_MS)).toMatchObject({ endOffset: 20 })
 })
 
 test('the segment in which the oldest open transaction begins is not cleanable', () => {

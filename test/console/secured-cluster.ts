@@ -48,10 +48,16 @@ export class SecuredCluster extends Cluster {
     return { ...super.settingsOf(id), 'millrace.http.listener': `127.0.0.1:${this.httpPortOf(id)}` }
   }
 
+  /** Resolves to the kit's own client, logged in as `admin`. */
+  async connectRaw(id: number): Promise<Client> {
+    const client = await Client.connectTls(this.portOf(id), { ca: this.authority.issuer.cert })
+    await logIn(client, ADMIN)
+    return client
+  }
+
   /** Resolves when every running broker applies the ACLs. */
   async allow(...acls: Acl[]): Promise<void> {
-    const client = await Client.connectTls(this.portOf(this.brokers[0]!), { ca: this.authority.issuer.cert })
-    await logIn(client, ADMIN)
+    const client = await this.connectRaw(this.brokers[0]!)
     await createAcls(client, acls).finally(() => client.close())
     const { resourceType, resourceName, principal, operation } = acls.at(-1)!
     const last = {

@@ -1,14 +1,17 @@
 // Tiered topics on one node with two shards.
 
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { decodeDocument } from '../../src/tier/format/documents.ts'
 import { listOffsetsApi } from '../../src/wire/generated/02-list-offsets.ts'
 import { millrace } from '../cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import {
   alterGroup,
   alterTopic,
+  Client,
   createTopic,
   deleteRecords,
   deleteTopic,
@@ -16,73 +19,16 @@ import {
   fetchAll,
   produce,
 } from '../kit/client.ts'
-import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { NodeProcess } from '../kit/node-process.ts'
 import { hasMinio, keysIn, SECRET, startMinio, storeOf } from '../kit/object-store.ts'
 import { runToEnd } from '../kit/run.ts'
-import type { NodeSettings } from '../kit/settings.ts'
-import { TestBroker } from '../kit/test-broker.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../kit/transaction-client.ts'
 import { until } from '../kit/until.ts'
 import { FIRST_MS, fill, numbers, OFTEN, offsetOf, padded, read, TIERED, untilEvicted } from './history.ts'
 
+import { scratch, start, startFilled } from './node.ts'
+
 const RETAINING = { 'log.initial.task.delay.ms': 0, 'log.retention.check.interval.ms': 50 }
-
-function scratch(): string {
-  const directory = temporaryDirectory('tier')
-  onTestFinished(() => removeDirectory(directory))
-  return directory
-}
-
-async function start(given: NodeSettings = {}, configs: Record<string, string | number> | null = {}) {
-  const directory = scratch()
-  const settings = { ...OFTEN, 'millrace.tier.url': `file://${directory}`, ...given }
-  const broker = await TestBroker.start(settings)
-  onTestFinished(() => broker.destroy())
-  const node = {
-    ...{ broker, directory, settings, client: await broker.connect() },
-    runs: async () => (await keysIn(storeOf(settings))).filter((key) => key.endsWith('.log')).length,
-    command: async (line: string) => (await millrace(`${line} --bootstrap 127.0.0.1:${broker.port}`)).join('\n'),
-    restore: (flags: string) =>
-      node.command(`tier restore ${flags} -o millrace.tier.url=${settings['millrace.tier.url']}`),
-    untilStatus: (text: string) => until(async () => (await node.command('status')).includes(text), 30_000, text),
-    kcat: (...flags: string[]) =>
-      runToEnd(['kcat', '-b', `127.0.0.1:${broker.port}`, '-t', 'events', '-p', '0', '-Ceq', ...flags]),
-    async crash(changed: NodeSettings = {}) {
-      await broker.crash()
-      await broker.start({ ...settings, ...changed })
-      node.client = await broker.connect()
-    },
-  }
-  if (configs !== null)
-    expect((await createTopic(node.client, 'events', 2, { ...TIERED, ...configs })).errorCode).toBe(0)
-  return node
-}
-
-async function startFilled(given: NodeSettings = {}, configs = {}) {
-  const node = await start(given, configs)
-  await fill(node.client, 0, 450)
-  await untilEvicted(node.client, 400)
-  return node
-}
-
-/** The backup has 150 records, and the tier 400. */
-async function restoreBackup(changed: NodeSettings = {}) {
-  const [node, backup] = [await start(), scratch()]
-  const copy = async (from: string, to: string, given: NodeSettings) => {
-    await node.broker.stop()
-    rmSync(to, { recursive: true })
-    cpSync(from, to, { recursive: true })
-    await node.broker.start({ ...node.settings, ...given })
-    node.client = await node.broker.connect()
-  }
-  await fill(node.client, 0, 150)
-  await untilEvicted(node.client, 100)
-  await copy(node.broker.directory, backup, {})
-  await fill(node.client, 150, 450)
-  await untilEvicted(node.client, 400)
-  await copy(backup, node.broker.directory, changed)
-  return node
-}
 
 test.each(['durable', 'os'])(
   '%s: evicted records read back by offset and time, also after crashes',
@@ -187,51 +133,6 @@ test('the duty to remove a deleted topic survives a restart and a dead store', a
   await node.crash()
   renameSync(`${node.directory}.away`, node.directory)
   await until(async () => (await keysIn(storeOf(node.settings))).every((key) => key.endsWith('/manifest')))
-})
-
-test('a deleted topic is restored, deleted again, and removed', async () => {
-  const node = await startFilled()
-  const tier = (line: string) => millrace(`tier ${line} -o millrace.tier.url=file://${node.directory}`)
-  const listed = async () => JSON.parse((await tier('list --json')).slice(1).join('\n'))[0]
-  const { folder } = await listed()
-  expect((await tier(`remove --folder ${folder}`)).join()).toContain('not marked as deleted')
-  expect(await node.restore('--all')).toContain('has a topic events already')
-  await deleteTopic(node.client, 'events')
-  await until(async () => (await listed()).deletedAt !== null)
-  await until(async () => (await node.restore('--topic events')).includes('restored events: 2 partitions'))
-  await untilEvicted(node.client, 400)
-  expect(await read(node.client)).toEqual(numbers(0, 400))
-  await deleteTopic(node.client, 'events')
-  await until(async () => (await tier(`remove --folder ${folder}`)).includes('exit 0'))
-  expect([await node.runs(), await listed()]).toEqual([0, undefined])
-})
-
-test('a restore forgets producers, and fences the cluster that still lives', async () => {
-  const old = await startFilled()
-  const node = await start(old.settings, null)
-  for (const _ of [1, 2]) expect(await node.restore('--all')).toContain('exit 0')
-  expect(await fill(node.client, 390, 400)).toBe(400)
-  await node.crash()
-  await fill(old.client, 450, 650)
-  await old.untilStatus('belongs to the topic with the id')
-  expect(await offsetOf(old.client, -4)).toBe(400)
-  await fill(node.client, 400, 550)
-  await untilEvicted(node.client, 500)
-  expect(await read(node.client)).toEqual([...numbers(0, 400), ...numbers(390, 550)])
-})
-
-test("a topic that names another topic's folder gets none of it", async () => {
-  const node = await startFilled()
-  const [folder] = await storeOf(node.settings).list('')
-  await createTopic(node.client, 'copy', 1, {
-    ...TIERED,
-    'millrace.tier.folder': folder!.slice(0, -1),
-    'millrace.tier.first.epoch': 9,
-  })
-  await fetch(node.client, 'copy', 0, 0)
-  await node.untilStatus('to hand it over')
-  expect((await fetch(node.client, 'copy', 0, 0)).bytes).toHaveLength(0)
-  expect(await read(node.client)).toEqual(numbers(0, 450))
 })
 
 test('aborted records stay hidden across runs, from consumers and from share groups', async () => {
@@ -362,27 +263,66 @@ test('a run of several chunks is served from any of them, but never from a corru
   expect(await reading).toEqual(numbers(0, 1050))
 })
 
-test("a node from an old backup goes on at the tier's end, and forgets producers", async () => {
-  const { client } = await restoreBackup()
-  await untilEvicted(client, 400)
-  expect(await fill(client, 390, 400)).toBe(400)
-  expect(await read(client)).toEqual([...numbers(0, 400), ...numbers(390, 400)])
+test('a reader in order gets full responses across chunks', async () => {
+  const { client } = await startFilled()
+  const lengthAt = async (offset: number) =>
+    (await fetch(client, 'events', 0, offset, { maxBytes: 350_000, maxWaitMs: 600_000 })).bytes.length
+  const full = await lengthAt(0)
+  await lengthAt(100)
+  await until(async () => (await lengthAt(190)) === full)
 })
 
-test.each([
-  [50, "lacks this log's batch at offset 199"],
-  [400, 'has another record than this log at offset 399'],
-])(
-  'a node from an old backup that takes %i records before it sees the store loses neither side',
-  async (count, message) => {
-    const node = await restoreBackup({ 'millrace.tier.url': '' })
-    await fill(node.client, 1000, 1000 + count, 8)
-    await node.crash()
-    await node.untilStatus(message)
-    expect(await read(node.client)).toEqual([...numbers(0, 150), ...numbers(1000, 1000 + count)])
-    await deleteTopic(node.client, 'events')
-    await until(async () => (await node.restore('--topic events')).includes('restored events'))
-    await untilEvicted(node.client, 400)
-    expect(await read(node.client)).toEqual(numbers(0, 400))
-  },
-)
+test('an upload rebuilds a missing snapshot, and stops at a corrupt batch', async () => {
+  const node = await start({ 'millrace.tier.url': '' })
+  await fill(node.client, 0, 450)
+  await node.broker.stop()
+  const folder = `${node.broker.directory}/events-0`
+  for (const offset of [100, 200]) rmSync(`${folder}/00000000000000000${offset}.snapshot`)
+  const path = `${folder}/00000000000000000200.log`
+  writeFileSync(path, readFileSync(path).fill(1, 500, 501))
+  await node.broker.start({ ...node.settings, 'millrace.tier.url': `file://${node.directory}` })
+  await node.untilStatus('is corrupt at position 0, and is not uploaded')
+  expect(await offsetOf(await node.broker.connect(), -6)).toBe(200)
+  const key = (await keysIn(storeOf({ 'millrace.tier.url': `file://${node.directory}` }))).find((each) =>
+    each.endsWith('.index'),
+  )!
+  expect(decodeDocument(readFileSync(`${node.directory}/${key}`), key)).toMatchObject({
+    producers: [{ producerId: 7 }],
+  })
+})
+
+test('with uploads disabled the tier stays readable, and they go on where they ended', async () => {
+  const node = await startFilled()
+  await alterTopic(node.client, 'events', { 'remote.log.copy.disable': 'true', 'local.retention.bytes': -2 })
+  await fill(node.client, 450, 650)
+  await node.crash()
+  expect([await read(node.client), await offsetOf(node.client, -6)]).toEqual([numbers(0, 650), 400])
+  await alterTopic(node.client, 'events', { 'remote.log.copy.disable': 'false', 'local.retention.bytes': 1 })
+  await untilEvicted(node.client, 600)
+})
+
+test('a partition that moves between shards all the time is uploaded, evicted and read', async () => {
+  const [directory, script] = [scratch(), fileURLToPath(new URL('../scenarios/restless-broker.mjs', import.meta.url))]
+  const settings = Object.entries({
+    ...OFTEN,
+    'millrace.tier.url': `file://${scratch()}`,
+    'millrace.journal.bytes': 16 << 20,
+  })
+  const broker = new NodeProcess(
+    [process.execPath, script, `${directory}/data`, ...settings.map((each) => each.join('='))],
+    { stderrPath: `${directory}/log` },
+  )
+  onTestFinished(async () => void (await broker.kill()))
+  const client = await Client.connect(Number((await broker.waitForOutput(/port (\d+)/))[1]))
+  await createTopic(client, 'events', 1, TIERED)
+  let end = 0
+  await until(async () => {
+    end = (await fill(client, end, end + 20)) + 10
+    const from = Math.max(0, end - 400)
+    expect(await read(client, from)).toEqual(numbers(from, end))
+    return end > 1000 && broker.log.split('the load is gathered').length > 8
+  }, 90_000)
+  await untilEvicted(client, end - 100)
+  expect(await read(client)).toEqual(numbers(0, end))
+  expect(broker.log).not.toContain('"level":"error"')
+})

@@ -1,9 +1,13 @@
 // One contract for all stores.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { createServer, type IncomingHttpHeaders } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { MemoryStore } from '../../src/tier/stores/memory-store.ts'
 import { probeConditions } from '../../src/tier/stores/open-store.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
-import { hasMinio, keysIn, type Minio, startMinio, storeOf } from '../kit/object-store.ts'
+import { hasMinio, keysIn, type Minio, SECRET, startMinio, storeOf } from '../kit/object-store.ts'
 
 const [directory, files] = [temporaryDirectory('minio'), temporaryDirectory('store')]
 let minio: Minio
@@ -68,4 +72,42 @@ test.each([
   ],
 ])('%j is refused', (settings, message) => {
   expect(() => storeOf(settings)).toThrow(message)
+})
+
+test.runIf(hasMinio)("without keys, AWS's credential chain finds a profile", async () => {
+  const path = `${directory}/credentials`
+  writeFileSync(path, `[tier]\naws_access_key_id = dummy\naws_secret_access_key = ${SECRET}\n`)
+  const environment = {
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_PROFILE: 'tier',
+    AWS_SHARED_CREDENTIALS_FILE: path,
+    AWS_CONFIG_FILE: `${directory}/none`,
+  }
+  for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const store = storeOf(
+    Object.fromEntries(Object.entries(minio.settings('chain')).filter(([key]) => !key.includes('key'))),
+  )
+  await store.put('a', Buffer.from('one'))
+  expect(await keysIn(store)).toEqual(['a'])
+})
+
+test('a PUT does without its checksum after 501, has lost after 409, and names a full bucket', async () => {
+  const [statuses, seen] = [[501, 200, 409, 507], [] as IncomingHttpHeaders[]]
+  const server = createServer(({ headers }, response) => {
+    seen.push(headers)
+    response.writeHead(statuses.shift()!, { etag: 'tag' }).end('<Code>StorageFull</Code>')
+  }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+  const store = storeOf({
+    'millrace.tier.url': 's3://history',
+    'millrace.tier.s3.endpoint': `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    'millrace.tier.s3.access.key.id': 'dummy',
+    'millrace.tier.s3.secret.access.key': SECRET,
+  })
+  const put = () => store.put('a', Buffer.from('one'), null)
+  expect([await put(), await put()]).toEqual(['tag', null])
+  await expect(put()).rejects.toThrow('refused a PUT with status 507 StorageFull')
+  expect(seen.map((headers) => 'x-amz-checksum-crc32c' in headers)).toEqual([true, false, false, false])
 })

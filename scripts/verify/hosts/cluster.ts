@@ -1,5 +1,6 @@
-// Runs docs/cluster.md, and the cluster procedure of docs/backup.md.
+// Runs docs/cluster.md, the cluster procedure of docs/backup.md, and a tiered topic on that cluster.
 import assert from 'node:assert/strict'
+import { mkdirSync } from 'node:fs'
 import { Page } from '../../../test/docs/manual.ts'
 import { ClusterPage } from '../../../test/kit/cluster-page.ts'
 import { retry } from '../../../test/kit/until.ts'
@@ -77,26 +78,64 @@ export async function growth(hosts: Hosts): Promise<void> {
   hosts.report.check((await client.shell(consume)) === hosts.sample(1), 'its group continues without the first node')
 }
 
+/** Runs a section of docs/backup.md. All nodes stop before any directory is touched, and none starts before all are done. */
+async function onAllNodes(hosts: Hosts, section: string): Promise<void> {
+  const lines = new Page('docs/backup.md').lines(section)
+  for (const host of hosts.nodes) await host.type(lines[0]!)
+  await hosts.typeOn(hosts.nodes, ...lines.slice(1, -1))
+  await hosts.typeOn(hosts.nodes, lines.at(-1)!)
+}
+
 export async function backup(hosts: Hosts): Promise<void> {
-  const { nodes, client } = hosts
-  const backupPage = new Page('docs/backup.md')
-  /** All nodes stop before any directory is touched, and none starts before all are done. */
-  const onAll = async (lines: readonly string[]) => {
-    for (const host of nodes) await host.type(lines[0]!)
-    await hosts.typeOn(nodes, ...lines.slice(1, -1))
-    await hosts.typeOn(nodes, lines.at(-1)!)
-  }
+  const { client } = hosts
   await startCluster(hosts)
   await client.shell('millrace produce orders', { input: hosts.sample(0) })
   await client.shell('millrace consume orders --group readers --count 400')
-  await onAll(backupPage.lines('Back up a node'))
+  await onAllNodes(hosts, 'Back up a node')
   await hosts.untilHealthy()
   await client.type('millrace consume orders --group readers --until-end', 'millrace topic delete orders')
-  await onAll(backupPage.lines('Restore a node'))
+  await onAllNodes(hosts, 'Restore a node')
   await hosts.checkRecords('a restore of all nodes brings a deleted topic back', hosts.sample(0))
   await client.shell('millrace produce orders', { input: hosts.sample(1) })
   const rest = await client.shell('millrace consume orders --group readers --until-end | wc -l')
   hosts.report.check(rest === '1600\n', 'the cluster accepts records, and a group resumes at the offset of the backup')
+}
+
+export async function tiering(hosts: Hosts): Promise<void> {
+  const { nodes, client, report } = hosts
+  mkdirSync(`${report.directory}/history`)
+  for (const host of nodes)
+    host.file += `\nmillrace.tier.url=file://${report.directory}/history\nremote.log.manager.task.interval.ms=500\n`
+  let lines = ''
+  const produceAndEvict = async (nth: number) => {
+    lines += hosts.sample(nth)
+    await client.shell('kcat -b "$MILLRACE_BOOTSTRAP" -P -t orders -X enable.idempotence=true', {
+      input: hosts.sample(nth),
+    })
+    await retry(() => client.shell("millrace status | grep ', 0 not yet'"), TIMEOUT_MS)
+    const isEvicted =
+      'cd /var/lib/millrace/orders-0 && test -f millrace.tier && test -z "$(find . -name "*.log" -size +0)"'
+    for (const host of nodes) await retry(() => host.shell(isEvicted), TIMEOUT_MS)
+  }
+  await startCluster(hosts)
+  await client.type('millrace config set --topic orders remote.storage.enable=true local.retention.ms=1')
+  await produceAndEvict(0)
+  await onAllNodes(hosts, 'Back up a node')
+  for (const host of nodes) {
+    await host.node.kill()
+    await host.type(START)
+    await hosts.checkRecords(`evicted records are served after a kill of ${host.name}`, lines)
+    await produceAndEvict(host.id)
+  }
+  await onAllNodes(hosts, 'Restore a node')
+  await retry(
+    async () => assert.match((await client.attempt('millrace status')).stdout, /A log and its tier differ/),
+    TIMEOUT_MS,
+  )
+  await client.type('millrace topic delete orders')
+  await retry(() => nodes[0]!.shell('millrace tier restore server.properties --topic orders'), TIMEOUT_MS)
+  await produceAndEvict(4)
+  await hosts.checkRecords('a cluster from an old backup reports its tier, and restores the whole topic', lines)
 }
 
 /** This part changes the addresses of the hosts, so it runs last. */

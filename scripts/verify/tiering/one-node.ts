@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { batchOf, recordsIn } from '../../../test/kit/batches.ts'
 import { startBroker } from '../../../test/kit/broker-process.ts'
 import { alterTopic, Client, fetch, offsetAt, produce } from '../../../test/kit/client.ts'
-import { startMinio } from '../../../test/kit/object-store.ts'
+import { type Minio, startMinio } from '../../../test/kit/object-store.ts'
 import { freePort } from '../../../test/kit/ports.ts'
 import { Random } from '../../../test/kit/random.ts'
 import { runToEnd } from '../../../test/kit/run.ts'
@@ -38,6 +38,25 @@ async function startNode(directory: string, isProxied: boolean, given: NodeSetti
   return { minio, data, start, get, metric, broker: await start() }
 }
 
+function takeRequests({ requests }: Minio): string {
+  const sent = requests.splice(0)
+  return ['PUT', 'GET', 'DELETE']
+    .map((method) => `${sent.filter((each) => each.startsWith(method)).length} ${method}`)
+    .join(', ')
+}
+
+export async function requests({ directory, check, say }: Report, bytes: number): Promise<void> {
+  const { broker, data, minio } = await startNode(directory, true)
+  const parts = linesOf(bytes, 1)
+  await create(broker.port, { partitions: 1, configs: { 'segment.bytes': `${1024 * MIB}` } })
+  await produceParts(broker.port, TOPIC, parts, PRODUCER)
+  takeRequests(minio)
+  await alterTopic(await Client.connect(broker.port), TOPIC, { 'local.retention.ms': 1 })
+  await untilEvicted(data, 1)
+  say(`the upload of ${megabytes(parts[0]!.bytes.length)}: ${takeRequests(minio)}`)
+  check(await readsBack(broker.port, parts), `they read back identical: ${takeRequests(minio)}`)
+}
+
 export async function history({ directory, check, say }: Report, bytes: number): Promise<void> {
   let { broker, start, data, minio } = await startNode(directory, true)
   const [parts, random] = [linesOf(bytes, 4, 1), new Random(1)]
@@ -45,12 +64,7 @@ export async function history({ directory, check, say }: Report, bytes: number):
   await produceParts(broker.port, TOPIC, parts, PRODUCER)
   const lines = new Map(Array.from({ length: 200 }, () => [1 + random.below(parts[0]!.lines - 1), '']))
   forEachLine(parts[0]!.bytes, (line, offset) => lines.has(offset) && lines.set(offset, `${line}`))
-  const sayRequests = (what: string) => {
-    const sent = minio.requests.splice(0)
-    say(
-      `${what}: ${['PUT', 'GET', 'DELETE'].map((method) => `${sent.filter((each) => each.startsWith(method)).length} ${method}`).join(', ')}`,
-    )
-  }
+  const sayRequests = (what: string) => say(`${what}: ${takeRequests(minio)}`)
   for (const when of ['after a kill -9 during the uploads', 'after another']) {
     await broker.kill()
     broker = await start()

@@ -12,6 +12,8 @@ import {
   DELETE_HORIZON,
 } from '../../wire/record-batch.ts'
 
+export const SEE_CONFLICTS = 'see "A log and its tier differ" in docs/tiered-storage.md'
+
 /** A run is what a leader has uploaded of one segment, or what compaction has left of several. Its objects never change. */
 export interface Run extends TieredRun {
   /** `<base offset>-<leader epoch>-<random>`. The names of its objects begin with it and a dot. */

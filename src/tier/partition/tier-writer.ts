@@ -8,6 +8,7 @@ import {
   type LocalRange,
   type Manifest,
   type Run,
+  SEE_CONFLICTS,
   startingAt,
   type TopicDescription,
 } from '../format/manifest.ts'
@@ -108,7 +109,7 @@ export class TierWriter {
     requireOwner(manifest, leader.topicId, folder)
     if (manifest.leaderEpoch > leader.leaderEpoch)
       throw new Error(
-        `${folder} has the leader epoch ${manifest.leaderEpoch}, which fences this leader's ${leader.leaderEpoch}`,
+        `${folder} has the leader epoch ${manifest.leaderEpoch}, which fences this leader's ${leader.leaderEpoch}. After a restore from a backup, ${SEE_CONFLICTS}`,
       )
     if (leader.startOffset < leader.localStartOffset && manifest.endOffset < leader.localStartOffset) {
       throw new Error(

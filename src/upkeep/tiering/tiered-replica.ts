@@ -10,7 +10,14 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import type { Log } from '../../observe/log.ts'
 import type { LogManager } from '../../storage/log-manager.ts'
 import { type CallTier, describeTopic, type Place, placeOf, type TierReport } from '../../tier/contract.ts'
-import { confirmedEnd, divergenceOf, type LocalRange, type Manifest } from '../../tier/format/manifest.ts'
+import {
+  confirmedEnd,
+  divergenceOf,
+  epochAt,
+  type LocalRange,
+  type Manifest,
+  SEE_CONFLICTS,
+} from '../../tier/format/manifest.ts'
 import type { Aborted } from '../../tier/format/run-index.ts'
 import type { Leader } from '../../tier/partition/tier-writer.ts'
 import type { Upload } from '../../tier/partition/upload.ts'
@@ -101,8 +108,10 @@ export class TieredReplica {
   async claim(): Promise<void> {
     const [{ call }, still] = [this.#options, this.#guard()]
     const manifest = still(await call('claim', this.#place, this.#leader, this.#isFromBackup))
-    if (manifest.endOffset > this.log.endOffset || divergenceOf(manifest, this.#range) !== null)
-      await this.#beginAt(manifest, call, still)
+    const hasDiverged = divergenceOf(manifest, this.#range) !== null
+    // Records of a later epoch were acknowledged after those of the tier. They stay, and the next round reports the conflict.
+    const isNewer = this.log.lastRecordEpoch > epochAt(manifest.epochs, manifest.endOffset)
+    if (hasDiverged ? !isNewer : manifest.endOffset > this.log.endOffset) await this.#beginAt(manifest, call, still)
     this.#isFromBackup = false
   }
 
@@ -317,7 +326,7 @@ export class TieredReplica {
 }
 
 function conflict(finding: string): Error {
-  return new Error(`the tier ${finding}. Both are kept: see "A log and its tier differ" in docs/tiered-storage.md`)
+  return new Error(`the tier ${finding}. Both are kept: ${SEE_CONFLICTS}`)
 }
 
 /** It passes on the result of an await, or throws `Outdated`. */
