@@ -1,5 +1,7 @@
 // A text corpus that every Debian machine has: the output of `apt-cache dumpavail`, without the empty lines, which kcat does not send.
+
 import { spawnSync } from 'node:child_process'
+import { forEachLimited } from '../../../src/lib/limited.ts'
 import { type RunOptions, runToEnd } from '../../../test/kit/run.ts'
 
 const NEWLINE = 10
@@ -49,14 +51,15 @@ export function kcat(port: number, parameters: readonly string[], options?: RunO
   return runToEnd(['kcat', '-b', `127.0.0.1:${port}`, ...parameters], options)
 }
 
-/** Runs one kcat for each part, all at once. Each line becomes a record in the partition with the part's index. */
+/** Runs one kcat for each part, by default all at once. Each line becomes a record in the partition with the part's index. */
 export async function produceParts(
   port: number,
   topic: string,
   parts: readonly Pick<Part, 'bytes'>[],
   parameters: readonly string[] = [],
+  atOnce = parts.length,
 ): Promise<void> {
-  await Promise.all(
-    parts.map(({ bytes }, i) => kcat(port, ['-P', '-t', topic, '-p', `${i}`, ...parameters], { input: bytes })),
+  await forEachLimited(parts.entries(), atOnce, ([i, { bytes }]) =>
+    kcat(port, ['-P', '-t', topic, '-p', `${i}`, ...parameters], { input: bytes }),
   )
 }

@@ -109,7 +109,8 @@ export async function cache({ directory, check }: Report, bytes: number): Promis
     partitions: 50,
     configs: { 'segment.bytes': `${16 * MIB}`, 'local.retention.bytes': '0' },
   })
-  await produceParts(broker.port, TOPIC, parts, PRODUCER)
+  // Idempotent kcats poll without a pause, so fifty at once starve each other.
+  await produceParts(broker.port, TOPIC, parts, PRODUCER, 2)
   await untilEvicted(data, 50, MIB / 4)
   let [received, cached, isDone] = [0, 0, false]
   const startedMs = performance.now()
