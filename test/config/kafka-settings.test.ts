@@ -42,7 +42,6 @@ test('every config of a topic is read, rejected, or harmless', () => {
   const others = {
     'follower.replication.throttled.replicas': 'The replica fetchers read it.',
     'leader.replication.throttled.replicas': 'The leader reads it.',
-    'unclean.leader.election.enable': 'The controller reads it.',
     'confluent.key.subject.name.strategy': 'Every value but the default is rejected.',
     'confluent.value.subject.name.strategy': 'Every value but the default is rejected.',
     'errors.deadletterqueue.group.enable': 'The writer of dead letters reads it.',
