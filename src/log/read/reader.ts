@@ -6,7 +6,7 @@ import type { Disk, DiskFile } from '../../lib/env.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { batchHeaders, loadIndexes } from '../segment/index-files.ts'
+import { batchHeaders } from '../segment/index-files.ts'
 import type { LoadedIndexes } from '../segment/loaded-indexes.ts'
 import type { OffsetIndex } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -112,7 +112,9 @@ export class LogReader {
       const holder = this.#files.holderOf(segment)
       this.#holds.hold(holder)
       try {
-        const offsets = segment.offsetIndex ?? (await this.#load(log, segment, file))
+        const offsets =
+          segment.offsetIndex ??
+          (await this.#indexes.load(this.#disk, segment, file, log.config.indexIntervalBytes)).offsets
         const first = await this.#locate(segment, offsets, file, from)
         const limit = limitOf(log, kind)
         let readableBytes = fileLimitOf(log, segment, limit)
@@ -145,12 +147,6 @@ export class LogReader {
       return true
     }
     return false
-  }
-
-  async #load(log: PartitionLog, segment: Segment, file: DiskFile): Promise<OffsetIndex> {
-    const { offsets } = await loadIndexes(this.#disk, segment, file, log.config.indexIntervalBytes)
-    this.#indexes.add(segment)
-    return offsets
   }
 
   /** The first batch of the segment whose last offset is not below `offset`; null if there is none. */

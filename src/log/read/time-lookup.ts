@@ -10,7 +10,7 @@ import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import { batchBaseOffset, batchMaxTimestamp } from '../../wire/record-batch.ts'
 import type { Batch } from '../batch.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { batchHeaders, type Indexes, loadIndexes } from '../segment/index-files.ts'
+import { batchHeaders, type Indexes } from '../segment/index-files.ts'
 import type { LoadedIndexes } from '../segment/loaded-indexes.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentFiles } from '../segment/segment-files.ts'
@@ -118,11 +118,9 @@ export class TimeLookup {
   #indexesOf(log: PartitionLog, segment: Segment): Promise<Indexes | null> {
     const { offsetIndex: offsets, timeIndex: times } = segment
     if (offsets !== null && times !== null) return Promise.resolve({ offsets, times })
-    return this.#withFile(segment, async (file) => {
-      const indexes = await loadIndexes(this.#disk, segment, file, log.config.indexIntervalBytes)
-      this.#indexes.add(segment)
-      return indexes
-    })
+    return this.#withFile(segment, (file) =>
+      this.#indexes.load(this.#disk, segment, file, log.config.indexIntervalBytes),
+    )
   }
 
   /** Searches the file, then memory, and the file again if batches were drained meanwhile. */

@@ -1,7 +1,9 @@
 // Keeps the indexes of sealed segments in memory, within a limit. The others are loaded from their files when they are read.
 //
 // Owner: the shard. Code that uses indexes across an await keeps them in variables, because the segment's fields may become null.
+import type { Disk, DiskFile } from '../../lib/env.ts'
 import { NONE_ABORTED } from '../producers/aborted-transactions.ts'
+import { type Indexes, loadIndexes } from './index-files.ts'
 import type { Segment } from './segment.ts'
 
 /** The cost of an entry itself. A deleted segment stays in memory until it is evicted. */
@@ -39,5 +41,12 @@ export class LoadedIndexes {
   #remove(segment: Segment): void {
     this.#heldBytes -= this.#segments.get(segment) ?? 0
     this.#segments.delete(segment)
+  }
+
+  /** Loads the indexes of a segment that has them only on disk, and counts them. */
+  async load(disk: Disk, segment: Segment, file: DiskFile, intervalBytes: number): Promise<Indexes> {
+    const indexes = await loadIndexes(disk, segment, file, intervalBytes)
+    this.add(segment)
+    return indexes
   }
 }

@@ -6,7 +6,7 @@
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { CorruptSegmentError } from '../../log/read/reader.ts'
-import { type BatchHeader, batchHeaders, loadIndexes } from '../../log/segment/index-files.ts'
+import { type BatchHeader, batchHeaders } from '../../log/segment/index-files.ts'
 import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
@@ -141,11 +141,8 @@ export class FileRuns {
   /** The headers end before bytes that are known to be corrupt. Rejects if the first batch cannot be reached. */
   async #headers(log: PartitionLog, segment: Segment, file: DiskFile, offset: number, bytesMax: number) {
     const { disk, indexes } = this.#options
-    let { offsetIndex } = segment
-    if (offsetIndex === null) {
-      offsetIndex = (await loadIndexes(disk, segment, file, log.config.indexIntervalBytes)).offsets
-      indexes.add(segment)
-    }
+    const offsetIndex =
+      segment.offsetIndex ?? (await indexes.load(disk, segment, file, log.config.indexIntervalBytes)).offsets
     const { drainedBytes } = segment
     const headers: BatchHeader[] = []
     let end = offsetIndex.floorPosition(offset - segment.baseOffset)

@@ -3,7 +3,7 @@
 // Owner: the shard. Logs that agree on one batch are taken to agree on all before it.
 import type { Disk } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { batchHeaders, loadIndexes } from '../../log/segment/index-files.ts'
+import { batchHeaders } from '../../log/segment/index-files.ts'
 import type { Storage } from '../../storage/storage.ts'
 import { type CallTier, placeOf } from '../../tier/contract.ts'
 import { fingerprintOf, type Manifest } from '../../tier/format/manifest.ts'
@@ -44,11 +44,8 @@ async function localFingerprint(
     const segment = log.segmentOf(offset)
     const file = await disk.open(segment.path, 'read')
     try {
-      let index = segment.offsetIndex
-      if (index === null) {
-        index = (await loadIndexes(disk, segment, file, log.config.indexIntervalBytes)).offsets
-        storage.indexes.add(segment)
-      }
+      const index =
+        segment.offsetIndex ?? (await storage.indexes.load(disk, segment, file, log.config.indexIntervalBytes)).offsets
       for await (const { lastOffset, position } of batchHeaders(
         file,
         index.floorPosition(offset - segment.baseOffset),
