@@ -1,5 +1,5 @@
 // Runs the completion scripts in real shells, and checks what the Tab key offers.
-import { spawnSync } from 'node:child_process'
+
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { shellWord } from '../../src/lib/shell-word.ts'
 import { Terminal } from '../docs/terminal.ts'
+import { hasProgram } from '../kit/run.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { retry } from '../kit/until.ts'
 import { millrace } from './millrace.ts'
@@ -56,16 +57,18 @@ async function completed(shell: keyof typeof CALLS, line: string): Promise<strin
   return stdout.trimEnd().split('\n').sort()
 }
 
-const shells = (['bash', 'zsh', 'fish'] as const).filter((shell) => spawnSync(shell, ['-c', 'true']).status === 0)
+const shells = ['bash', 'zsh', 'fish'] as const
 
-test.each(shells)('%s completes commands, subcommands and options', async (shell) => {
+test.for(shells)('%s completes commands, subcommands and options', async (shell, { skip }) => {
+  skip(!hasProgram(shell))
   expect(await completed(shell, 'millrace to')).toEqual(['topic'])
   expect(await completed(shell, 'millrace topic de')).toEqual(['delete', 'delete-records', 'describe'])
   expect(await completed(shell, 'millrace topic create orders --part')).toEqual(['--partitions'])
   expect(await completed(shell, 'millrace group watch --in')).toEqual(['--interval'])
 })
 
-test.each(shells)('%s completes names, and runs none of them', async (shell) => {
+test.for(shells)('%s completes names, and runs none of them', async (shell, { skip }) => {
+  skip(!hasProgram(shell))
   expect(await completed(shell, `millrace consume -b ${address} or`)).toEqual(['orders'])
   const offers = await completed(shell, 'millrace group describe --profile local ')
   // Fish adds the files of the working directory.

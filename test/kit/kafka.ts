@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CACHE, install } from './cache.ts'
-import { run, runToEnd } from './run.ts'
+import { hasProgram, run, runToEnd } from './run.ts'
 
 const pom = readFileSync(new URL('../../scripts/kafka-jars/pom.xml', import.meta.url), 'utf8')
 export const KAFKA_VERSION = /<kafka\.version>(.*)<\/kafka\.version>/.exec(pom)![1]!
@@ -21,7 +21,7 @@ export const QUICK_JVM = [
 ]
 
 /** Tests that need the jars are skipped without them. Scripts download them. */
-export const hasKafka = existsSync(JARS)
+export const hasKafka = existsSync(JARS) && hasProgram('java')
 
 /** Downloads the jars if they are missing. */
 export function kafkaClassPath(): string {

@@ -1,5 +1,5 @@
 // Runs a program to its end, within a time limit.
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 
 const TIMEOUT_SECONDS = 120
@@ -22,6 +22,11 @@ export interface RunResult {
   readonly code: number | null
   readonly stdout: string
   readonly stderr: string
+}
+
+/** A test that needs a program beyond the README's requirements is skipped without it. CI then runs its file again, with the program. */
+export function hasProgram(name: string): boolean {
+  return spawnSync('sh', ['-c', 'command -v "$0"', name]).status === 0
 }
 
 export async function run(command: readonly string[], options: RunOptions = {}): Promise<RunResult> {

@@ -33,6 +33,7 @@ import {
 import { loadAddon } from '../../src/native/load.ts'
 import { StandInDiskQueue } from '../../src/native/stand-in/disk-queue.ts'
 import { seededIntegers } from '../kit/random.ts'
+import { hasProgram } from '../kit/run.ts'
 
 type Create = (arenas: readonly ArenaBytes[], progress: Int32Array, alignedBytesMax: number) => DiskQueue
 const { DiskQueue: AddonDiskQueue } = loadAddon()
@@ -318,7 +319,7 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
   })
 })
 
-test('an uncached write leaves only its two ends in the page cache', () => {
+test.runIf(hasProgram('fincore'))('an uncached write leaves only its two ends in the page cache', () => {
   const cachedBytes = (flags: number) => {
     const path = join(folder, `cached-${flags}`)
     const descriptor = openSync(path, 'w')

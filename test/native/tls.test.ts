@@ -18,6 +18,7 @@ import {
 import { loadNative } from '../../src/native/load.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { seededIntegers } from '../kit/random.ts'
+import { hasProgram } from '../kit/run.ts'
 import { until } from '../kit/until.ts'
 import { framed, type SmallShard } from './small-shard.ts'
 import { Peer, TlsShard } from './tls-shard.ts'
@@ -248,7 +249,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     expect((await client.closed)?.message).toMatch(/no renegotiation/)
   })
 
-  test('a key update is served', async () => {
+  test.runIf(hasProgram('openssl'))('a key update is served', async () => {
     const shard = new TlsShard(native).echo(() => Buffer.from(`response ${++responses}\n`))
     let responses = 0
     const openssl = spawn('openssl', ['s_client', '-connect', `127.0.0.1:${shard.port}`, '-tls1_3', '-msg'])

@@ -21,13 +21,14 @@ import {
 } from '../kit/client.ts'
 import { NodeProcess } from '../kit/node-process.ts'
 import { hasMinio, keysIn, SECRET, startMinio, storeOf } from '../kit/object-store.ts'
-import { runToEnd } from '../kit/run.ts'
+import { hasProgram, runToEnd } from '../kit/run.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../kit/transaction-client.ts'
 import { until } from '../kit/until.ts'
 import { FIRST_MS, fill, numbers, OFTEN, offsetOf, padded, read, TIERED, untilEvicted } from './history.ts'
 
 import { scratch, start, startFilled } from './node.ts'
 
+const withKcat = test.runIf(hasProgram('kcat'))
 const RETAINING = { 'log.initial.task.delay.ms': 0, 'log.retention.check.interval.ms': 50 }
 
 test.each(['durable', 'os'])(
@@ -135,7 +136,7 @@ test('the duty to remove a deleted topic survives a restart and a dead store', a
   await until(async () => (await keysIn(storeOf(node.settings))).every((key) => key.endsWith('/manifest')))
 })
 
-test('aborted records stay hidden across runs, from consumers and from share groups', async () => {
+withKcat('aborted records stay hidden across runs, from consumers and from share groups', async () => {
   const node = await start()
   const { client } = node
   const committed: string[] = []
@@ -157,7 +158,7 @@ test('aborted records stay hidden across runs, from consumers and from share gro
   expect((await node.command('consume events --share workers --count 21')).match(/\d\.\d/g)).toEqual(committed)
 })
 
-test('compaction of the tier keeps the last values, and no deleted key returns', async () => {
+withKcat('compaction of the tier keeps the last values, and no deleted key returns', async () => {
   const node = await start(
     { 'log.cleaner.backoff.ms': 50 },
     {

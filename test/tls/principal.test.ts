@@ -6,11 +6,14 @@ import { parsePrincipalRules } from '../../src/config/security/principal-rules.t
 import { principalOf } from '../../src/tls/principal.ts'
 import { TestAuthority } from '../kit/certificates.ts'
 import { seededIntegers } from '../kit/random.ts'
+import { hasProgram } from '../kit/run.ts'
 
 const authority = new TestAuthority()
 afterAll(() => authority.remove())
 const key = authority.write(authority.issuer.key)
 const certificateOf = (subject: string) => new X509Certificate(authority.issue(subject).cert).raw
+
+const withOpenSsl = test.runIf(hasProgram('openssl'))
 
 function fromOpenSsl(subject: string, strings = 'utf8only'): Buffer {
   const config = authority.write(`[req]\ndistinguished_name=d\nstring_mask=${strings}\n[d]\n`)
@@ -30,7 +33,7 @@ function fromOpenSsl(subject: string, strings = 'utf8only'): Buffer {
   ])
 }
 
-test.each([
+withOpenSsl.each([
   [
     '/C=DE/ST=Bayern/L=München/street=Weg 1/O=Example, Inc./OU=a/OU=b/CN=zoë 😀',
     'CN=zoë 😀,OU=b,OU=a,O=Example\\, Inc.,STREET=Weg 1,L=München,ST=Bayern,C=DE',
@@ -45,7 +48,7 @@ test.each([
   expect(principalOf(fromOpenSsl(subject), 'DEFAULT')).toBe(`User:${name}`)
 })
 
-test('names in UCS-2 and ISO-8859-1 are read as text, and no certificate is nobody', () => {
+withOpenSsl('names in UCS-2 and ISO-8859-1 are read as text, and no certificate is nobody', () => {
   for (const strings of ['MASK:0x800', 'MASK:0x4'])
     expect(principalOf(fromOpenSsl('/CN=zoë', strings), 'DEFAULT')).toBe('User:CN=zoë')
   expect(principalOf(null, 'RULE:x/y/')).toBe('User:ANONYMOUS')

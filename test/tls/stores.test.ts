@@ -12,6 +12,7 @@ import { loadTlsOptions } from '../../src/tls/options.ts'
 import { readKeystore, readTruststore } from '../../src/tls/stores.ts'
 import { TestAuthority } from '../kit/certificates.ts'
 import { seededIntegers } from '../kit/random.ts'
+import { hasProgram } from '../kit/run.ts'
 
 const authority = new TestAuthority()
 afterAll(() => authority.remove())
@@ -20,6 +21,7 @@ const expected = { key: node.key, cert: node.cert + authority.issuer.cert }
 const pem = expected.key + expected.cert
 
 const fixture = (name: string) => readFileSync(new URL(`files/${name}`, import.meta.url))
+const withOpenSsl = test.runIf(hasProgram('openssl'))
 const openssl = (line: string) => execFileSync('openssl', line.split(' '), { stdio: 'pipe' })
 const pkcs12 = (options: string) =>
   openssl(`pkcs12 -export -in ${node.keystore} -certfile ${authority.truststore} ${options}`)
@@ -51,7 +53,7 @@ describe('PEM', () => {
     expect(readKeystore(store(contents))).toEqual(expected)
   })
 
-  test.each(['pkcs8 -topk8', 'pkcs8 -topk8 -v1 PBE-SHA1-3DES', 'ec -aes256', 'ec -des3'])(
+  withOpenSsl.each(['pkcs8 -topk8', 'pkcs8 -topk8 -v1 PBE-SHA1-3DES', 'ec -aes256', 'ec -des3'])(
     'with a key from openssl %s',
     (command) => {
       const text = encryptedKey(command)
@@ -66,7 +68,7 @@ describe('PEM', () => {
 })
 
 describe('PKCS#12 and JKS', () => {
-  test.each([
+  withOpenSsl.each([
     ['-passout pass:pässwört€', 'pässwört€'],
     ['-legacy -passout pass:pässwört€', 'pässwört€'],
     ['-macalg sha512 -keypbe AES-128-CBC -certpbe PBE-SHA1-3DES -passout pass:secret', 'secret'],
@@ -95,7 +97,7 @@ describe('PKCS#12 and JKS', () => {
   })
 })
 
-test.each<[string, () => StoreSettings]>([
+withOpenSsl.each<[string, () => StoreSettings]>([
   ['cannot be read: ENOENT', () => ({ ...store(''), location: '/no/such/file' })],
   ['cannot be read: it is not a regular file', () => ({ ...store(''), location: authority.directory })],
   ['cannot be read: it has more than', () => store(Buffer.alloc(2 << 20))],
@@ -125,7 +127,7 @@ function withIterations(file: Buffer): Buffer {
   return Buffer.concat([file.subarray(0, -3), Buffer.of(0x7f, 0xff, 0xff)])
 }
 
-test('a damaged store gives a result or an error in words, without a secret', () => {
+withOpenSsl('a damaged store gives a result or an error in words, without a secret', () => {
   const seed = Number(process.env.SEED ?? Date.now() % 1e9)
   const below = seededIntegers(seed)
   const samples: [Buffer, string | null][] = [
@@ -176,7 +178,7 @@ describe('options', () => {
     expect(ciphers13).toMatch(/^TLS_AES_128_GCM_SHA256:/)
   })
 
-  test('suites have the names that OpenSSL gives them, and those of one version limit the versions', () => {
+  withOpenSsl('suites have the names that OpenSSL gives them, and those of one version limit the versions', () => {
     const table = `${openssl('ciphers -stdname ECDHE+AES:DHE+aRSA+AES:kRSA+AES:ECDHE+CHACHA20:!AESCCM:!PSK')}`
       .trim()
       .split('\n')
@@ -200,7 +202,7 @@ describe('options', () => {
   })
 })
 
-test('an issued certificate passes the strict checks of OpenSSL, for both uses and all its hosts', () => {
+withOpenSsl('an issued certificate passes the strict checks of OpenSSL, for both uses and all its hosts', () => {
   const hosts = ['Bücher.example', '*.nodes.example', '10.1.2.3', 'fe80::1:2', '::ffff:1.2.3.4']
   const { cert } = issueCertificate(authority.issuer, { subject: 'CN=a,O=b', hosts, days: 20_000 })
   for (const use of ['sslserver', 'sslclient']) {

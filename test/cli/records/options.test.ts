@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
-import { run as runProgram } from '../../kit/run.ts'
+import { hasProgram, run as runProgram } from '../../kit/run.ts'
 import { millrace as run, type Session } from '../millrace.ts'
 
 type Package = typeof import('../../../src/index.ts')
@@ -17,7 +17,7 @@ const printed = async (line: string) => (await millrace(line)).slice(1)
 const jsonOf = async (line: string) =>
   JSON.parse((await printed(`${line} --json`)).filter((each) => !each.startsWith('! ')).join(''))
 
-test("kcat's and rpk's fields are printed, and kcat prints the same", async () => {
+test("kcat's and rpk's fields are printed, and kcat prints the same", async ({ skip }) => {
   const records = [
     {
       key: 'k',
@@ -34,14 +34,15 @@ test("kcat's and rpk's fields are printed, and kcat prints the same", async () =
   const kcats = '%t|%p|%o|%k|%K|%s|%S|%T|%h|\\x41\\t%%\\n'
   const expected = ['shown|0|0|k|1|tea|3|1000|a=1,b=2|A\t%', 'shown|0|1||-1||-1|2000||A\t%']
   expect(await printed(`consume shown -e --format ${kcats}`)).toEqual(expected)
-  const kcat = await runProgram(['kcat', '-C', '-e', '-q', '-b', cluster.bootstrap, '-t', 'shown', '-f', kcats])
-  if (kcat.code !== 127) expect(kcat.stdout.trimEnd().split('\n')).toEqual(expected)
   expect(
     await printed(
       'consume shown -n 1 -e -F %i|%v{hex}|%v{base64}|%V{hex16}|%d{iso}|%H%h{<%k:%v{hex}>}%{%}%R%o{little16}',
     ),
   ).toEqual(['1|746561|dGVh|0003|1970-01-01T00:00:01.000Z|2<a:31><b:32>{}\0\0\0\x03\0\0'])
   expect(await printed('consume shown -n 1 -e --encoding hex --show topic,key')).toEqual(['shown\t6b\t746561'])
+  skip(!hasProgram('kcat'))
+  const kcat = await runProgram(['kcat', '-C', '-e', '-q', '-b', cluster.bootstrap, '-t', 'shown', '-f', kcats])
+  expect(kcat.stdout.trimEnd().split('\n')).toEqual(expected)
 })
 
 test.each([
