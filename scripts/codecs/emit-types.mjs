@@ -14,14 +14,16 @@ function fieldType(field) {
 
 export function emitType(struct) {
   if (struct.block.hot) return emitClass(struct)
-  const lines = struct.fields.map((field) => `${field.name}: ${fieldType(field)}`)
+  const lines = struct.fields.map((field) => `${field.name}${field.optional ? '?' : ''}: ${fieldType(field)}`)
   if (struct.root && struct.block.kind === 'record') lines.unshift(`type: '${struct.name}'`)
   return [`export interface ${struct.name} {`, ...indent(lines), '}'].join('\n')
 }
 
 /** All fields at their defaults, as the lines of an object literal. */
 export function emitDefaults(struct) {
-  const lines = struct.fields.map((field) => `${field.name}: ${defaultOf(field) ?? nestedDefaults(field.struct)},`)
+  const lines = struct.fields
+    .filter(({ optional }) => !optional)
+    .map((field) => `${field.name}: ${defaultOf(field) ?? nestedDefaults(field.struct)},`)
   if (struct.root && struct.block.kind === 'record') lines.unshift(`type: '${struct.name}',`)
   return lines
 }

@@ -165,6 +165,7 @@ function writeKnownTags(struct, tagged, flexible) {
 }
 
 function differsFromDefault(field, value, hot) {
+  if (field.optional) return `${value} !== undefined`
   if (field.array) {
     if (field.struct && hot) return defaultOf(field) === 'null' ? `${value}.count >= 0` : `${value}.count !== 0`
     if (defaultOf(field) === 'null') return `${value} !== null`

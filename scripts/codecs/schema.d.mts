@@ -13,6 +13,7 @@ export interface Field {
   struct?: Struct
   nullable?: Range
   tag?: number
+  optional?: true
   default?: string
   lazy?: boolean
 }

@@ -7,6 +7,7 @@
 //     topics: [FetchTopic]                             an array of structs, whose fields follow, indented
 //       topic: string             4-12  interned       only in versions 4 to 12
 //     clusterId: string?          12+   tag 0  = null  nullable, tagged, with a default
+//     keys: bytes                 tag 9 optional       undefined without its tag, so that older callers need not know it
 //     name: string?10+                                 nullable from version 10 on
 //   response
 //     …
@@ -112,7 +113,7 @@ function readField(text, fail) {
     if (/^\d/.test(word)) field.versions = readRange(word, fail)
     else if (word === 'tag') field.tag = Number(words.shift())
     else if (word === '=') field.default = words.shift()
-    else if (word === 'interned' || word === 'plain' || word === 'lazy') field[word] = true
+    else if (['interned', 'plain', 'lazy', 'optional'].includes(word)) field[word] = true
     else fail(`no field word ${word}`)
   }
   return field
@@ -137,6 +138,7 @@ function resolve(struct, block, file, fail) {
     if (field.versions.from > field.versions.to) fail(`${where} in no version`)
     if (field.nullable === 'always') field.nullable = field.versions
     else if (field.nullable) field.nullable = within(field.nullable, field.versions)
+    if (field.optional && (field.tag === undefined || block.hot)) fail(`${where} optional without a tag, or hot`)
     if (field.tag !== undefined) {
       if (tags.has(field.tag)) fail(`${where} tag used twice`)
       tags.add(field.tag)

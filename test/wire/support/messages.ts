@@ -141,6 +141,7 @@ function completeStruct(struct: Struct, version: number, value: Plain): Plain {
 }
 
 function defaultOf(field: Field): unknown {
+  if (field.optional) return undefined
   if (field.default === 'null') return null
   if (field.array) return []
   if (field.struct) return completeStruct(field.struct, 0, {})
