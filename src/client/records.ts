@@ -25,6 +25,8 @@ import { type Client, throwIfError } from './client.ts'
 import { FETCH_BYTES_MAX, type FetchBounds, fetchRequest, produceRequest } from './record-requests.ts'
 
 const RECORD_FIELDS = ['key', 'value', 'timestampMs', 'headers']
+/** A fetch below the high watermark waits only while the broker downloads evicted records. */
+const EVICTED_WAIT_MS = 20_000
 /** The limit for the decompressed records of a batch. */
 const DECOMPRESSED_BYTES_MAX = 256 << 20
 
@@ -102,7 +104,7 @@ export async function produceBatch(
 }
 
 /**
- * Fetches the records from `offset` up to the high watermark, 16 MiB at most. Resolves to none if none arrive within `maxWaitMs`. Rejects
+ * Fetches the records from `offset` up to the high watermark, 16 MiB at most. At the high watermark it resolves to none if none arrive within `maxWaitMs`. Rejects
  * with a `RefusedError` if the offset is out of range or the partition does not exist.
  */
 export async function fetchRecords(
@@ -116,9 +118,12 @@ export async function fetchRecords(
   const pieces = [first.records]
   let bytesLeft = FETCH_BYTES_MAX - first.byteLength
   // A response ends where its segment ends, or where the records in memory begin. The next call reports what fails from here on.
-  for (let { nextOffset } = first; nextOffset >= 0 && nextOffset < first.highWatermark && bytesLeft > 0; ) {
-    const more = await fetchOnce(client, topic, partition, nextOffset, { maxBytes: bytesLeft }).catch(() => null)
-    if (more === null || more.byteLength > bytesLeft || more.nextOffset <= nextOffset) break
+  for (let nextOffset = Math.max(offset, first.nextOffset); nextOffset < first.highWatermark && bytesLeft > 0; ) {
+    const more = await fetchOnce(client, topic, partition, nextOffset, {
+      maxBytes: bytesLeft,
+      maxWaitMs: EVICTED_WAIT_MS,
+    }).catch(() => null)
+    if (more === null || (more.byteLength > bytesLeft && nextOffset > offset) || more.nextOffset <= nextOffset) break
     pieces.push(more.records)
     bytesLeft -= more.byteLength
     nextOffset = more.nextOffset
