@@ -33,11 +33,13 @@ export const describeLogDirs = defineControlApi(
       usableBytes,
       isCordoned: false,
     }))
-    const tier = await context.tier()
+    const [tier, tierAdvice = []] = [await context.tier(), context.store?.advice()]
     return {
       errorCode: ErrorCode.None,
       results,
       loads: null,
+      ...(tierAdvice.length > 0 && { tierAdvice }),
+      ...(request.probe !== undefined && { seesProbe: (await context.store?.seesProbe(request.probe)) ?? false }),
       tiers: tier && [
         { ...tier, pendingMs: Math.round(tier.pendingMs), problem: tier.problem?.slice(0, PROBLEM_LENGTH_MAX) ?? null },
       ],

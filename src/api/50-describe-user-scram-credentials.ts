@@ -1,6 +1,6 @@
 // DescribeUserScramCredentials (key 50), version 0: which users have a SCRAM password, but not the passwords (KIP-554).
 import type { ApiError } from '../controller/commands.ts'
-import { Operation } from '../model/acl.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import {
   type DescribeUserScramCredentialsRequest,
@@ -11,7 +11,13 @@ import { errorFields } from './errors.ts'
 
 export const describeUserScramCredentials = defineControlApi(
   describeUserScramCredentialsCodec,
-  ({ users }, { image }) => {
+  async ({ users, withKeys }, { image, authorizer, caller, sealer }) => {
+    // The keys go only to a user who could also set every password.
+    if (withKeys && !authorizer.allows(caller, Operation.Alter, ResourceType.Cluster, CLUSTER_NAME))
+      return errorResponse(
+        { code: ErrorCode.ClusterAuthorizationFailed, message: 'The keys of users need Alter on the cluster.' },
+        { users },
+      )
     const known = image.security.users
     const isRepeated = new Map<string, boolean>()
     for (const name of users?.length ? users.map(({ name }) => name) : known.keys())
@@ -25,7 +31,10 @@ export const describeUserScramCredentials = defineControlApi(
         credentialInfos: credentials.map(({ mechanism, iterations }) => ({ mechanism, iterations })),
       }
     })
-    return { ...errorFields(null), results }
+    if (!withKeys) return { ...errorFields(null), results }
+    const sealedKeys =
+      (await sealer?.seal([...known.values()].flatMap((each) => [...each.values()]))) ?? new Uint8Array(0)
+    return { ...errorFields(null), results, sealedKeys }
   },
   { clusterOperation: Operation.Describe, errorResponse },
 )

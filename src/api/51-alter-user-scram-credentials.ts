@@ -30,16 +30,9 @@ export const alterUserScramCredentials = defineControlApi(
 )
 
 /** The controller rejects a credential that gets no keys here. */
-function credentialOf({
-  name,
-  mechanism,
-  iterations,
-  salt,
-  saltedPassword,
-}: ScramCredentialUpsertion): CredentialChange {
-  const known = scramMechanism(mechanism)
-  const { storedKey, serverKey } =
-    known === undefined || saltedPassword.length === 0 ? NO_KEYS : keysOf(known, saltedPassword)
+function credentialOf(upsertion: ScramCredentialUpsertion): CredentialChange {
+  const { name, mechanism, iterations, salt } = upsertion
+  const { storedKey, serverKey } = keysIn(upsertion)
   // The fields are copied, because a Buffer would bring its whole pool along to the other threads.
   const [ownSalt, ownStoredKey, ownServerKey] = [salt, storedKey, serverKey].map((bytes) => Uint8Array.from(bytes))
   return {
@@ -51,4 +44,15 @@ function credentialOf({
     serverKey: ownServerKey!,
     iterations,
   }
+}
+
+function keysIn({ mechanism, saltedPassword, keys }: ScramCredentialUpsertion) {
+  const known = scramMechanism(mechanism)
+  if (known === undefined) return NO_KEYS
+  const derived = keysOf(known, saltedPassword)
+  if (saltedPassword.length > 0) return derived
+  const { length } = derived.storedKey
+  return keys?.length === 2 * length
+    ? { storedKey: keys.subarray(0, length), serverKey: keys.subarray(length) }
+    : NO_KEYS
 }

@@ -5,6 +5,7 @@
 // A handler treats each item of a request on its own, and an item's error is part of the response. It throws only when
 // the process cannot continue. After an await it must read the image again.
 
+import type { Sealer } from '../backup/sealed-keys.ts'
 import type { ApiError, CommandOf, CommandType, ResultOf } from '../controller/commands.ts'
 import type { SupportedFeature } from '../controller/features.ts'
 import type { ProducerIdPool } from '../controller/producer-id-pool.ts'
@@ -173,6 +174,10 @@ export interface ControlContext extends RequestContext {
   load(): NodeLoad | null
   /** It is null without tiered topics. */
   tier(): Promise<TierReport | null>
+  /** It is missing on a node without a store. */
+  readonly store?: { advice(): string[]; seesProbe(id: string): Promise<boolean> } | undefined
+  /** It is missing without millrace.state.secret. */
+  readonly sealer?: Sealer | undefined
   /**
    * Serves a client's request that another broker has forwarded. Resolves to the response body, or to the error of the
    * envelope.

@@ -1,4 +1,6 @@
 // A topic's configs as DescribeConfigs and CreateTopics report them: the effective value and its source.
+
+import { RESTORE_CONFIGS } from '../config/tier/topic-tiering.ts'
 import { effectiveTopicConfig, type TopicConfig, topicConfigs } from '../config/topic-configs.ts'
 import { canonicalText } from '../config/values.ts'
 import type { ResourceConfigs } from '../metadata/configs.ts'
@@ -32,6 +34,7 @@ export function topicConfigEntries(
   }
   return Array.from(topicConfigs.values(), (definition) => {
     const { value, source } = effectiveTopicConfig(definition, overrides, (name) => setAs(name)?.value ?? undefined)
+    if (RESTORE_CONFIGS.includes(definition.name)) return { definition, value, source: ConfigSource.default }
     if (source !== 'server') return { definition, value, source: ConfigSource[source] }
     const set = definition.synonyms.map(({ name }) => setAs(name)).find((each) => each !== undefined)!
     return { definition, value, source: sourceOf(set) }

@@ -40,6 +40,7 @@ import { BrokerRun } from './directories/broker-run.ts'
 import { DataDirectories, type DataDirectory } from './directories/data-directories.ts'
 import { Strays } from './directories/strays.ts'
 import type { newTopics } from './given-topics.ts'
+import { ownRoute } from './http/console-node.ts'
 import { openMetricsPort } from './http/metrics-port.ts'
 import { RegistryThread } from './http/registry-thread.ts'
 import { ClusterMembership } from './lifecycle/cluster-membership.ts'
@@ -292,6 +293,8 @@ class LocalBroker implements EngineBroker {
     await this.#unlessFailed(this.#membership.serve())
     await this.#registry?.open(this.listeners, plane.image)
     this.#http = await this.#openHttp(plane, directories)
+    const route = () => ownRoute(this.#settings, this.listeners, this.#security.certificates.current)
+    this.#tier.duties?.open(directories.onlineIds[0]!, this.#engine === null ? route : null)
     this.#env.disk.isPatient = true
     this.#shards.balance((shard) => this.#listeners.directTo(shard))
   }
@@ -374,6 +377,7 @@ class LocalBroker implements EngineBroker {
     this.#env.disk.isPatient = false
     this.#membership.close()
     this.#strays?.close()
+    this.#tier?.duties?.close()
     this.#http?.close()
     this.#listeners.close()
     this.#security.close()
@@ -492,6 +496,7 @@ class LocalBroker implements EngineBroker {
           this.#tier?.isUsed
             ? this.#tier.report(await Promise.all(this.#shards.all.map(({ shared }) => shared.state())))
             : null,
+        store: this.#tier?.duties ?? undefined,
         allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
       }),
       forwarding,

@@ -155,8 +155,21 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   'tier restore': [
     'millrace tier restore server.properties --all',
-    'millrace tier restore server.properties --topic orders',
+    'millrace tier restore server.properties --topic orders --as orders-drill',
   ],
+  'tier verify': [
+    'millrace tier verify server.properties',
+    'millrace tier verify server.properties --topic orders --quick',
+  ],
+  'tier repair': ['millrace tier repair server.properties --topic orders'],
+  'tier resume': ['millrace tier resume server.properties --all'],
+  state: ['millrace state export state.json', 'millrace state import state.json server.properties'],
+  'state export': ['millrace state export state.json'],
+  'state import': [
+    'millrace state import state.json server.properties',
+    'millrace state import state.json --skip users,acls',
+  ],
+  'state list': ['millrace state list server.properties'],
   'tier remove': ['millrace tier remove server.properties --folder orders-q1Sh-9_ISia_zwGINzRvyQ'],
   feature: ['millrace feature list', 'millrace feature set eligible.leader.replicas.version=1'],
   'feature list': ['millrace feature list', 'millrace feature list --json'],

@@ -31,6 +31,8 @@ export interface Result {
   readonly text: string
   /** A line for each part of the request that failed. */
   readonly errors?: readonly string[]
+  /** These go to stderr too, but leave the exit code alone. */
+  readonly warnings?: readonly string[]
 }
 
 export function remote(command: Command): Command {
@@ -42,12 +44,12 @@ export function changing(command: Command): Command {
   return remote(command).option('--dry-run', 'check and show the change, without making it')
 }
 
-function asDryRun({ json, text, errors = [] }: Result): Result {
+export function asDryRun({ json, text, ...lines }: Result): Result {
   const marked = (value: unknown) => value && { ...value, isDryRun: true }
   return {
     json: Array.isArray(json) ? json.map(marked) : marked(json),
     text: text.replace(/.+/g, '$& (dry run)'),
-    errors,
+    ...lines,
   }
 }
 
@@ -69,6 +71,7 @@ export function runRemote(
 export function printResult(result: Result, asJson: boolean, terminal: Terminal): void {
   const out = asJson ? JSON.stringify(result.json, null, 2) : result.text
   if (out !== '') terminal.writeOut(out)
+  for (const line of result.warnings ?? []) terminal.writeError(`millrace: warning: ${line}`)
   for (const line of result.errors ?? []) terminal.writeError(`millrace: ${line}`)
   if (result.errors?.length) terminal.setExitCode(1)
 }

@@ -17,6 +17,7 @@ import {
   AS_TOTAL,
   TIER_FIRST_EPOCH,
   TIER_FOLDER,
+  TIER_PAUSED,
   TIERED,
   type TopicTiering,
   validateTiering,
@@ -262,6 +263,14 @@ const definitions: readonly TopicConfig[] = [
     'millrace.retention.hold.ms',
   )('The maximum time that records are retained only for millrace.retention.hold.groups.'),
   define(
+    TIER_PAUSED,
+    'BOOLEAN',
+    'false',
+    null,
+  )(
+    'Whether retention and compaction leave a tiered topic alone. A restore sets it, and `millrace tier resume` ends it.',
+  ),
+  define(
     TIER_FIRST_EPOCH,
     'INT',
     '0',
@@ -484,6 +493,7 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
   const limit = (name: string): number => (number(name) < 0 ? Number.POSITIVE_INFINITY : number(name))
   const localLimit = (name: string): number => limit(number(`local.${name}`) === AS_TOTAL ? name : `local.${name}`)
   const isTiered = text(TIERED) === 'true'
+  const isPaused = text(TIER_PAUSED) === 'true' && isTiered
   const policies = listOf(text('cleanup.policy'))
   const compact = policies.includes('compact')
   const compressionType = text('compression.type')
@@ -508,13 +518,13 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
     minCleanableDirtyRatio: number('min.cleanable.dirty.ratio'),
     minCompactionLagMs: number('min.compaction.lag.ms'),
     minInSyncReplicas: number('min.insync.replicas'),
-    retentionBytes: limit('retention.bytes'),
+    retentionBytes: isPaused ? Number.POSITIVE_INFINITY : limit('retention.bytes'),
     retentionHold: {
       groups: [...new Set(listOf(text('millrace.retention.hold.groups')))],
       bytes: number('millrace.retention.hold.bytes'),
       ms: number('millrace.retention.hold.ms'),
     },
-    retentionMs: limit('retention.ms'),
+    retentionMs: isPaused ? Number.POSITIVE_INFINITY : limit('retention.ms'),
     schemaParts: schemaParts.length === 0 ? null : schemaParts,
     segmentBytes: number('segment.bytes'),
     segmentIndexBytes: number('segment.index.bytes'),
@@ -524,7 +534,8 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
       isOn: isTiered,
       copies: text('remote.log.copy.disable') !== 'true' && isTiered,
       isCleared: !isTiered && text('remote.log.delete.on.disable') === 'true',
-      mayTruncate: text('unclean.leader.election.enable') === 'true',
+      isPaused,
+      mayTruncate: !isPaused && text('unclean.leader.election.enable') === 'true',
       localRetentionBytes: localLimit('retention.bytes'),
       localRetentionMs: localLimit('retention.ms'),
       folder: text(TIER_FOLDER),

@@ -66,7 +66,7 @@ export function seedAt(stored: StoredTier | null | undefined, offset: number): S
   return stored?.seed?.offset === offset ? stored.seed : null
 }
 
-export function runsWithin(runs: readonly TieredRun[], from: number, to: number): TieredRun[] {
+export function runsWithin<Run extends TieredRun>(runs: readonly Run[], from: number, to: number): Run[] {
   return runs.filter(({ baseOffset, endOffset }) => endOffset > from && baseOffset < to)
 }
 

@@ -59,8 +59,10 @@ export class ReplicaRoles {
   awaitsTier(log: PartitionLog, { leader, leaderEpoch, leaderRecoveryState }: PartitionImage): boolean {
     if (log.tier === null || leader !== this.#options.nodeId) return false
     const { firstEpoch } = log.config.tiering
-    // The followers of a restored topic are in its first ISR before they have reached the tier's end.
-    const isRestoring = firstEpoch > 0 && !log.tier.stored?.seed && log.lastRecordEpoch < firstEpoch
+    // The followers of a restored topic are in its first ISR before they have reached the tier's end. A partition that was added later
+    // begins at epoch 0.
+    const isRestoring =
+      firstEpoch > 0 && leaderEpoch >= firstEpoch && !log.tier.stored?.seed && log.lastRecordEpoch < firstEpoch
     const isNew = isRestoring || (log.endOffset === 0 && leaderEpoch > 0)
     if (!isNew && leaderRecoveryState === 0) return false
     this.leadAfterClaim(log)

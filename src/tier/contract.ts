@@ -1,9 +1,15 @@
 // The calls of a node's tier thread. Shards reach it through the control thread, so all arguments are plain data. Every call may reject.
+
+import { inheritedConfigs } from '../config/tier/inherited-configs.ts'
+import { defaultFolder } from '../config/tier/topic-tiering.ts'
+import type { ServerProperty } from '../config/topic-configs.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { SnapshotProducer } from '../log/producers/producer-state.ts'
 import type { TimedOffset } from '../log/read/record-search.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import type { Manifest, TopicDescription } from './format/manifest.ts'
+import type { Heartbeat } from './cluster/heartbeats.ts'
+import type { NodeRoute } from './cluster/saved-states.ts'
+import type { Manifest, Run, TopicDescription } from './format/manifest.ts'
 import type { Aborted } from './format/run-index.ts'
 import type { Compaction } from './partition/compaction.ts'
 import type { Leader } from './partition/tier-writer.ts'
@@ -40,7 +46,13 @@ export interface TierApi {
   align(place: Place, leader: Leader, mayTruncate: boolean): Promise<Manifest>
   clear(place: Place, leader: Leader): Promise<Manifest>
   upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest>
-  compact(place: Place, leader: Leader, job: Compaction): Promise<Manifest>
+  compact(place: Place, leader: Leader, job: Compaction): Promise<void>
+  /** Uploads the offsets of the runs `old` again. */
+  replace(place: Place, leader: Leader, old: readonly Run[], uploads: readonly Upload[]): Promise<Manifest>
+  /** Resolves to what is wrong with each damaged run, by name. It sets and removes their marks. */
+  check(place: Place, runs: readonly Run[]): Promise<Map<string, string>>
+  /** Resolves to the names of the marked runs: see partition/damage-marks.ts. */
+  marked(): Promise<string[]>
   /** `offset` is the end of a run. */
   producersAt(place: Place, offset: number): Promise<readonly SnapshotProducer[]>
   /** See `fingerprintOf`. */
@@ -55,6 +67,10 @@ export interface TierApi {
   findTime(place: Place, evicted: Evicted, timestamp: number | null): Promise<TimedOffset | null>
   /** See `removePartition`. It takes all partitions that `deleted` describes. */
   removeTopic(folder: string, deleted: Manifest, isDue: boolean): Promise<boolean>
+  beat(heartbeat: Heartbeat): Promise<void>
+  /** Reads the cluster's state as a client of this node, and saves it under the name. */
+  saveState(name: string, route: NodeRoute): Promise<void>
+  seesProbe(id: string): Promise<boolean>
   shrinkCache(): Promise<void>
   traffic(): Promise<TierTraffic>
 }
@@ -101,16 +117,15 @@ export function totalOf(reports: readonly Partial<TierReport>[]): TierReport {
   }
 }
 
-/** A file name has at most 255 bytes. */
-export function defaultFolder(topic: string, topicId: string): string {
-  return `${topic.slice(0, 200)}-${topicId}`
-}
-
 export function placeOf({ identity: { topic, topicId, partition }, config }: PartitionLog): Place {
   return { folder: config.tiering.folder || defaultFolder(topic, topicId), partition, topicId }
 }
 
-export function describeTopic({ topics, configs }: MetadataImage, topicId: string): TopicDescription {
+export function describeTopic(
+  { topics, configs }: MetadataImage,
+  topicId: string,
+  server?: ServerProperty,
+): TopicDescription {
   const { name, partitions } = topics.byId(topicId)!
   const { replicas = [], addingReplicas = [] } = partitions[0] ?? {}
   return {
@@ -118,5 +133,6 @@ export function describeTopic({ topics, configs }: MetadataImage, topicId: strin
     partitions: partitions.length,
     replicationFactor: replicas.length - addingReplicas.length,
     configs: Object.fromEntries(configs.ofTopic(name) ?? []),
+    ...(server && { inherited: inheritedConfigs(configs.ofTopic(name), server) }),
   }
 }

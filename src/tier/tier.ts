@@ -5,25 +5,30 @@
 import { KeyHash } from '../cleaner/key-hash.ts'
 import { Throttle } from '../cleaner/throttle.ts'
 import type { Settings } from '../config/settings.ts'
+import { defaultFolder } from '../config/tier/topic-tiering.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Env } from '../lib/env.ts'
 import { forEachLimited, Limited } from '../lib/limited.ts'
-import { Turns } from '../lib/turns.ts'
 import type { Native } from '../native/contract.ts'
 import type { ChunkCache, Wanted } from './chunk-cache.ts'
-import { defaultFolder, type Evicted, type LoadedChunk, type Place, type TierApi } from './contract.ts'
+import { type Heartbeat, writeHeartbeat } from './cluster/heartbeats.ts'
+import { type NodeRoute, SavedStates } from './cluster/saved-states.ts'
+import type { Evicted, LoadedChunk, Place, TierApi } from './contract.ts'
+import { Damaged } from './format/documents.ts'
 import { fingerprintOf, type Manifest, type Run } from './format/manifest.ts'
 import { type Compaction, compactRuns } from './partition/compaction.ts'
-import { ManifestObject } from './partition/manifest-object.ts'
+import { DamageMarks } from './partition/damage-marks.ts'
+import { ManifestObject, nameIn } from './partition/manifest-object.ts'
 import { removePartition } from './partition/removal.ts'
+import { RunChecker } from './partition/run-checker.ts'
 import { Indexes, type Located, RunReader } from './partition/run-reader.ts'
 import { RunWriter, type Transfers } from './partition/run-writer.ts'
 import { type Leader, requireOwner, TierWriter } from './partition/tier-writer.ts'
 import { type Upload, uploadSegment } from './partition/upload.ts'
-import { probeConditions } from './stores/open-store.ts'
+import { probeConditions, probeKey, StoreRefused } from './stores/probe.ts'
 import type { Store } from './stores/store.ts'
 
-/** Each upload has one object in memory, and each search one chunk. */
+/** Each upload has one object in memory, and each search or check one chunk. */
 const AT_ONCE = 8
 /** With the next chunk, which its shard leases, a reader has four ahead. */
 const CHUNKS_AHEAD = 3
@@ -42,6 +47,7 @@ interface Partition {
   readonly object: ManifestObject
   readonly writer: TierWriter
   readonly reader: RunReader
+  readonly checker: RunChecker
 }
 
 export class Tier implements TierApi {
@@ -49,7 +55,9 @@ export class Tier implements TierApi {
   readonly #transfers: Transfers
   readonly #partitions = new Map<string, Partition>()
   readonly #indexes = new Indexes()
-  readonly #turns = new Turns<Partition>()
+  readonly #states: SavedStates
+  readonly #marks: DamageMarks
+  readonly #checks = new Limited(AT_ONCE)
   readonly #uploads = new Limited(AT_ONCE)
   readonly #searches = new Limited(AT_ONCE)
   readonly #compactions = new Limited(1)
@@ -63,6 +71,8 @@ export class Tier implements TierApi {
       downloaded: new Throttle(env.clock, settings['remote.log.manager.fetch.max.bytes.per.second']),
     }
     this.#options = options
+    this.#states = new SavedStates(options.store)
+    this.#marks = new DamageMarks(options.store)
     this.#transfers = {
       crc32c,
       pace: async (direction, bytes) => {
@@ -97,17 +107,31 @@ export class Tier implements TierApi {
   }
 
   upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest> {
-    const [{ env }, transfers] = [this.#options, this.#transfers]
-    return this.#change(place, leader, ({ object, writer }) =>
-      writer.append(leader, uploads, (upload, name) =>
-        this.#uploads.run(() =>
-          uploadSegment(upload, new RunWriter(object, name, transfers, upload.bytes), env, transfers),
-        ),
-      ),
-    )
+    return this.#change(place, leader, ({ object, writer }) => writer.append(leader, uploads, this.#put(object)))
   }
 
-  compact(place: Place, leader: Leader, job: Compaction): Promise<Manifest> {
+  replace(place: Place, leader: Leader, old: readonly Run[], uploads: readonly Upload[]): Promise<Manifest> {
+    return this.#change(place, leader, ({ object, writer }) => writer.replace(leader, old, uploads, this.#put(object)))
+  }
+
+  async check(place: Place, runs: readonly Run[]): Promise<Map<string, string>> {
+    const [{ object, checker }, damages] = [this.#of(place), new Map<string, string>()]
+    await forEachLimited(runs, AT_ONCE, async (run) => {
+      // A bucket guards its objects with checksums of its own, and may charge for each byte that leaves it.
+      const depth = this.#options.settings.tier!.kind === 's3' && !this.#marks.has(run.name) ? 'quick' : 'full'
+      const damage = await this.#checks.run(() => checker.check(run, depth))
+      if (damage === null) return depth === 'full' && this.#marks.remove(run.name)
+      damages.set(run.name, damage.message)
+      return this.#mark(object, damage)
+    })
+    return damages
+  }
+
+  marked(): Promise<string[]> {
+    return this.#marks.list()
+  }
+
+  compact(place: Place, leader: Leader, job: Compaction): Promise<void> {
     const { settings, env } = this.#options
     const memory = {
       mapBytes: settings['log.cleaner.dedupe.buffer.size'],
@@ -115,7 +139,11 @@ export class Tier implements TierApi {
     }
     const world = { memory, hash: new KeyHash(env.random), transfers: this.#transfers }
     return this.#compactions.run(() =>
-      this.#change(place, leader, (partition) => compactRuns(leader, job, { ...partition, ...world })),
+      this.#change(place, leader, (partition) =>
+        compactRuns(leader, job, { ...partition, ...world }).catch((error) =>
+          this.#markAndThrow(partition.object, error),
+        ),
+      ),
     )
   }
 
@@ -162,10 +190,22 @@ export class Tier implements TierApi {
     let isDone = true
     await forEachLimited(Array(deleted.topic.partitions).keys(), AT_ONCE, async (index) => {
       const partition = this.#of({ ...first, partition: index })
-      if (!(await this.#turns.run(partition, () => removePartition(partition.object, deleted, isDue)))) isDone = false
+      if (!(await partition.writer.turns.run(() => removePartition(partition.object, deleted, isDue)))) isDone = false
       this.#partitions.delete(`${deleted.owner} ${index}`)
     })
     return isDone
+  }
+
+  beat(heartbeat: Heartbeat): Promise<void> {
+    return writeHeartbeat(this.#options.store, heartbeat)
+  }
+
+  saveState(name: string, route: NodeRoute): Promise<void> {
+    return this.#states.save(name, route)
+  }
+
+  async seesProbe(id: string): Promise<boolean> {
+    return (await this.#options.store.get(probeKey(id))) !== null
   }
 
   async shrinkCache(): Promise<void> {
@@ -180,9 +220,11 @@ export class Tier implements TierApi {
     const key = `${topicId} ${partition}`
     if (!this.#partitions.has(key)) {
       const object = new ManifestObject(this.#options.store, folder, partition, this.#options.env.random)
+      const checker = new RunChecker(object, this.#options.crc32c)
       this.#partitions.set(key, {
         object,
-        writer: new TierWriter(object),
+        checker,
+        writer: new TierWriter(object, checker),
         reader: new RunReader(object, this.#indexes, this.#transfers),
       })
     }
@@ -194,7 +236,7 @@ export class Tier implements TierApi {
       this.#options.store,
       this.#options.settings['millrace.tier.url'] ?? 'the store',
     ).catch((error) => {
-      this.#probe = null
+      if (!(error instanceof StoreRefused)) this.#probe = null
       throw error
     })
     return this.#probe
@@ -208,12 +250,39 @@ export class Tier implements TierApi {
     return (await object.read())?.manifest.owner === place.topicId
   }
 
-  async #change(place: Place, leader: Leader, change: (partition: Partition) => Promise<Manifest>): Promise<Manifest> {
+  async #change<Result>(
+    place: Place,
+    leader: Leader,
+    change: (partition: Partition) => Promise<Result>,
+  ): Promise<Result> {
     const partition = this.#of(place)
     await this.#probed()
     if (!(await this.#ownsFolder(place, leader.topic.name)))
       throw new Error(`${place.folder} waits for \`millrace tier restore\` to hand it over`)
-    return this.#turns.run(partition, () => change(partition))
+    const marked = partition.object.known?.manifest.runs.filter(({ name }) => this.#marks.has(name)) ?? []
+    const result = await change(partition)
+    for (const { name } of marked) if (!lists(partition.object, name)) await this.#marks.remove(name)
+    return result
+  }
+
+  #put(object: ManifestObject) {
+    const [{ env }, transfers] = [this.#options, this.#transfers]
+    return (upload: Upload, name: string) =>
+      this.#uploads.run(() =>
+        uploadSegment(upload, new RunWriter(object, name, transfers, upload.bytes), env, transfers),
+      )
+  }
+
+  /** An object is rightly missing if the leader has dropped its run meanwhile. */
+  async #mark(object: ManifestObject, damage: Damaged): Promise<void> {
+    if (this.#marks.has(nameIn(damage.key))) return
+    await object.read()
+    if (lists(object, nameIn(damage.key))) await this.#marks.add(damage)
+  }
+
+  async #markAndThrow(object: ManifestObject, error: unknown): Promise<never> {
+    if (error instanceof Damaged) await this.#mark(object, error).catch(() => undefined)
+    throw error
   }
 
   /** `read` gets the runs with evicted offsets, and all runs. After a failure it is tried with a fresh manifest: objects may have been replaced. */
@@ -232,7 +301,9 @@ export class Tier implements TierApi {
         manifest.runs,
       )
     }
-    return attempt(object.known?.manifest).catch(async () => attempt((await object.read())?.manifest))
+    return attempt(object.known?.manifest)
+      .catch(async () => attempt((await object.read())?.manifest))
+      .catch((error) => this.#markAndThrow(object, error))
   }
 
   #chunk(
@@ -270,6 +341,10 @@ export class Tier implements TierApi {
       )
         return
   }
+}
+
+function lists({ known }: ManifestObject, name: string): boolean {
+  return known?.manifest.runs.some((run) => run.name === name) ?? false
 }
 
 /** A run's name is unique, also across partitions. */

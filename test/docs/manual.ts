@@ -27,6 +27,7 @@ export interface Block {
 const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => boolean])[] = [
   ['test/docs/programs.test.ts', ({ language }) => language === 'ts'],
   ['scripts/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
+  ['test/tier/drill.test.ts', ({ page }) => page === 'docs/restore.md'],
   ['scripts/verify/hosts/cluster.ts', ({ page }) => page === 'docs/cluster.md'],
   ['scripts/verify/hosts/listeners.ts', ({ page }) => page === 'docs/listeners.md'],
   ['scripts/verify/kubernetes/plays.ts', ({ page }) => page === 'docs/kubernetes.md'],

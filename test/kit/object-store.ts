@@ -1,14 +1,16 @@
-// MinIO on loopback with dummy keys, behind a proxy that can delay, drop and damage its responses.
+// MinIO on loopback with dummy keys, behind a proxy that can delay, drop and damage its responses. A bucket in memory stands in for other stores.
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { loadSettings } from '../../src/config/settings.ts'
 import { loadNative } from '../../src/native/load.ts'
+import { MemoryStore } from '../../src/tier/stores/memory-store.ts'
 import { openStore } from '../../src/tier/stores/open-store.ts'
-import type { Store } from '../../src/tier/stores/store.ts'
+import { CLUSTER_FOLDER, type Store } from '../../src/tier/stores/store.ts'
 import { cached, install } from './cache.ts'
 import { NodeProcess } from './node-process.ts'
 import { freePorts } from './ports.ts'
@@ -25,8 +27,9 @@ export function storeOf(settings: NodeSettings): Store {
   return openStore(loadSettings({ overrides: propertiesOf(settings) }).settings.tier!, loadNative())
 }
 
+/** It leaves out the folder that belongs to no topic. */
 export async function keysIn(store: Store, folder = ''): Promise<string[]> {
-  const keys = (await store.list(folder)).map((name) => folder + name)
+  const keys = (await store.list(folder)).map((name) => folder + name).filter((key) => key !== CLUSTER_FOLDER)
   return (await Promise.all(keys.map((key) => (key.endsWith('/') ? keysIn(store, key) : key)))).flat().sort()
 }
 
@@ -69,12 +72,7 @@ export async function startMinio(directory: string) {
   }
   const proxy = createServer(relay).listen(proxyPort, '127.0.0.1').unref()
   await once(proxy, 'listening')
-  const settings = (prefix: string, isProxied = false) => ({
-    'millrace.tier.url': `s3://history/${prefix}`,
-    'millrace.tier.s3.endpoint': `http://127.0.0.1:${isProxied ? proxyPort : port}`,
-    'millrace.tier.s3.access.key.id': 'dummy',
-    'millrace.tier.s3.secret.access.key': SECRET,
-  })
+  const settings = (prefix: string, isProxied = false) => bucketSettings(prefix, isProxied ? proxyPort! : port!)
   const store = storeOf(settings('ready'))
   await retry(() => store.put('ready', Buffer.from('yes')), 60_000).finally(() => store.close())
   const close = () => {
@@ -82,4 +80,54 @@ export async function startMinio(directory: string) {
     return server.kill()
   }
   return { settings, faults, requests, close }
+}
+
+export type BucketResponse = readonly [status: number, body?: string | Buffer, headers?: Record<string, string>]
+
+/** A test replaces `bucket.respond`, which may call `serve` for S3's own response. Null resets the connection. */
+export async function startBucket() {
+  const [memory, [port]] = [new MemoryStore(), await freePorts(1)]
+  async function serve({ method, url, headers }: IncomingMessage, body: Buffer): Promise<BucketResponse> {
+    const { pathname, searchParams } = new URL(url!, 'http://127.0.0.1')
+    const [key, prefix] = [pathname.slice('/history/'.length), searchParams.get('prefix') ?? '']
+    if (method === 'DELETE') return memory.remove(key).then(() => [204])
+    if (method === 'PUT') {
+      const etag = await memory.put(key, body, headers['if-none-match'] ? null : headers['if-match']?.slice(1, -1))
+      return etag === null ? [412] : [200, '', { etag: `"${etag}"` }]
+    }
+    if (key === '')
+      return [
+        200,
+        `${(await memory.list(prefix)).map((name) => `<Key>${prefix}${name}</Key>`).join('')}</ListBucketResult>`,
+      ]
+    const [found, [from = 0, to = Number.POSITIVE_INFINITY]] = [
+      await memory.get(key),
+      headers.range?.match(/\d+/g)?.map(Number) ?? [],
+    ]
+    if (found === null) return [404, '<Code>NoSuchKey</Code>']
+    return from >= found.bytes.length ? [416] : [200, found.bytes.subarray(from, to + 1), { etag: `"${found.etag}"` }]
+  }
+  const server = createServer(async (incoming, outgoing) => {
+    const body = await buffer(incoming).catch(() => null)
+    const response = body && (await bucket.respond(incoming, () => serve(incoming, body)))
+    if (response === null) outgoing.destroy()
+    else outgoing.writeHead(response[0], response[2]).end(response[1])
+  }).listen(port, '127.0.0.1')
+  await once(server, 'listening')
+  const bucket = {
+    objects: memory.objects,
+    respond: (_: IncomingMessage, usual: () => Promise<BucketResponse>): Promise<BucketResponse | null> => usual(),
+    settings: bucketSettings('', port!),
+    close: () => server.close().closeAllConnections(),
+  }
+  return bucket
+}
+
+function bucketSettings(prefix: string, port: number) {
+  return {
+    'millrace.tier.url': `s3://history/${prefix}`,
+    'millrace.tier.s3.endpoint': `http://127.0.0.1:${port}`,
+    'millrace.tier.s3.access.key.id': 'dummy',
+    'millrace.tier.s3.secret.access.key': SECRET,
+  }
 }

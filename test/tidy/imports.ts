@@ -9,7 +9,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
   ['metadata', 'raft', 'controller', 'coordinator', 'share', 'security', 'quota', 'telemetry'],
-  ['storage', 'registry', 'tier'],
+  ['storage', 'registry', 'backup', 'tier'],
   ['api'],
   ['upkeep'],
   ['shard'],
@@ -26,7 +26,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   raft: ['machine', 'messages', 'store'],
   coordinator: ['groups', 'transactions', 'share'],
   registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],
-  tier: ['stores', 'format', 'partition'],
+  tier: ['stores', 'format', 'partition', 'cluster', 'repair'],
   storage: ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
   shard: [
     'cross-shard',

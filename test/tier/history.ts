@@ -10,6 +10,7 @@ export const TIERED = {
   'retention.ms': '-1',
 }
 export const OFTEN = { 'remote.log.manager.task.interval.ms': 50, 'millrace.shards': 2 }
+export const RETAINING = { 'log.initial.task.delay.ms': 0, 'log.retention.check.interval.ms': 50 }
 export const FIRST_MS = 1_700_000_000_000
 
 export const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)

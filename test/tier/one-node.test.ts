@@ -24,12 +24,11 @@ import { hasMinio, keysIn, SECRET, startMinio, storeOf } from '../kit/object-sto
 import { hasProgram, runToEnd } from '../kit/run.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../kit/transaction-client.ts'
 import { until } from '../kit/until.ts'
-import { FIRST_MS, fill, numbers, OFTEN, offsetOf, padded, read, TIERED, untilEvicted } from './history.ts'
+import { FIRST_MS, fill, numbers, OFTEN, offsetOf, padded, RETAINING, read, TIERED, untilEvicted } from './history.ts'
 
 import { scratch, start, startFilled } from './node.ts'
 
 const withKcat = test.runIf(hasProgram('kcat'))
-const RETAINING = { 'log.initial.task.delay.ms': 0, 'log.retention.check.interval.ms': 50 }
 
 test.each(['durable', 'os'])(
   '%s: evicted records read back by offset and time, also after crashes',

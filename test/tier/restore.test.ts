@@ -1,12 +1,13 @@
 // Topics that are restored from the store, and nodes that are restored from a backup.
-import { cpSync, rmSync } from 'node:fs'
+import { cpSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { alterConfigsApi } from '../../src/wire/generated/33-alter-configs.ts'
 import { millrace } from '../cli/millrace.ts'
-import { createTopic, deleteTopic, fetch } from '../kit/client.ts'
-import { storeOf } from '../kit/object-store.ts'
+import { batchOf } from '../kit/batches.ts'
+import { createTopic, deleteTopic, fetch, produce } from '../kit/client.ts'
 import type { NodeSettings } from '../kit/settings.ts'
 import { until } from '../kit/until.ts'
-import { fill, numbers, offsetOf, read, TIERED, untilEvicted } from './history.ts'
+import { fill, numbers, offsetOf, RETAINING, read, TIERED, untilEvicted } from './history.ts'
 
 import { scratch, start, startFilled } from './node.ts'
 
@@ -46,10 +47,13 @@ test('a deleted topic is restored, deleted again, and removed', async () => {
   expect([await node.runs(), await listed()]).toEqual([0, undefined])
 })
 
-test('a restore forgets producers, and fences the cluster that still lives', async () => {
+test('a restore forgets producers, and fences the cluster that still lives only by force', async () => {
   const old = await startFilled()
   const node = await start(old.settings, null)
-  for (const _ of [1, 2]) expect(await node.restore('--all')).toContain('exit 0')
+  await old.untilSaved()
+  expect(await node.restore('--all')).toMatch(/^exit 1.*is in use by a cluster that runs/s)
+  expect(await node.offline(`tier remove --force --folder ${await old.folder()}`)).toMatch(/^exit 1.*is in use/s)
+  for (const flags of ['--all --force', '--all']) expect(await node.restore(flags)).toContain('exit 0')
   expect(await fill(node.client, 390, 400)).toBe(400)
   await node.crash()
   await fill(old.client, 450, 650)
@@ -62,10 +66,10 @@ test('a restore forgets producers, and fences the cluster that still lives', asy
 
 test("a topic that names another topic's folder gets none of it", async () => {
   const node = await startFilled()
-  const [folder] = await storeOf(node.settings).list('')
+  const folder = await node.folder()
   await createTopic(node.client, 'copy', 1, {
     ...TIERED,
-    'millrace.tier.folder': folder!.slice(0, -1),
+    'millrace.tier.folder': folder,
     'millrace.tier.first.epoch': 9,
   })
   await fetch(node.client, 'copy', 0, 0)
@@ -101,12 +105,83 @@ test.each([
 
 test('a cluster leaves the folders of unknown topics alone, and two with one name need --folder', async () => {
   const first = await startFilled({ 'millrace.tier.delete.delay.ms': 0 })
-  const [folder] = await storeOf(first.settings).list('')
+  const folder = await first.folder()
   await first.broker.stop()
   await (await startFilled(first.settings)).broker.stop()
   const node = await start(first.settings, null)
   expect(await node.restore('--topic events')).toMatch(/exit 1.*--folder/s)
-  expect(await node.restore(`--folder ${folder!.slice(0, -1)}`)).toContain('restored events')
+  expect(await node.restore(`--folder ${folder}`)).toContain('restored events')
   await untilEvicted(node.client, 400)
   expect([await node.runs(), await read(node.client)]).toEqual([8, numbers(0, 400)])
+})
+
+test("a restore refuses a store that is not the broker's", async () => {
+  const [live, drill] = [await startFilled(), await start({}, null)]
+  expect(await drill.command(`tier restore --all --force -o millrace.tier.url=file://${live.directory}`)).toMatch(
+    /^exit 1.*broker 1 does not use file:/s,
+  )
+  await fill(live.client, 450, 550)
+  await untilEvicted(live.client, 500)
+})
+
+test('a topic is restored under another name beside itself, and its deletion spares the original', async () => {
+  const node = await startFilled({ 'millrace.tier.delete.delay.ms': 0 })
+  expect(await node.restore('--topic events --as events')).toMatch(/^exit 1.*has a topic events already/s)
+  expect(await node.restore('--topic events --as a/b')).toMatch(/^exit 1.*INVALID_TOPIC/s)
+  expect(await node.restore('--topic events --as drill --dry-run')).toMatch(/^exit 0\nrestored drill.*dry run/)
+  expect(await node.runs()).toBe(4)
+  expect(await node.restore('--topic events --as drill')).toMatch(/^exit 0\nrestored drill/)
+  expect((await node.command('consume drill --until-end')).split('\n').slice(1).map(Number)).toEqual(numbers(0, 400))
+  await deleteTopic(node.client, 'drill')
+  await until(async () => (await node.runs()) === 4)
+  await fill(node.client, 450, 550)
+  await untilEvicted(node.client, 500)
+  expect(await read(node.client)).toEqual(numbers(0, 550))
+})
+
+test('a restored topic keeps the retention that it inherited, suits config tools, and deletes only after consent', async () => {
+  const lost = await start({ 'log.retention.hours': -1 }, null)
+  const { 'retention.ms': _, ...configs } = TIERED
+  await createTopic(lost.client, 'events', 1, configs)
+  await fill(lost.client, 0, 450)
+  await untilEvicted(lost.client, 400)
+  await lost.broker.stop()
+  const node = await start({ ...RETAINING, 'millrace.tier.url': `file://${lost.directory}` }, null)
+  expect(await node.restore('--all --force')).toMatch(/^exit 0.*keeps the old cluster's retention.ms=-1/s)
+  expect(await node.resume('--all --dry-run')).toBe('exit 0\nresumed events (dry run)')
+
+  const file = `${scratch()}/topics.yaml`
+  writeFileSync(file, JSON.stringify({ topics: { events: { configs } } }))
+  expect(await node.command(`apply ${file} --prune configs --yes`)).toMatch(/^exit 0/)
+  const resources = [
+    {
+      resourceType: 2,
+      resourceName: 'events',
+      configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
+    },
+  ]
+  expect((await node.client.call(alterConfigsApi, { resources, validateOnly: false })).responses[0]!.errorCode).toBe(0)
+  // The expiry of this topic's records shows that retention has run on both shards.
+  await createTopic(node.client, 'clock', 2)
+  for (const partition of [0, 1])
+    await produce(node.client, 'clock', partition, batchOf([{ value: 'old', timestampMs: 1 }]))
+  for (const partition of [0, 1])
+    await until(async () => (await fetch(node.client, 'clock', partition, 0)).errorCode !== 0)
+  expect(await node.command('status')).toMatch(/^exit 0.*paused since a restore in events/s)
+  expect(await node.resume('--all')).toMatch(/^exit 1\nretention would delete offsets 0 to 399 of events-0/)
+  expect(await read(node.client)).toEqual(numbers(0, 400))
+  expect(await node.resume('--topic events --yes')).toMatch(/^exit 0/)
+  await until(async () => (await node.runs()) === 0)
+})
+
+test('a partition that is added after a restore leads without the store', async () => {
+  const lost = await startFilled()
+  await lost.broker.stop()
+  const node = await start(lost.settings, null)
+  await node.restore('--all --force')
+  await node.command('topic alter events --partitions 3')
+  const append = () => until(async () => (await produce(node.client, 'events', 2, batchOf(['x']))).errorCode === 0)
+  await append()
+  await node.crash({ 'millrace.tier.url': `file://${node.directory}/gone` })
+  await append()
 })

@@ -5,7 +5,7 @@ import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { MemoryStore } from '../../src/tier/stores/memory-store.ts'
-import { probeConditions } from '../../src/tier/stores/open-store.ts'
+import { probeConditions } from '../../src/tier/stores/probe.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { hasMinio, keysIn, type Minio, SECRET, startMinio, storeOf } from '../kit/object-store.ts'
 

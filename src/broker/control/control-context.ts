@@ -3,6 +3,7 @@
 // Owner: the control thread.
 import type { ControlContext, PartitionName } from '../../api/define-api.ts'
 import type { Gate } from '../../api/gate.ts'
+import { Sealer } from '../../backup/sealed-keys.ts'
 import { describeSettings } from '../../config/describe.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ApiError } from '../../controller/commands.ts'
@@ -24,7 +25,7 @@ interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
 }
 
-export interface ControlContextOptions extends Pick<ControlContext, 'load' | 'tier'> {
+export interface ControlContextOptions extends Pick<ControlContext, 'load' | 'tier' | 'store'> {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -73,6 +74,8 @@ export function controlContext(options: ControlContextOptions): SharedContext {
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
     load: options.load,
     tier: options.tier,
+    store: options.store,
+    sealer: Sealer.of(settings['millrace.state.secret']),
     describeLogDirs: async () => {
       const sizes = shards === null ? [] : await shards.logSizes()
       const described = await directories.describe(plane.image.topics, sizes.flat())

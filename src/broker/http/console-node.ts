@@ -95,6 +95,12 @@ export function consoleRoutes(settings: Settings, listeners: readonly BoundListe
   }
 }
 
+/** Returns how a service of the node reaches the brokers: by the inter-broker listener, and with the node's own login. */
+export function ownRoute(settings: Settings, listeners: readonly BoundListener[], tls: NodeTls): Route | null {
+  const between = listeners.filter(({ name }) => name === settings['inter.broker.listener.name'])
+  return consoleRoutes(settings, [...between, ...listeners], tls).ofNode
+}
+
 /** Returns the SASL listener whose users log in over HTTP. The inter-broker listener is often hidden from them, so it comes last. */
 export function usersListener(settings: Settings, listeners: readonly BoundListener[]): BoundListener | undefined {
   const withSasl = listeners.filter(({ name }) => settings.security.listeners[name]!.sasl !== null)

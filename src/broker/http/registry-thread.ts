@@ -16,7 +16,7 @@ import { schemasTopic } from '../internal-topics.ts'
 import type { BoundListener } from '../listeners.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import { registryWorker } from '../thread-programs.ts'
-import { consoleRoutes, usersListener } from './console-node.ts'
+import { ownRoute, usersListener } from './console-node.ts'
 
 const RESTART_MS = 1000
 const RESOURCE_LIMITS = { maxOldGenerationSizeMb: 1024 }
@@ -111,9 +111,7 @@ export class RegistryThread {
 
   #links(): RegistryLinks {
     const { options, certificates } = this.#security
-    const { listeners } = this.#node!
-    const between = listeners.filter(({ name }) => name === options.settings['inter.broker.listener.name'])
-    const { ofNode } = consoleRoutes(options.settings, [...between, ...listeners], certificates.current)
+    const ofNode = ownRoute(options.settings, this.#node!.listeners, certificates.current)
     if (ofNode === null) {
       throw new Error(
         'the schema registry reads _schemas as this node, which has no login of its own: set sasl.mechanism.inter.broker.protocol, ' +

@@ -2,14 +2,14 @@
 //
 // Thread: control. Only a RemoveTopicRecord counts as a deletion: a topic that the metadata merely lacks keeps its objects.
 import type { Settings } from '../../config/settings.ts'
-import { isTrue, TIER_FOLDER, TIERED } from '../../config/tier/topic-tiering.ts'
+import { defaultFolder, isTrue, TIER_FOLDER, TIERED } from '../../config/tier/topic-tiering.ts'
 import type { Env } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { RESOURCE_TOPIC } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { tieredTopics } from '../../metadata/protections.ts'
 import type { Log } from '../../observe/log.ts'
-import { defaultFolder, describeTopic, type RelayToTier } from '../../tier/contract.ts'
+import { describeTopic, type RelayToTier } from '../../tier/contract.ts'
 import { emptyManifest, type TopicDescription } from '../../tier/format/manifest.ts'
 import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
 

@@ -63,8 +63,12 @@ async function startOffsetsAt(coordinator: Client, groupId: string) {
   return offsets.filter(({ offset }) => offset >= 0)
 }
 
-async function commitOffsets(coordinator: Client, groupId: string, resets: readonly OffsetReset[]) {
-  const newOffsets = new Map(resets.map((reset) => [nameOf(reset), reset.newOffset]))
+export async function commitOffsets(
+  coordinator: Client,
+  groupId: string,
+  resets: readonly (TopicPartition & { readonly newOffset: number; readonly metadata?: string })[],
+) {
+  const byName = new Map(resets.map((reset) => [nameOf(reset), reset]))
   const { topics } = await coordinator.request(offsetCommit, {
     groupId,
     generationIdOrMemberEpoch: -1,
@@ -76,9 +80,9 @@ async function commitOffsets(coordinator: Client, groupId: string, resets: reado
       topicId: ZERO_UUID,
       partitions: partitions.map((partition) => ({
         partitionIndex: partition,
-        committedOffset: newOffsets.get(nameOf({ topic, partition }))!,
+        committedOffset: byName.get(nameOf({ topic, partition }))!.newOffset,
         committedLeaderEpoch: -1,
-        committedMetadata: '',
+        committedMetadata: byName.get(nameOf({ topic, partition }))!.metadata ?? '',
       })),
     })),
   })

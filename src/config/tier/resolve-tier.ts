@@ -18,9 +18,12 @@ export type StoreSettings =
   | { readonly kind: 'memory' }
   | { readonly kind: 'directory'; readonly path: string; readonly isCreated: boolean }
 
+const SECRET_LENGTH_MIN = 16
 const SWITCH = 'remote.log.storage.system.enable'
 
 export function resolveTier(values: Values, report: Report): StoreSettings | null {
+  if ((values['millrace.state.secret']?.trim().length ?? SECRET_LENGTH_MIN) < SECRET_LENGTH_MIN)
+    report.problem('millrace.state.secret', `has fewer than ${SECRET_LENGTH_MIN} characters`)
   const url = values['millrace.tier.url']
   if (!url) {
     if (values[SWITCH])

@@ -10,7 +10,8 @@ export const TIER_DEFINITIONS = {
     documentation: 'The default of `local.retention.bytes`. -2 means the total retention.',
   },
   'remote.log.manager.task.interval.ms': {
-    documentation: 'How often each tiered partition uploads and evicts segments.',
+    documentation:
+      'How often each tiered partition uploads and evicts segments, and how often the state of the cluster is saved.',
   },
   'remote.log.manager.copy.max.bytes.per.second': { documentation: "The limit on a node's uploads." },
   'remote.log.manager.fetch.max.bytes.per.second': { documentation: "The limit on a node's downloads." },
@@ -34,6 +35,12 @@ export const OWN_TIER_DEFINITIONS = {
     documentation: "Without a key, AWS's default credential chain is used.",
   },
   'millrace.tier.s3.secret.access.key': { type: 'PASSWORD', default: null, documentation: 'The secret of that key.' },
+  'millrace.state.secret': {
+    type: 'PASSWORD',
+    default: null,
+    documentation:
+      "It encrypts the keys of SCRAM users in the cluster's saved or exported state, which lacks them otherwise. It has at least 16 characters, and is the same on all brokers.",
+  },
   'millrace.tier.cache.bytes': {
     type: 'LONG',
     default: '1073741824',

@@ -5,6 +5,9 @@ type Configs = ReadonlyMap<string, string | null>
 export const TIERED = 'remote.storage.enable'
 export const TIER_FOLDER = 'millrace.tier.folder'
 export const TIER_FIRST_EPOCH = 'millrace.tier.first.epoch'
+export const TIER_PAUSED = 'millrace.tier.cleanup.paused'
+/** A restore sets these. Tools that own a topic's configs neither see them as overrides, nor remove them by leaving them out. */
+export const RESTORE_CONFIGS: readonly string[] = [TIER_FOLDER, TIER_FIRST_EPOCH, TIER_PAUSED]
 /** A local retention with this value is the total one. */
 export const AS_TOTAL = -2
 
@@ -16,11 +19,18 @@ export interface TopicTiering {
   readonly isCleared: boolean
   /** The topic accepts unclean elections, so a leader may truncate a tier that has other leader epochs than its log. */
   readonly mayTruncate: boolean
+  /** Retention, compaction and truncation leave the tier alone, as they do after a restore. */
+  readonly isPaused: boolean
   readonly localRetentionBytes: number
   readonly localRetentionMs: number
   /** Only a restored topic has these two. Otherwise they are empty and 0. */
   readonly folder: string
   readonly firstEpoch: number
+}
+
+/** A file name has at most 255 bytes. */
+export function defaultFolder(topic: string, topicId: string): string {
+  return `${topic.slice(0, 200)}-${topicId}`
 }
 
 export function isTrue(configs: Configs | undefined, name: string): boolean {

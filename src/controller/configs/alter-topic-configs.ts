@@ -1,6 +1,6 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
 // error leaves that topic unchanged, and does not affect the others. Pure.
-import { isTrue, TIERED, validateTieringChange } from '../../config/tier/topic-tiering.ts'
+import { isTrue, RESTORE_CONFIGS, TIERED, validateTieringChange } from '../../config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../../config/topic-configs.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -28,7 +28,7 @@ function alter(
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
-  const after = new Map(isWhole ? [] : before)
+  const after = new Map(isWhole ? [...before].filter(([key]) => RESTORE_CONFIGS.includes(key)) : before)
   for (const change of changes) {
     const error = applyChange(change, after, topicConfigs.get(change.name))
     if (error !== null) return error

@@ -20,6 +20,8 @@ export interface Run extends TieredRun {
   readonly name: string
   /** See `fingerprintOf`. It spares replicas the download of the last chunk. */
   readonly lastFingerprint?: number | null
+  /** A repair has given up some of its records. */
+  readonly isPartial?: true
 }
 
 /** A restore creates the topic from this. */
@@ -28,6 +30,8 @@ export interface TopicDescription {
   readonly partitions: number
   readonly replicationFactor: number
   readonly configs: Readonly<Record<string, string>>
+  /** The values that it takes from the broker's settings, and not from the built-in defaults. Earlier releases did not store them. */
+  readonly inherited?: Readonly<Record<string, string>>
 }
 
 export interface Manifest {
@@ -46,6 +50,10 @@ export interface Manifest {
   /** The producers of a run that ends here or earlier are void. */
   readonly producersAfter: number
   readonly deletedAtMs: number | null
+  /** No sweep removes the unlisted runs with these names: they may have records that no listed run has. */
+  readonly kept?: readonly string[]
+  /** The owner before the last restore. */
+  readonly formerOwner?: string
 }
 
 /** A replica's log on its disk. */
@@ -94,6 +102,19 @@ export function extended(manifest: Manifest, runs: readonly Run[], epochs: Epoch
   const added: EpochStarts = [[epochAt(epochs, from), from], ...epochs.filter(([, start]) => start > from)]
   const later = added.filter(([epoch, start]) => start < endOffset && epoch > epochAt(manifest.epochs, from))
   return { ...manifest, endOffset, runs: [...manifest.runs, ...runs], epochs: [...manifest.epochs, ...later] }
+}
+
+/** Puts `runs` in the place of the adjacent runs `old`. */
+export function replacing(manifest: Manifest, old: readonly Run[], runs: readonly Run[]): Manifest {
+  const at = manifest.runs.findIndex(({ name }) => name === old[0]!.name)
+  if (
+    old.some(
+      ({ name, endOffset }, i) =>
+        manifest.runs[at + i]?.name !== name || manifest.runs[at + i]!.endOffset !== endOffset,
+    )
+  )
+    throw new Error('the runs have changed while they were rewritten')
+  return { ...manifest, runs: manifest.runs.toSpliced(at, old.length, ...runs) }
 }
 
 /** Returns the batch's CRC, which is the same on all replicas. Returns null if the batch lacks the offset, or if compaction has changed it. */

@@ -25,4 +25,13 @@ export interface RunIndex {
   readonly aborted: readonly Aborted[]
   /** The producers at the run's end. */
   readonly producers: readonly SnapshotProducer[]
+  /** These two are the run's, for a manifest that has to be rebuilt. Earlier releases did not store them. */
+  readonly endOffset?: number
+  readonly writtenMs?: number
+}
+
+export function isAborted({ aborted }: Pick<RunIndex, 'aborted'>, producerId: number, offset: number): boolean {
+  return aborted.some(
+    (each) => each.producerId === producerId && each.firstOffset <= offset && offset <= each.lastOffset,
+  )
 }

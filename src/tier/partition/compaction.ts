@@ -1,4 +1,5 @@
 // Compacts the runs of a partition, from the oldest on, with the rules of the local cleaner. One manifest write swaps each group.
+// Uploads go on meanwhile, because only that write takes a turn.
 //
 // Only this pass removes the tombstones and markers of a tiered topic: the local cleaner cannot see the older values in the tier.
 
@@ -7,8 +8,8 @@ import { type CleaningMemory, mapKeys, newOffsetMap } from '../../cleaner/clean-
 import type { KeyHash } from '../../cleaner/key-hash.ts'
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
-import type { Manifest, Run } from '../format/manifest.ts'
-import type { RunIndex } from '../format/run-index.ts'
+import { type Run, replacing } from '../format/manifest.ts'
+import { isAborted, type RunIndex } from '../format/run-index.ts'
 import type { RunReader } from './run-reader.ts'
 import { RunWriter, type Transfers } from './run-writer.ts'
 import type { Leader, TierWriter } from './tier-writer.ts'
@@ -32,9 +33,9 @@ export interface CompactionWorld {
   readonly memory: Pick<CleaningMemory, 'mapBytes' | 'mapLoadFactor'>
 }
 
-export async function compactRuns(leader: Leader, job: Compaction, world: CompactionWorld): Promise<Manifest> {
+export async function compactRuns(leader: Leader, job: Compaction, world: CompactionWorld): Promise<void> {
   const { writer, reader, transfers } = world
-  const before = await writer.claim(leader, false)
+  const before = await writer.change(leader, async (manifest) => manifest)
   const runs = before.runs.filter(({ endOffset }) => endOffset <= job.endOffset)
   const { map, mappedEndOffset } = await mapDirty(
     runs,
@@ -53,10 +54,9 @@ export async function compactRuns(leader: Leader, job: Compaction, world: Compac
   const cleaner = new BatchCleaner(rules)
 
   /** Resolves to null if a single run stays as it is. */
-  async function rewrite(group: readonly Run[]): Promise<Run | null> {
+  async function rewrite(group: readonly Run[], newName: (baseOffset: number) => string): Promise<Run | null> {
     const [{ baseOffset }, last] = [group[0]!, group.at(-1)!]
-    const begin = () =>
-      new RunWriter(writer.object, writer.object.newName(baseOffset, leader.leaderEpoch), transfers, job.groupBytes)
+    const begin = () => new RunWriter(writer.object, newName(baseOffset), transfers, job.groupBytes)
     let output = group.length > 1 ? begin() : null
     for await (const { batch, view, index } of reader.batches(group, 0)) {
       current = index
@@ -79,15 +79,15 @@ export async function compactRuns(leader: Leader, job: Compaction, world: Compac
     runs.filter(({ baseOffset }) => baseOffset < mappedEndOffset),
     job.groupBytes,
   )) {
-    await writer.change(leader, async (manifest) => {
-      const at = manifest.runs.findIndex(({ name }) => name === group[0]!.name)
-      if (group.some(({ name }, i) => manifest.runs[at + i]?.name !== name))
-        throw new Error('the runs have changed during their compaction')
-      const run = await rewrite(group)
-      return run === null ? manifest : { ...manifest, runs: manifest.runs.toSpliced(at, group.length, run) }
+    await writer.sweeper.sparing(leader.leaderEpoch, async (newName) => {
+      const run = await rewrite(group, newName)
+      if (run !== null) await writer.change(leader, async (manifest) => replacing(manifest, group, [run]))
     })
   }
-  return writer.change(leader, async (manifest) => ({ ...manifest, cleanOffset: mappedEndOffset }))
+  await writer.change(leader, async (manifest) => ({
+    ...manifest,
+    cleanOffset: Math.min(mappedEndOffset, manifest.endOffset),
+  }))
 }
 
 async function mapDirty(runs: readonly Run[], dirtyOffset: number, endOffset: number, world: CompactionWorld) {
@@ -104,12 +104,6 @@ async function mapDirty(runs: readonly Run[], dirtyOffset: number, endOffset: nu
     if (fullAt !== null) return { map, mappedEndOffset: Math.max(fullAt, baseOffset) }
   }
   return { map, mappedEndOffset: endOffset }
-}
-
-function isAborted({ aborted }: RunIndex, producerId: number, offset: number): boolean {
-  return aborted.some(
-    (each) => each.producerId === producerId && each.firstOffset <= offset && offset <= each.lastOffset,
-  )
 }
 
 function groupsOf(runs: readonly Run[], bytesMax: number): Run[][] {

@@ -1,16 +1,16 @@
-// Reads and writes one partition's manifest, and removes the objects that it does not list.
+// Reads and writes one partition's manifest, and lists the objects beside it.
 //
-// Invariants: a write replaces exactly the manifest that it was derived from. An object is removed only by the writer of a manifest that
-//             lacks it, after that write has succeeded. The caller runs one write or upload at a time.
+// Invariant: a write replaces exactly the manifest that it was derived from. The caller runs one write at a time.
 import type { Random } from '../../lib/env.ts'
+import { groupBy } from '../../lib/group-by.ts'
 import { forEachLimited } from '../../lib/limited.ts'
-import { decodeDocument, encodeDocument } from '../format/documents.ts'
+import { Damaged, decodeDocument, encodeDocument } from '../format/documents.ts'
 import type { Manifest, Run } from '../format/manifest.ts'
 import type { Store } from '../stores/store.ts'
 
 const PAGE_RUNS = 1000
 const AT_ONCE = 8
-const NAME = /^\d{20}-(\d+)-[\da-f]{16}$/
+const NAME = /^\d{20}-\d+-[\da-f]{16}$/
 
 /** Old runs lie in pages, which never change, so that a write stays small. */
 type Pages = ReadonlyMap<string, readonly Run[]>
@@ -20,6 +20,27 @@ export interface Revision {
   readonly manifest: Manifest
   readonly etag: string
   readonly pages: Pages
+}
+
+/** The objects that share a name: those of a run, or a page. */
+export interface Named {
+  readonly name: string
+  readonly baseOffset: number
+  /** The epoch of the leader that uploaded them. */
+  readonly leaderEpoch: number
+  readonly keys: readonly string[]
+  /** The keys of the objects with records, in their order. */
+  readonly logs: readonly string[]
+}
+
+/** Returns the name of the run or page that the object belongs to. */
+export function nameIn(key: string): string {
+  return key.slice(key.lastIndexOf('/') + 1).split('.')[0]!
+}
+
+/** Returns -1 for an object without records. */
+export function logNumberOf(key: string): number {
+  return Number(/\.(\d+)\.log$/.exec(key)?.[1] ?? -1)
 }
 
 export class ManifestObject {
@@ -71,7 +92,7 @@ export class ManifestObject {
   async document<Body>(name: string, extension: string): Promise<Body> {
     const key = this.keyOf(name, extension)
     const found = await this.store.get(key)
-    if (found === null) throw new Error(`${key} is missing`)
+    if (found === null) throw new Damaged(key, 'is missing')
     return decodeDocument(found.bytes, key)
   }
 
@@ -86,15 +107,36 @@ export class ManifestObject {
     return this.known
   }
 
-  /** `written` is the result of the caller's own write. Objects of a later epoch may be a successor's uploads. Resolves to their number. */
-  async sweep({ manifest, pages }: Revision): Promise<number> {
-    const listed = new Set([...pages.keys(), ...manifest.runs.map(({ name }) => name)])
-    const orphans = (await this.store.list(this.folder)).filter((object) => {
-      const [name = ''] = object.split('.')
-      return !listed.has(name) && Number(NAME.exec(name)?.[1]) <= manifest.leaderEpoch
+  /** It leaves out the manifest, and whatever millrace has not written. */
+  async list(): Promise<Named[]> {
+    const all = (await this.store.list(this.folder)).map((object) => this.folder + object)
+    return [...groupBy(all, nameIn)].flatMap(([name, keys]) => {
+      const [baseOffset = 0, leaderEpoch = 0] = name.split('-').map(Number)
+      const logs = keys.filter((key) => logNumberOf(key) >= 0).sort((a, b) => logNumberOf(a) - logNumberOf(b))
+      return NAME.test(name) ? { name, baseOffset, leaderEpoch, keys, logs } : []
     })
-    await forEachLimited(orphans, AT_ONCE, (object) => this.store.remove(this.folder + object))
-    return orphans.length
+  }
+
+  /** Like `read`, for a writer. A manifest is written before any run, so runs without one are all that is left of a history. */
+  async readOrRequireEmpty(): Promise<Revision | null> {
+    const revision = await this.read()
+    if (revision === null && (await this.list()).some(({ logs }) => logs.length > 0))
+      throw new Damaged(`${this.folder}manifest`, 'is missing beside its records: `millrace tier repair` rebuilds it')
+    return revision
+  }
+
+  /** Resolves to a revision by which a write replaces a manifest that cannot be read. */
+  async standIn(manifest: Manifest): Promise<Revision | null> {
+    const found = await this.store.get(`${this.folder}manifest`)
+    return found && { manifest, etag: found.etag, pages: new Map() }
+  }
+
+  remove(all: readonly Named[]): Promise<void> {
+    return forEachLimited(
+      all.flatMap(({ keys }) => keys),
+      AT_ONCE,
+      (key) => this.store.remove(key),
+    )
   }
 
   /** A page stays if its runs have changed by nothing but the start. Returns the runs that are in no page. */

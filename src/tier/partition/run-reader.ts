@@ -6,6 +6,7 @@ import type { DiskFile } from '../../lib/env.ts'
 import { freeIfAlone } from '../../lib/free-now.ts'
 import { findRecord, type TimedOffset } from '../../log/read/record-search.ts'
 import { batchLastOffset, batchMaxTimestamp } from '../../wire/record-batch.ts'
+import { Damaged } from '../format/documents.ts'
 import { indexAfter, type Run } from '../format/manifest.ts'
 import type { Chunk, RunIndex } from '../format/run-index.ts'
 import { OBJECT_BYTES_MAX } from '../stores/store.ts'
@@ -15,10 +16,14 @@ import type { Transfers } from './run-writer.ts'
 /** The indexes in memory have at most this many chunks, transactions and producers together. */
 const INDEX_ROWS_MAX = 500_000
 
-export interface Located {
+interface Stored {
+  readonly run: Pick<Run, 'name'>
+  readonly chunk: Chunk
+}
+
+export interface Located extends Stored {
   readonly run: Run
   readonly index: RunIndex
-  readonly chunk: Chunk
   readonly endOffset: number
 }
 
@@ -75,10 +80,10 @@ export class RunReader {
     return this.#object.store.openLocal?.(this.#object.keyOf(run.name, `${chunk.object}.log`))
   }
 
-  async download(located: Located): Promise<Buffer> {
+  async download(located: Stored): Promise<Buffer> {
     const { bytes } = await this.verified(located, async (key) => {
       const bytes = (await this.#object.store.get(key, located.chunk))?.bytes
-      if (bytes === undefined) throw new Error(`${key} is missing`)
+      if (bytes === undefined) throw new Damaged(key, 'is missing')
       return { bytes, length: bytes.length, crc: this.#transfers.crc32c(bytes, 0, bytes.length, 0) }
     })
     return bytes
@@ -86,7 +91,7 @@ export class RunReader {
 
   /** Rejects unless `read` finds exactly the bytes that were uploaded. */
   async verified<Found extends Pick<Chunk, 'length' | 'crc'>>(
-    { run, chunk }: Located,
+    { run, chunk }: Stored,
     read: (key: string) => Promise<Found>,
   ): Promise<Found> {
     const key = this.#object.keyOf(run.name, `${chunk.object}.log`)
@@ -95,7 +100,7 @@ export class RunReader {
     await this.#transfers.pace('downloaded', chunk.length)
     const found = await read(key)
     if (found.length !== chunk.length || found.crc !== chunk.crc)
-      throw new Error(`${key} is corrupt from position ${chunk.position} on`)
+      throw new Damaged(key, `is corrupt from position ${chunk.position} on`)
     return found
   }
 

@@ -16,6 +16,8 @@ export interface Transfers {
   pace(direction: 'uploaded' | 'downloaded', bytes: number): Promise<void>
 }
 
+export const UNPACED: Transfers['pace'] = async () => undefined
+
 export class RunWriter {
   readonly #manifest: ManifestObject
   readonly #name: string
@@ -70,7 +72,7 @@ export class RunWriter {
     const [chunks, name] = [this.#chunks, this.#name]
     await this.#flush()
     freeNow(this.#buffer)
-    await this.#put('index', encodeDocument({ chunks, ...index }))
+    await this.#put('index', encodeDocument({ chunks, ...index, endOffset, writtenMs }))
     const bytes = chunks.reduce((sum, { length }) => sum + length, 0)
     return {
       name,

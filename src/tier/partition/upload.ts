@@ -1,4 +1,4 @@
-// Uploads the rest of a sealed segment as a run. It checks every batch, so that the tier never takes over a corruption.
+// Uploads a part of a sealed segment as a run. It checks every batch, so that the tier never takes over a corruption.
 import { batchesIn } from '../../client/records.ts'
 import type { Env } from '../../lib/env.ts'
 import { readSmallFile } from '../../lib/files.ts'
@@ -20,6 +20,8 @@ export interface Upload extends Span {
   readonly identity: LogIdentity
   readonly path: string
   readonly bytes: number
+  /** It lies beyond `endOffset` if the run that is replaced came from a replica that rolled elsewhere. */
+  readonly segmentEndOffset: number
   readonly aborted: readonly Aborted[]
   readonly hasProducers: boolean
   /** Compaction may have removed offsets. */
@@ -47,13 +49,15 @@ export async function uploadSegment(
       for (const { batch, view } of batchesIn(await readWholeBatches(file, position, bytes, buffer))) {
         const [first, last] = [batchBaseOffset(view, 0), batchLastOffset(view, 0)]
         const isInOrder =
-          first >= writer.endOffset && last < endOffset && (hasGaps || first <= Math.max(baseOffset, writer.endOffset))
+          first >= writer.endOffset &&
+          last < upload.segmentEndOffset &&
+          (hasGaps || first >= endOffset || first <= Math.max(baseOffset, writer.endOffset))
         if (
           !isInOrder ||
           crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0) >>> 0 !== batchCrc(view, 0) >>> 0
         )
           throw new Error(`${path} is corrupt at position ${position}, and is not uploaded`)
-        if (last >= baseOffset) await writer.add(batch)
+        if (last >= baseOffset && last < endOffset) await writer.add(batch)
         position += batch.length
       }
     }

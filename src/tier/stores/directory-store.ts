@@ -57,8 +57,8 @@ export class DirectoryStore implements Store {
 
   async openLocal(key: string): Promise<DiskFile | null> {
     const path = `${this.#root}/${key}`
-    this.#isLocal ??= LOCAL_FILE_SYSTEMS.includes((await statfs(path)).type)
-    return this.#isLocal ? disk.open(path, 'read') : null
+    this.#isLocal ??= LOCAL_FILE_SYSTEMS.includes((await statfs(this.#root)).type)
+    return this.#isLocal ? disk.open(path, 'read').catch((error) => this.#ifMissing(error, null)) : null
   }
 
   async list(folder: string): Promise<string[]> {

@@ -1,180 +1,105 @@
-// A store that speaks Amazon S3's protocol. No error has a key or a signature.
-import { once } from 'node:events'
-import type { Agent, IncomingMessage } from 'node:http'
-import { createRequire } from 'node:module'
-import type { Credentials } from 'aws4'
+// A store that speaks Amazon S3's protocol, or one of its dialects.
 import type { S3Settings } from '../../config/tier/resolve-tier.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
-import { joinAndFree } from '../../lib/free-now.ts'
+import { type Response, S3Requests } from './s3-requests.ts'
 import { OBJECT_BYTES_MAX, type Range, type Store, type StoredObject } from './store.ts'
 
-const SILENCE_MS_MAX = 15_000
-const REQUEST_MS_MAX = 300_000
-const SOCKETS_MAX = 64
 const NAMES_MAX = 10_000_000
 const ERROR_BYTES_MAX = 64 << 10
-
-type Headers = Readonly<Record<string, string>>
-
-interface Response extends StoredObject {
-  readonly status: number
-}
+const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
 
 export class S3Store implements Store {
-  readonly #settings: S3Settings
+  quotesEtags = true
+  readonly #prefix: string
   readonly #crc32c: Crc32c
-  /** Its path ends with the slash before an object's key. */
-  readonly #base: URL
-  readonly #http: Pick<typeof import('node:http'), 'request' | 'Agent'>
-  readonly #agent: Agent
-  readonly #aws4: typeof import('aws4')
-  readonly #credentials: () => Promise<Credentials>
+  readonly #requests: S3Requests
   #takesChecksums = true
 
   constructor(settings: S3Settings, crc32c: Crc32c) {
-    const { bucket, region, endpoint, keys } = settings
-    const require = createRequire(import.meta.url)
-    const amazon = `s3.${region}.amazonaws.com`
-    // Amazon's certificate does not cover a host name with a bucket that has dots.
-    const byPath = endpoint ?? (bucket.includes('.') ? `https://${amazon}` : null)
-    this.#base = new URL(byPath === null ? `https://${bucket}.${amazon}/` : `${byPath}/${bucket}/`)
-    this.#settings = settings
+    this.#prefix = settings.prefix
     this.#crc32c = crc32c
-    this.#http = require(this.#base.protocol === 'https:' ? 'node:https' : 'node:http')
-    this.#agent = new this.#http.Agent({ keepAlive: true, maxSockets: SOCKETS_MAX })
-    this.#aws4 = require('aws4')
-    this.#credentials =
-      keys === null
-        ? require('@aws-sdk/credential-provider-node').defaultProvider({ clientConfig: { region } })
-        : async () => keys
+    this.#requests = new S3Requests(settings)
   }
 
-  async put(key: string, bytes: Uint8Array, expected?: string | null): Promise<string | null> {
+  async put(key: string, body: Uint8Array, expected?: string | null): Promise<string | null> {
     const [checksum, hasChecksum] = [Buffer.alloc(4), this.#takesChecksums]
-    checksum.writeUInt32BE(this.#crc32c(bytes, 0, bytes.length, 0) >>> 0)
+    checksum.writeUInt32BE(this.#crc32c(body, 0, body.length, 0) >>> 0)
     const headers = {
-      'content-length': `${bytes.length}`,
+      'content-length': `${body.length}`,
       ...(hasChecksum && { 'x-amz-checksum-crc32c': checksum.toString('base64') }),
-      ...(expected !== undefined && (expected === null ? { 'if-none-match': '*' } : { 'if-match': expected })),
+      ...(expected === null && { 'if-none-match': '*' }),
+      ...(typeof expected === 'string' && { 'if-match': this.quotesEtags ? expected : expected.replaceAll('"', '') }),
     }
-    const response = await this.#send('PUT', this.#pathOf(key), headers, ERROR_BYTES_MAX, bytes)
-    if (response.status === 501 && hasChecksum) {
+    const response = await this.#requests.send({
+      method: 'PUT',
+      path: this.#pathOf(key),
+      headers,
+      body,
+      bytesMax: ERROR_BYTES_MAX,
+    })
+    if (hasChecksum && refusesChecksums(response)) {
       this.#takesChecksums = false
-      return this.put(key, bytes, expected)
+      return this.put(key, body, expected)
     }
-    const hasLost = response.status === 412 || response.status === 409 || isMissing(response)
-    return expected !== undefined && hasLost ? null : this.#successful('PUT', response).etag
+    if (expected === undefined) return this.#successful('PUT', response).etag
+    // A retry loses against its own first attempt, if only the response to that was lost.
+    if (response.status === 412 || response.status === 409 || isMissing(response))
+      return response.isRetry ? this.#etagIfEqual(key, body) : null
+    return this.#successful('PUT', response).etag || this.#etagIfEqual(key, body)
   }
 
   async get(key: string, range?: Range): Promise<StoredObject | null> {
     const headers = range === undefined ? {} : { range: `bytes=${range.position}-${range.position + range.length - 1}` }
-    const response = await this.#send(
-      'GET',
-      this.#pathOf(key),
-      headers,
-      (range?.length ?? OBJECT_BYTES_MAX) + ERROR_BYTES_MAX,
-    )
+    const bytesMax = (range?.length ?? OBJECT_BYTES_MAX) + ERROR_BYTES_MAX
+    const response = await this.#requests.send({ method: 'GET', path: this.#pathOf(key), headers, bytesMax })
+    if (response.status === 416) return { bytes: Buffer.alloc(0), etag: '' }
     return isMissing(response) ? null : this.#successful('GET', response)
   }
 
   async list(folder: string): Promise<string[]> {
-    const [prefix, names] = [this.#settings.prefix + folder, [] as string[]]
-    for (let token: string | undefined = ''; token !== undefined; ) {
-      const query: URLSearchParams = new URLSearchParams({
-        'list-type': '2',
-        delimiter: '/',
-        prefix,
-        ...(token && { 'continuation-token': token }),
-      })
-      const xml = this.#successful('LIST', await this.#send('GET', `?${query}`, {}, OBJECT_BYTES_MAX)).bytes.toString()
-      if (!xml.includes('</ListBucketResult>'))
-        throw new Error(`${this.#base} has not responded with a list of objects`)
-      for (const key of [...elements(xml, 'Key'), ...elements(xml, 'Prefix')])
-        if (key.length > prefix.length) names.push(key.slice(prefix.length))
-      if (names.length > NAMES_MAX) throw new Error(`${this.#base}${prefix} has more than ${NAMES_MAX} objects`)
-      token = elements(xml, 'NextContinuationToken')[0]
+    const [{ base }, prefix, names] = [this.#requests, this.#prefix + folder, [] as string[]]
+    for (let page: Record<string, string> = {}; ; ) {
+      const path = `?${new URLSearchParams({ 'list-type': '2', delimiter: '/', prefix, ...page })}`
+      const xml = `${this.#successful('LIST', await this.#requests.send({ method: 'GET', path, bytesMax: OBJECT_BYTES_MAX })).bytes}`
+      if (!xml.includes('</ListBucketResult>')) throw new Error(`${base} has not responded with a list of objects`)
+      const keys = [...elements(xml, 'Key'), ...elements(xml, 'Prefix')].filter((key) => key.length > prefix.length)
+      for (const key of keys) names.push(key.slice(prefix.length))
+      if (names.length > NAMES_MAX) throw new Error(`${base}${prefix} has more than ${NAMES_MAX} objects`)
+      const [[token], [isTruncated]] = [elements(xml, 'NextContinuationToken'), elements(xml, 'IsTruncated')]
+      if (isTruncated === 'false' || (isTruncated ?? token) === undefined) return names
+      // A store that knows only the first version of ListObjects pages by a marker.
+      const next = token ?? elements(xml, 'NextMarker')[0] ?? keys.sort().at(-1)
+      if (next === undefined || Object.values(page).includes(next))
+        throw new Error(`${base}${prefix} cannot be listed to its end`)
+      page = { [token === undefined ? 'marker' : 'continuation-token']: next }
     }
-    return names
   }
 
   async remove(key: string): Promise<void> {
-    const response = await this.#send('DELETE', this.#pathOf(key), {}, ERROR_BYTES_MAX)
+    const response = await this.#requests.send({ method: 'DELETE', path: this.#pathOf(key), bytesMax: ERROR_BYTES_MAX })
     if (!isMissing(response)) this.#successful('DELETE', response)
   }
 
   close(): void {
-    this.#agent.destroy()
+    this.#requests.close()
+  }
+
+  async #etagIfEqual(key: string, body: Uint8Array): Promise<string | null> {
+    const found = await this.get(key)
+    return found?.bytes.equals(body) ? found.etag : null
   }
 
   #pathOf(key: string): string {
-    return (this.#settings.prefix + key).split('/').map(encodeURIComponent).join('/')
+    return (this.#prefix + key).split('/').map(encodeURIComponent).join('/')
   }
 
   #successful(what: string, response: Response): Response {
     if (response.status >= 200 && response.status < 300) return response
     const said = ['Code', 'Message'].flatMap((name) => elements(response.bytes.toString(), name)).join(': ')
     throw new Error(
-      `${this.#base} has refused a ${what} with status ${response.status} ${said.replace(/\p{C}/gu, ' ').slice(0, 200)}`,
+      `${this.#requests.base} has refused a ${what} with status ${response.status} ${said.replace(/\p{C}/gu, ' ').slice(0, 200)}`,
     )
   }
-
-  async #send(method: string, path: string, headers: Headers, bytesMax: number, body?: Uint8Array): Promise<Response> {
-    const { host, pathname } = this.#base
-    const unsigned = {
-      host,
-      method,
-      path: pathname + path,
-      headers: { ...headers, 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' },
-    }
-    const signed = this.#aws4.sign(
-      { ...unsigned, service: 's3', region: this.#settings.region },
-      await this.#credentials(),
-    )
-    const request = this.#http.request(this.#base, {
-      method,
-      path: signed.path,
-      headers: signed.headers,
-      agent: this.#agent,
-      timeout: SILENCE_MS_MAX,
-    })
-    const giveUp = () => request.destroy(new Error('no response in time'))
-    const timer = setTimeout(giveUp, REQUEST_MS_MAX)
-    // An error after the response has begun ends its stream too.
-    request
-      .on('timeout', giveUp)
-      .on('error', () => undefined)
-      .end(body)
-    try {
-      const [response] = (await once(request, 'response')) as [IncomingMessage]
-      return {
-        status: response.statusCode!,
-        etag: response.headers.etag ?? '',
-        bytes: await bodyOf(response, bytesMax),
-      }
-    } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException
-      // A store may close an idle connection, as MinIO does after a 412. Each retry uses one of them up.
-      if (request.reusedSocket && (code === 'ECONNRESET' || code === 'EPIPE'))
-        return this.#send(method, path, headers, bytesMax, body)
-      throw new Error(`${this.#base} cannot be reached: ${message || code}`)
-    } finally {
-      clearTimeout(timer)
-      // The caller may reuse the body's memory.
-      if (!request.writableFinished) request.destroy()
-    }
-  }
-}
-
-async function bodyOf(response: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  const pieces: Buffer[] = []
-  let length = 0
-  response.on('data', (piece: Buffer) => {
-    length += piece.length
-    if (length > bytesMax) response.destroy(new Error('its response is too long'))
-    else pieces.push(piece)
-  })
-  await once(response, 'end')
-  return joinAndFree(pieces)
 }
 
 /** A missing bucket has status 404 too, and is a failure. */
@@ -182,7 +107,19 @@ function isMissing({ status, bytes }: Response): boolean {
   return status === 404 && bytes.includes('<Code>NoSuchKey<')
 }
 
-/** Our keys have no character that XML escapes. */
+/** A checksum that does not match is no such refusal. */
+function refusesChecksums({ status, bytes }: Response): boolean {
+  return (
+    status === 501 ||
+    (status === 400 && /checksum/i.test(`${bytes}`) && /(un|not )supported|not ?implemented/i.test(`${bytes}`))
+  )
+}
+
 function elements(xml: string, name: string): string[] {
-  return Array.from(xml.matchAll(new RegExp(`<${name}>([^<]+)<`, 'g')), ([, text]) => text!)
+  return Array.from(xml.matchAll(new RegExp(`<${name}>([^<]+)<`, 'g')), ([, text]) =>
+    text!.replace(
+      /&(?:(amp|lt|gt|quot|apos)|#(x?[\da-fA-F]+));/g,
+      (_, entity, code) => ENTITIES[entity] ?? String.fromCharCode(Number(`0${code}`)),
+    ),
+  )
 }

@@ -14,6 +14,8 @@ export interface Range {
 
 /** A call that rejects may have taken effect, or may still do so. */
 export interface Store {
+  /** A store with a choice has this. Some gateways return an etag in quotes, and take it only without them: probe.ts finds out. */
+  quotesEtags?: boolean
   /** With `expected` the object must have this etag, or must not exist if it is null. Resolves to the new etag, or to null if that fails. */
   put(key: string, bytes: Uint8Array, expected?: string | null): Promise<string | null>
   /** Resolves to null if there is no such object. The caller owns the bytes. */
@@ -29,3 +31,6 @@ export interface Store {
 
 /** It bounds a read without a range. */
 export const OBJECT_BYTES_MAX = 256 << 20
+
+/** This folder has all that belongs to no topic. */
+export const CLUSTER_FOLDER = '.cluster/'

@@ -2,7 +2,7 @@
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import { dateOfRun, runsWithin, type TieredRun } from '../../log/tier-state.ts'
-import type { Manifest } from '../../tier/format/manifest.ts'
+import type { Manifest, Run } from '../../tier/format/manifest.ts'
 import type { Compaction } from '../../tier/partition/compaction.ts'
 
 /** One manifest write takes at most this many runs, or the first that exceed these bytes. */
@@ -13,6 +13,7 @@ export interface Sealed {
   readonly segment: Segment
   readonly baseOffset: number
   readonly endOffset: number
+  readonly segmentEndOffset: number
 }
 
 /** Returns the next sealed segments below the last stable offset. The first begins at `from`, which may lie within it. */
@@ -21,16 +22,42 @@ export function uploadable({ segments, lastStableOffset }: PartitionLog, from: n
   for (let i = 0, bytes = 0; i + 1 < segments.length && found.length < UPLOADS_MAX && bytes < UPLOAD_BYTES_MAX; i++) {
     const endOffset = segments[i + 1]!.baseOffset
     if (endOffset <= from || endOffset > lastStableOffset) continue
-    found.push({ segment: segments[i]!, baseOffset: found.at(-1)?.endOffset ?? from, endOffset })
+    found.push({
+      segment: segments[i]!,
+      baseOffset: found.at(-1)?.endOffset ?? from,
+      endOffset,
+      segmentEndOffset: endOffset,
+    })
     bytes += segments[i]!.appendedBytes
   }
   return found
 }
 
-/** Returns the local start that local retention asks for. A disk that is short of space keeps nothing that the tier has. */
-export function evictableEnd(log: PartitionLog, timeMs: number, isShort: boolean): number {
+/** Returns the parts of the sealed segments between two offsets. */
+export function sealedWithin({ segments }: PartitionLog, from: number, to: number): Sealed[] {
+  return segments.slice(1).flatMap(({ baseOffset: segmentEndOffset }, i) => {
+    const [baseOffset, endOffset] = [Math.max(from, segments[i]!.baseOffset), Math.min(to, segmentEndOffset)]
+    return baseOffset < endOffset ? { segment: segments[i]!, baseOffset, endOffset, segmentEndOffset } : []
+  })
+}
+
+/**
+ * Returns the first damaged run that the log can upload again, or none. The compacted runs after it come along, because they may have
+ * lost the tombstones of values that the log still has.
+ */
+export function replaceable(
+  log: PartitionLog,
+  { runs, startOffset, cleanOffset }: Manifest,
+  isDamaged: (run: Run) => boolean,
+): Run[] {
+  const first = runs.find((run) => isDamaged(run) && Math.max(run.baseOffset, startOffset) >= log.localStartOffset)
+  return first === undefined ? [] : runsWithin(runs, first.baseOffset, Math.max(first.endOffset, cleanOffset))
+}
+
+/** Returns the local start that local retention asks for, up to `endMax`. A disk that is short of space keeps nothing that the tier has. */
+export function evictableEnd(log: PartitionLog, endMax: number, timeMs: number, isShort: boolean): number {
   const { segments, tier, config } = log
-  const limit = config.tiering.copies ? Math.min(tier!.endOffset, log.lastStableOffset) : 0
+  const limit = config.tiering.copies ? Math.min(tier!.endOffset, log.lastStableOffset, endMax) : 0
   const runs = runsWithin(tier!.runs, log.localStartOffset, limit)
   // A run with timestamps in the future ages by its file's time.
   const youngOffset =
@@ -73,7 +100,7 @@ export function compactionOf(
     deleteRetentionMs,
     segmentBytes,
   } = log.config
-  if (!cleanupPolicy.compact) return null
+  if (!cleanupPolicy.compact || log.config.tiering.isPaused) return null
   const young = runs.findIndex((run) => minCompactionLagMs > 0 && dateOfRun(run) > timeMs - minCompactionLagMs)
   const old = young < 0 ? runs : runs.slice(0, young)
   const dirty = old.filter(({ endOffset }) => endOffset > cleanOffset)

@@ -1,11 +1,12 @@
 // Keeps one replica in step with its tier. A leader uploads and compacts, every replica evicts, and one that is behind is truncated fully.
 //
-// Owner: the shard. Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets, epochs and records.
+// Owner: the shard. Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets, epochs and records,
+// and the store has shown their objects.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import type { AbortedSearch } from '../../log/read/aborted-search.ts'
+import { runsWithin } from '../../log/tier-state.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Log } from '../../observe/log.ts'
 import type { LogManager } from '../../storage/log-manager.ts'
@@ -16,23 +17,24 @@ import {
   epochAt,
   type LocalRange,
   type Manifest,
+  type Run,
   SEE_CONFLICTS,
 } from '../../tier/format/manifest.ts'
-import type { Aborted } from '../../tier/format/run-index.ts'
+import type { Compaction } from '../../tier/partition/compaction.ts'
 import type { Leader } from '../../tier/partition/tier-writer.ts'
-import type { Upload } from '../../tier/partition/upload.ts'
 import type { LogStarts } from '../log-starts.ts'
 import { type ComparisonOptions, compareAt } from './comparison.ts'
-import { bytesFrom, bytesOf, compactionOf, evictableEnd, type Sealed, uploadable } from './plans.ts'
-import type { TierFiles } from './tier-files.ts'
+import { type Guard, guardOf } from './guard.ts'
+import { bytesFrom, bytesOf, compactionOf, evictableEnd, replaceable, sealedWithin, uploadable } from './plans.ts'
+import { prepareUploads, type UploadsOptions } from './uploads.ts'
 
-export interface TieredReplicaOptions extends ComparisonOptions {
+export interface TieredReplicaOptions extends ComparisonOptions, UploadsOptions {
   clock: Clock
   image: MetadataImage
-  tierFiles: TierFiles
   manager: LogManager
   starts: LogStarts
-  aborted: AbortedSearch
+  /** The names of the runs that are marked as damaged in the store. */
+  marks: ReadonlySet<string>
   rollMs: number
   compacts: boolean
   trustedMs: () => number
@@ -40,8 +42,8 @@ export interface TieredReplicaOptions extends ComparisonOptions {
   log: Log
 }
 
-/** The replica's role or log has changed during a step, which therefore ends. */
-export class Outdated extends Error {}
+/** The disk gets its space back after each check of this many runs. */
+const CHECKED_RUNS_MAX = 8
 
 export class TieredReplica {
   /** tiering.ts schedules the rounds with these. */
@@ -51,8 +53,14 @@ export class TieredReplica {
   readonly log: PartitionLog
   readonly #options: TieredReplicaOptions
   readonly #place: Place
-  /** It is undefined until it has been read. */
-  #manifest: Manifest | null | undefined
+  #manifest: Manifest | null = null
+  /** The next round must read the manifest, although nothing seems to be due. */
+  #isStale = true
+  /** The findings of the last check of the marked runs, by name. */
+  #damages = new Map<string, string>()
+  #isCompacting = false
+  /** The errors of the last two passes, if they have failed. */
+  #compactionErrors: string[] = []
   /** The tier has gone further than this leader, so the node may also give out producer ids again. */
   #isFromBackup = false
   #active = { baseOffset: -1, endOffset: -1, sinceMs: 0 }
@@ -66,7 +74,8 @@ export class TieredReplica {
   }
 
   get report(): Partial<TierReport> {
-    const { log, problem } = this
+    const { log } = this
+    const problem = this.problem ?? (log.partition.isLeader ? this.#leadersProblem : null)
     const name = `${log.identity.topic}-${log.identity.partition}`
     const failure = problem === null ? {} : { failures: 1, problem: `${name}: ${problem}` }
     if (!log.partition.isLeader) return failure
@@ -95,18 +104,24 @@ export class TieredReplica {
 
   /** Resolves to true if more is to be uploaded at once. An idle partition costs no request. */
   async round(): Promise<boolean> {
-    const [{ log }, { call }, still] = [this, this.#options, this.#guard()]
+    const [{ log }, { call }, still] = [this, this.#options, guardOf(this.log, this.#options.storage)]
     if (log.config.tiering.isCleared) return this.#clear(still).then(() => false)
     this.#roll()
     if (this.#isIdle()) return false
-    if (log.partition.isLeader) return this.#lead(still)
-    await this.#evictBy(still(await call('read', this.#place)), still)
-    return false
+    this.#isStale = false
+    try {
+      if (log.partition.isLeader) return await this.#lead(still)
+      await this.#evictBy(still(await call('read', this.#place)), still)
+      return false
+    } catch (error) {
+      this.#isStale = true
+      throw error
+    }
   }
 
   /** A leader whose log may lack what the tier has does this before it serves. */
   async claim(): Promise<void> {
-    const [{ call }, still] = [this.#options, this.#guard()]
+    const [{ call }, still] = [this.#options, guardOf(this.log, this.#options.storage)]
     const manifest = still(await call('claim', this.#place, this.#leader, this.#isFromBackup))
     const hasDiverged = divergenceOf(manifest, this.#range) !== null
     // Records of a later epoch were acknowledged after those of the tier. They stay, and the next round reports the conflict.
@@ -117,7 +132,7 @@ export class TieredReplica {
 
   /** A follower skips what the tier has. A tier beyond the leader's high watermark may not be that leader's. */
   async catchUp(highWatermark: number, call: CallTier): Promise<void> {
-    const still = this.#guard()
+    const still = guardOf(this.log, this.#options.storage)
     const manifest = still(await call('read', this.#place))
     if (manifest?.runs.length && manifest.endOffset > this.log.endOffset && manifest.endOffset <= highWatermark)
       await this.#beginAt(manifest, call, still)
@@ -132,17 +147,18 @@ export class TieredReplica {
     await this.#confirm(manifest, still)
     const offset = Math.min(manifest.startOffset, log.highWatermark)
     if (offset > log.logStartOffset) still(await starts.advance([{ log, offset }]))
-    await this.#evictBy(manifest, still)
+    await this.#evictBy(await this.#mend(manifest, still), still)
     const sealed =
       log.config.tiering.copies && manifest.endOffset >= log.localStartOffset ? uploadable(log, manifest.endOffset) : []
     if (sealed.length > 0) {
-      const uploads = still(await this.#prepare(sealed))
+      const uploads = still(await prepareUploads(log, sealed, this.#options))
       // Retention may have deleted a segment, and with it the index of its aborted transactions.
       if (manifest.endOffset < log.localStartOffset) return true
       await this.#evictBy(still(await call('upload', this.#place, this.#leader, uploads)), still)
     }
     const job = this.#compaction
-    if (job !== null) await this.#confirm(still(await call('compact', this.#place, this.#leader, job)), still)
+    if (job === null) this.#compactionErrors = []
+    else if (!this.#isCompacting && !this.#isStale) this.#compact(job)
     return sealed.length > 0 && uploadable(log, log.tier!.endOffset).length > 0
   }
 
@@ -159,36 +175,42 @@ export class TieredReplica {
     this.#options.manager.leadAfterClaim(log)
   }
 
-  async #prepare(sealed: readonly Sealed[]): Promise<Upload[]> {
-    const [{ log }, { storage, tierFiles }] = [this, this.#options]
-    if (log.tier!.stored === null) await tierFiles.change(log, (stored) => stored)
-    await storage.drainer.drainTo(log, sealed.at(-1)!.endOffset)
-    await storage.drainer.syncLog(log).catch((error) => storage.onFailure(error))
-    const uploads: Upload[] = []
-    for (const { segment, baseOffset, endOffset } of sealed) {
-      uploads.push({
-        ...{ identity: log.identity, path: segment.path, bytes: segment.appendedBytes, baseOffset, endOffset },
-        ...{
-          hasProducers: log.producers !== null,
-          hasGaps: log.hasGaps,
-          lastEpoch: log.leaderEpochs.at(endOffset - 1),
-        },
-        aborted: await this.#abortedWithin(baseOffset, endOffset),
-      })
-    }
-    return uploads
+  /** Checks the marked runs, and uploads one again whose records this log still has. Resolves to the manifest after that. */
+  async #mend(manifest: Manifest, still: Guard): Promise<Manifest> {
+    const [{ log }, { call }, marked] = [this, this.#options, this.#marked]
+    this.#damages = marked.length === 0 ? new Map() : still(await call('check', this.#place, marked))
+    const old = replaceable(log, manifest, ({ name, isPartial = false }) => isPartial || this.#damages.has(name))
+    if (old.length === 0 || this.#isCompacting) return manifest
+    // The next round looks for another.
+    this.#isStale = true
+    const [from, to] = [Math.max(old[0]!.baseOffset, manifest.startOffset), old.at(-1)!.endOffset]
+    if (to > log.active.baseOffset) log.roll()
+    const uploads = still(await prepareUploads(log, sealedWithin(log, from, to), this.#options))
+    if (from < log.localStartOffset || uploads.at(-1)?.endOffset !== to) return manifest
+    const mended = still(await call('replace', this.#place, this.#leader, old, uploads))
+    const { topic, partition } = log.identity
+    this.#options.log.warn(
+      { topic, partition },
+      `the tier had lost records between offsets ${from} and ${to - 1}: they are uploaded again`,
+    )
+    return mended
   }
 
-  async #abortedWithin(from: number, to: number): Promise<Aborted[]> {
-    const all = new Map<number, Aborted>()
-    for (let offset = from; offset < to; ) {
-      const { found, limit } = await this.#options.aborted.load(this.log, offset)
-      if (limit <= offset) throw new Outdated()
-      for (const { producerId, firstOffset, lastOffset } of found)
-        if (firstOffset < to) all.set(lastOffset, { producerId, firstOffset, lastOffset })
-      offset = limit
-    }
-    return [...all.values()]
+  /** A pass may take hours, so no round waits for it. */
+  #compact(job: Compaction): void {
+    this.#isCompacting = true
+    this.#options
+      .call('compact', this.#place, this.#leader, job)
+      .then(
+        () => null,
+        ({ message }: Error) => message,
+      )
+      .then((error) => {
+        // A single failure is usual when the leader changes, or retention overtakes the pass.
+        this.#compactionErrors = error === null ? [] : [error, ...this.#compactionErrors.slice(0, 1)]
+        this.#isCompacting = false
+        this.#isStale = true
+      })
   }
 
   /** Adopts the manifest, unless it belongs to another log. */
@@ -205,12 +227,22 @@ export class TieredReplica {
   }
 
   async #evictBy(manifest: Manifest | null, still: Guard): Promise<void> {
-    const [{ log }, { starts, tierFiles }] = [this, this.#options]
+    const [{ log }, { call, starts, tierFiles }] = [this, this.#options]
     await this.#confirm(manifest, still)
-    const offset = this.#evictableEnd
-    if (offset <= log.localStartOffset || manifest!.startOffset > log.logStartOffset) return
-    still(await tierFiles.prepareEviction(log, offset))
-    still(await starts.advanceLocal([{ log, offset }]))
+    const wanted = this.#evictableEnd()
+    if (wanted <= log.localStartOffset || manifest!.startOffset > log.logStartOffset) return
+    for (const rest = runsWithin(manifest!.runs, log.localStartOffset, wanted); rest.length > 0; ) {
+      const runs = rest.splice(0, CHECKED_RUNS_MAX)
+      const damages = still(await call('check', this.#place, runs))
+      const offset = this.#evictableEnd(
+        runs.find(({ name }) => damages.has(name))?.baseOffset ?? runs.at(-1)!.endOffset,
+      )
+      if (offset > log.localStartOffset) {
+        still(await tierFiles.prepareEviction(log, offset))
+        still(await starts.advanceLocal([{ log, offset }]))
+      }
+      if (damages.size > 0) return
+    }
   }
 
   async #beginAt(manifest: Manifest, call: CallTier, still: Guard): Promise<void> {
@@ -259,7 +291,7 @@ export class TieredReplica {
 
   #isIdle(): boolean {
     const [{ log }, manifest] = [this, this.#manifest]
-    if (manifest === undefined || this.failures > 0 || this.#evictableEnd > log.localStartOffset) return false
+    if (this.#isStale || this.#evictableEnd() > log.localStartOffset) return false
     if (log.config.tiering.copies && uploadable(log, log.tier!.endOffset).length > 0) return false
     if (!log.partition.isLeader) return true
     const { leaderEpoch, startOffset, topic } = this.#leader
@@ -267,7 +299,8 @@ export class TieredReplica {
       manifest?.leaderEpoch === leaderEpoch &&
       manifest.startOffset === startOffset &&
       isDeepStrictEqual(manifest.topic, topic) &&
-      this.#compaction === null
+      this.#marked.length + this.#damages.size + this.#compactionErrors.length === 0 &&
+      (this.#isCompacting || this.#compaction === null)
     )
   }
 
@@ -277,8 +310,27 @@ export class TieredReplica {
     this.log.tier!.endOffset = manifest === null ? 0 : confirmedEnd(manifest, this.#range)
   }
 
-  get #evictableEnd(): number {
-    return evictableEnd(this.log, this.#options.trustedMs(), this.#options.storage.isNearlyFull)
+  /** The disk keeps the records of a marked run. A leader also keeps those that a repair has given up, until it has uploaded them again. */
+  #evictableEnd(checkedEnd = Number.POSITIVE_INFINITY): number {
+    const [{ log }, { trustedMs, storage }, manifest] = [this, this.#options, this.#manifest]
+    const marked = this.#marked.find(({ endOffset }) => endOffset > log.localStartOffset)
+    const [partial] =
+      log.partition.isLeader && manifest !== null
+        ? replaceable(log, manifest, ({ isPartial = false }) => isPartial)
+        : []
+    const limit = Math.min(checkedEnd, marked?.baseOffset ?? checkedEnd, partial?.baseOffset ?? checkedEnd)
+    return evictableEnd(log, limit, trustedMs(), storage.isNearlyFull)
+  }
+
+  get #marked(): Run[] {
+    const { marks } = this.#options
+    return marks.size === 0 ? [] : (this.#manifest?.runs.filter(({ name }) => marks.has(name)) ?? [])
+  }
+
+  get #leadersProblem(): string | null {
+    const [damage] = this.#damages.values()
+    if (damage !== undefined) return `${damage}: put a copy back, or see \`millrace tier verify\``
+    return this.#compactionErrors.length > 1 ? `its compaction fails: ${this.#compactionErrors[0]}` : null
   }
 
   get #compaction() {
@@ -298,36 +350,11 @@ export class TieredReplica {
       topicId,
       leaderEpoch: partition.leaderEpoch,
       startOffset: logStartOffset,
-      topic: describeTopic(this.#options.image, topicId),
+      topic: describeTopic(this.#options.image, topicId, this.#options.manager.server),
     }
-  }
-
-  #guard(): Guard {
-    const { log } = this
-    const [{ leaderEpoch, isLeader }, { isCleared }] = [log.partition, log.config.tiering]
-    const still: Guard = (result) => {
-      const hasSameRole =
-        log.partition.leaderEpoch === leaderEpoch &&
-        log.partition.isLeader === isLeader &&
-        log.config.tiering.isCleared === isCleared
-      if (
-        !hasSameRole ||
-        log.isClosed ||
-        log.isTruncating ||
-        log.isMoving ||
-        log.tier === null ||
-        this.#options.storage.isLost
-      )
-        throw new Outdated()
-      return result
-    }
-    return still(still)
   }
 }
 
 function conflict(finding: string): Error {
   return new Error(`the tier ${finding}. Both are kept: ${SEE_CONFLICTS}`)
 }
-
-/** It passes on the result of an await, or throws `Outdated`. */
-type Guard = <Result>(result: Result) => Result

@@ -4,8 +4,9 @@
 import { Limited } from '../../lib/limited.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { type TierReport, totalOf } from '../../tier/contract.ts'
+import { Outdated } from './guard.ts'
 import type { TierCalls } from './tier-calls.ts'
-import { Outdated, TieredReplica, type TieredReplicaOptions } from './tiered-replica.ts'
+import { TieredReplica, type TieredReplicaOptions } from './tiered-replica.ts'
 
 const AT_ONCE = 8
 const SCAN_MS = 1000
@@ -15,7 +16,7 @@ const ERROR_LINE_MS = 10_000
 /** A follower that gets no response from the store in this time copies from its leader. */
 const CATCH_UP_MS = 2000
 
-export interface TieringOptions extends Omit<TieredReplicaOptions, 'call'> {
+export interface TieringOptions extends Omit<TieredReplicaOptions, 'call' | 'marks'> {
   calls: TierCalls
   intervalMs: number
   wake: () => void
@@ -31,9 +32,10 @@ export class Tiering {
   #isOpen = false
   #nextScanMs = 0
   #nextLineMs = 0
+  #nextMarksMs = 0
 
   constructor(options: TieringOptions) {
-    this.#options = { ...options, call: options.calls.within(Number.POSITIVE_INFINITY) }
+    this.#options = { ...options, marks: new Set(), call: options.calls.within(Number.POSITIVE_INFINITY) }
   }
 
   get report(): TierReport {
@@ -72,6 +74,7 @@ export class Tiering {
     const { manager, storage, intervalMs, call } = this.#options
     this.#nextScanMs = nowMs + Math.min(intervalMs, SCAN_MS)
     if (storage.isFull) call('shrinkCache').catch(() => undefined)
+    if (nowMs >= this.#nextMarksMs) this.#readMarks()
     for (const log of manager.tiered) {
       const replica = this.#of(log)
       replica.waitedMs(nowMs)
@@ -84,6 +87,16 @@ export class Tiering {
         round.then(() => void this.#rounds.delete(replica)),
       )
     }
+  }
+
+  /** It never rejects: the rounds report a store that fails. */
+  async #readMarks(): Promise<void> {
+    const { call, clock, intervalMs, manager, marks } = this.#options
+    this.#nextMarksMs = Number.POSITIVE_INFINITY
+    const names = await call('marked').catch(() => [...marks])
+    this.#options.marks = new Set(names)
+    this.#nextMarksMs = clock.nowMs() + Math.max(intervalMs, SCAN_MS)
+    if (names.some((name) => !marks.has(name))) for (const log of manager.tiered) this.#of(log).dueMs = 0
   }
 
   async #round(replica: TieredReplica): Promise<void> {

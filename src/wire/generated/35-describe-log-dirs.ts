@@ -4,6 +4,7 @@
 // v2 flexible   v3 top-level error   v4 total and usable bytes   v5 cordoned directories
 //
 // The tags from 10000 on are millrace's own. With `onlyLoad` it returns the broker's traffic counters.
+// With `probe` it says whether the broker's store has that object, which `millrace tier restore` has just written.
 // `tiers` has the state of tiered storage.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -24,6 +25,7 @@ export const describeLogDirsCodec = /* @__PURE__ */ codecOf(
 export interface DescribeLogDirsRequest {
   topics: DescribableLogDirTopic[] | null
   onlyLoad: boolean
+  probe?: string
 }
 
 export function readDescribeLogDirsRequest(reader: Reader, version: number): DescribeLogDirsRequest {
@@ -40,6 +42,8 @@ export function readDescribeLogDirsRequest(reader: Reader, version: number): Des
       const tagEnd = reader.readTagEnd()
       if (tag === 10000) {
         into.onlyLoad = reader.readBool()
+      } else if (tag === 10010) {
+        into.probe = reader.readString(true)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -59,6 +63,12 @@ export function writeDescribeLogDirsRequest(writer: Writer, version: number, val
     if (value.onlyLoad) {
       const mark = writer.beginTag(10000)
       writer.writeBool(value.onlyLoad)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.probe !== undefined) {
+      const mark = writer.beginTag(10010)
+      writer.writeString(value.probe, true)
       writer.endTag(mark)
       tags++
     }
@@ -97,6 +107,8 @@ export interface DescribeLogDirsResponse {
   results: DescribeLogDirsResult[]
   loads: BrokerLoad[] | null
   tiers: BrokerTier[] | null
+  seesProbe?: boolean
+  tierAdvice?: string[]
 }
 
 export function readDescribeLogDirsResponse(reader: Reader, version: number): DescribeLogDirsResponse {
@@ -121,6 +133,10 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
       } else if (tag === 10001) {
         const tiersCount = reader.readNullableArrayCount(true, 31, 136)
         into.tiers = tiersCount < 0 ? null : readItems(reader, version, tiersCount, readBrokerTier)
+      } else if (tag === 10010) {
+        into.seesProbe = reader.readBool()
+      } else if (tag === 10011) {
+        into.tierAdvice = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -159,6 +175,19 @@ export function writeDescribeLogDirsResponse(
       if (value.tiers !== null) {
         for (const item of value.tiers) writeBrokerTier(writer, version, item)
       }
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.seesProbe !== undefined) {
+      const mark = writer.beginTag(10010)
+      writer.writeBool(value.seesProbe)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.tierAdvice !== undefined) {
+      const mark = writer.beginTag(10011)
+      writer.writeArrayCount(value.tierAdvice.length, true)
+      writer.writeStrings(value.tierAdvice, true)
       writer.endTag(mark)
       tags++
     }

@@ -1,5 +1,8 @@
 // Generated from schema/50-describe-user-scram-credentials.schema by scripts/generate-codecs.mjs: change that.
 // DescribeUserScramCredentials: which users have a SCRAM password, not the passwords.
+//
+// The tags are millrace's own. `sealedKeys` has all credentials, encrypted with millrace.state.secret.
+// It is empty without a secret.
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
@@ -17,6 +20,7 @@ export const describeUserScramCredentialsCodec = /* @__PURE__ */ codecOf(
 
 export interface DescribeUserScramCredentialsRequest {
   users: UserName[] | null
+  withKeys?: boolean
 }
 
 export function readDescribeUserScramCredentialsRequest(
@@ -28,7 +32,14 @@ export function readDescribeUserScramCredentialsRequest(
   }
   const usersCount = reader.readNullableArrayCount(true, 2, 48)
   into.users = usersCount < 0 ? null : readItems(reader, version, usersCount, readUserName)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.withKeys = reader.readBool()
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -41,7 +52,15 @@ export function writeDescribeUserScramCredentialsRequest(
   if (value.users !== null) {
     for (const item of value.users) writeUserName(writer, version, item)
   }
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.withKeys !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeBool(value.withKeys)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface UserName {
@@ -67,6 +86,7 @@ export interface DescribeUserScramCredentialsResponse {
   errorCode: number
   errorMessage: string | null
   results: DescribeUserScramCredentialsResult[]
+  sealedKeys?: Uint8Array
 }
 
 export function readDescribeUserScramCredentialsResponse(
@@ -85,7 +105,14 @@ export function readDescribeUserScramCredentialsResponse(
   into.errorCode = view.getInt16(at + 4)
   into.errorMessage = reader.readNullableString(true)
   into.results = readItems(reader, version, reader.readArrayCount(true, 6, 104), readDescribeUserScramCredentialsResult)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.sealedKeys = reader.readBytes(true)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -101,7 +128,15 @@ export function writeDescribeUserScramCredentialsResponse(
   writer.writeArrayCount(value.results.length, true)
   for (const item of value.results) writeDescribeUserScramCredentialsResult(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.sealedKeys !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeBytes(value.sealedKeys, true)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface DescribeUserScramCredentialsResult {

@@ -1,5 +1,7 @@
 // Generated from schema/51-alter-user-scram-credentials.schema by scripts/generate-codecs.mjs: change that.
 // AlterUserScramCredentials: sets and deletes SCRAM passwords. The client salts them.
+//
+// The tag is millrace's own. A restore has no salted password, and sends the stored key followed by the server key.
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
@@ -29,7 +31,7 @@ export function readAlterUserScramCredentialsRequest(
     upsertions: [],
   }
   into.deletions = readItems(reader, version, reader.readArrayCount(true, 3, 56), readScramCredentialDeletion)
-  into.upsertions = readItems(reader, version, reader.readArrayCount(true, 9, 80), readScramCredentialUpsertion)
+  into.upsertions = readItems(reader, version, reader.readArrayCount(true, 9, 88), readScramCredentialUpsertion)
   reader.skipTaggedFields()
   return into
 }
@@ -74,6 +76,7 @@ export interface ScramCredentialUpsertion {
   iterations: number
   salt: Uint8Array
   saltedPassword: Uint8Array
+  keys?: Uint8Array
 }
 
 function readScramCredentialUpsertion(reader: Reader, _version: number): ScramCredentialUpsertion {
@@ -91,7 +94,14 @@ function readScramCredentialUpsertion(reader: Reader, _version: number): ScramCr
   into.iterations = view.getInt32(at + 1)
   into.salt = reader.readBytes(true)
   into.saltedPassword = reader.readBytes(true)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.keys = reader.readBytes(true)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -102,7 +112,15 @@ function writeScramCredentialUpsertion(writer: Writer, _version: number, value: 
   writer.view.setInt32(at + 1, value.iterations)
   writer.writeBytes(value.salt, true)
   writer.writeBytes(value.saltedPassword, true)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.keys !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeBytes(value.keys, true)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface AlterUserScramCredentialsResponse {

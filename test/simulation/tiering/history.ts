@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { setImmediate as settled } from 'node:timers/promises'
 import type { EpochStarts } from '../../../src/log/tier-state.ts'
+import { Damaged } from '../../../src/tier/format/documents.ts'
 import { confirmedEnd, epochAt, type Manifest } from '../../../src/tier/format/manifest.ts'
 import { ManifestObject } from '../../../src/tier/partition/manifest-object.ts'
 import { type Leader, type Span, TierWriter } from '../../../src/tier/partition/tier-writer.ts'
@@ -27,6 +28,12 @@ export async function runHistory(seed: number, canary?: Canary): Promise<number>
   }
   const [memory, inFlight] = [new MemoryStore(), [] as (() => void)[]]
   const objectIn = (store: Store) => new ManifestObject(store, 't', 0, names, PAGE_RUNS)
+  const writerTo = (store: Store) =>
+    new TierWriter(objectIn(store), {
+      endOf: async ({ baseOffset, logs }) => baseOffset + ((await store.get(logs[0]!))?.bytes.length ?? 0),
+      check: async ({ name }) =>
+        (await store.get(observer.keyOf(name, '0.log'))) ? null : new Damaged(name, 'is missing'),
+    })
   const observer = objectIn(memory)
   let [committed, evicted] = [0, 0]
 
@@ -44,7 +51,7 @@ export async function runHistory(seed: number, canary?: Canary): Promise<number>
     close: () => undefined,
   })
   const elect = (leaderEpoch: number, epochs: EpochStarts, startOffset: number) => {
-    const writer = new TierWriter(objectIn(failingStore()))
+    const writer = writerTo(failingStore())
     canary?.(writer)
     return {
       writer,
@@ -122,7 +129,7 @@ export async function runHistory(seed: number, canary?: Canary): Promise<number>
     await check()
   }
   for (; inFlight.length > 0; await check()) await settled(deliver())
-  const writer = new TierWriter(objectIn(memory))
+  const writer = writerTo(memory)
   while (evicted < committed || writer.object.known === null)
     await round(writer, leaders.at(-1)!, committed).then(check)
   assert.equal(memory.objects.size, (await check()).length + 1, 'an orphan is left')

@@ -41,17 +41,17 @@ const canaries: Record<string, Canary> = {
       return write(before, manifest)
     }
   },
-  'a sweep without a write': ({ object }) => {
+  'a sweep without a write': ({ object, sweeper }) => {
     const read = object.read.bind(object)
     object.read = async () => {
       const revision = await read()
-      if (revision !== null) await object.sweep(revision)
+      if (revision !== null) await sweeper.sweep(revision)
       return revision
     }
   },
-  'a sweep of higher epochs': ({ object }) => {
-    const sweep = object.sweep.bind(object)
-    object.sweep = (revision) => sweep({ ...revision, manifest: { ...revision.manifest, leaderEpoch: 1000 } })
+  'a sweep of higher epochs': ({ sweeper }) => {
+    const sweep = sweeper.sweep.bind(sweeper)
+    sweeper.sweep = (revision) => sweep({ ...revision, manifest: { ...revision.manifest, leaderEpoch: 1000 } })
   },
 }
 

@@ -29,6 +29,7 @@ interface BrokerFacts {
   readonly failedDirectories: readonly string[]
   /** It is missing without tiered topics. */
   readonly tier?: BrokerTier | undefined
+  readonly tierAdvice?: readonly string[] | undefined
   /** It is null if the broker's version does not report the feature. */
   readonly isElrOn: boolean | null
 }
@@ -65,5 +66,6 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
     isElrOn: elr,
     tier: directories.tiers?.[0],
+    tierAdvice: directories.tierAdvice,
   }
 }

@@ -9,7 +9,7 @@ import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
 import type { NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
-import { judgeTier } from './tier.ts'
+import { judgeTier, tierAdvice } from './tier.ts'
 import { DENIED, type StuckTransaction } from './transactions.ts'
 import { summaryOf } from './unhealthy-partitions.ts'
 
@@ -51,6 +51,7 @@ export function judge(survey: Survey): Status {
   ]
   const advice = [
     ...openListenerAdvice(brokers),
+    ...tierAdvice(brokers),
     ...elrAdvice(brokers),
     ...(transactions === DENIED ? [TRANSACTIONS_DENIED] : []),
   ]

@@ -18,3 +18,7 @@ export function judgeTier(brokers: readonly SurveyedBroker[]): Pick<Status, 'pro
     tier: { tieredBytes: sum('tieredBytes'), pendingBytes: sum('pendingBytes'), pendingMs, waitsFor },
   }
 }
+
+export function tierAdvice(brokers: readonly SurveyedBroker[]): string[] {
+  return [...new Set(brokers.flatMap(({ facts }) => ('unknown' in facts ? [] : (facts.tierAdvice ?? []))))]
+}

@@ -1,0 +1,46 @@
+// The connection to a cluster whose state is read or restored.
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Cluster } from '../client/admin/cluster.ts'
+import { type Client, RefusedError } from '../client/client.ts'
+import { realClock } from '../lib/real-env.ts'
+import { ErrorCode } from '../model/error-codes.ts'
+import type { Report } from './state.ts'
+
+export interface Session {
+  /** The bootstrap broker of `cluster`. */
+  readonly client: Client
+  readonly cluster: Cluster
+}
+
+export interface Restoring extends Session {
+  readonly report: Report
+  readonly isDryRun: boolean
+  /** It replaces each stored one. */
+  readonly replicationFactor?: number | undefined
+}
+
+/** A request names at most this many topics, groups, users or ACLs. */
+export const PER_REQUEST = 200
+const PATIENCE_MS = 60_000
+const BACKOFF_MS = 100
+const PASSING: readonly number[] = [
+  ErrorCode.UnknownTopicOrPartition,
+  ErrorCode.LeaderNotAvailable,
+  ErrorCode.NotLeaderOrFollower,
+  ErrorCode.OffsetNotAvailable,
+  ErrorCode.CoordinatorNotAvailable,
+  ErrorCode.CoordinatorLoadInProgress,
+  ErrorCode.NotCoordinator,
+]
+
+/** Tries again while a topic that was just created lacks its leaders or coordinators. */
+export async function whenReady<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  for (const deadlineMs = realClock.nowMs() + PATIENCE_MS; ; await sleep(BACKOFF_MS)) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof RefusedError && PASSING.includes(error.code)) || realClock.nowMs() > deadlineMs)
+        throw error
+    }
+  }
+}
