@@ -137,6 +137,69 @@ test('standbys go to other processes, follow the config, and become active when 
   expect([a.active, b.active, a.standby, b.standby]).toEqual([...warm, [], []])
 })
 
+test('heartbeats keep their usual interval while a source topic is missing, because the client waits for two of them', () => {
+  const bench = benchWith({ initialRebalanceDelayMs: 3000 })
+  const { heartbeatIntervalMs } = STREAMS_SETTINGS
+  bench.topicIds.delete('orders')
+  const a = new Thread(bench, 'a')
+  expect(a.last.heartbeatIntervalMs).toBe(heartbeatIntervalMs)
+  create(bench, 'orders', 6)
+  expect(a.beat().heartbeatIntervalMs).toBe(100)
+  bench.topicIds.delete('orders')
+  bench.topicsDeleted()
+  expect(a.beat().heartbeatIntervalMs).toBe(heartbeatIntervalMs)
+})
+
+describe('a task changes its role in one step', () => {
+  function pair(): [Bench, Thread, Thread] {
+    const bench = benchWith({ standbyReplicas: 1 })
+    return [bench, new Thread(bench, 'a'), new Thread(bench, 'b')]
+  }
+
+  test('from active to standby, and moves when its member has confirmed that', () => {
+    const [, a, b] = pair()
+    a.beat()
+    b.beat()
+    expect([a.active.length, a.standby.length, b.active]).toEqual([3, 3, []])
+    settle(a, b)
+    expect(b.active).toEqual(a.standby)
+  })
+
+  test('from standby to active, also if the response is lost and the coordinator restarts', () => {
+    const [bench, a, b] = pair()
+    settle(a, b)
+    a.beat({ memberEpoch: -1 })
+    const request = { ...b.tasks, memberEpoch: b.epoch }
+    const promoted = { errorCode: 0, activeTasks: [{ partitions: [0, 1, 2, 3, 4, 5] }], standbyTasks: [] }
+    expect(b.beat(request)).toMatchObject(promoted)
+    bench.restart()
+    expect(b.beat(request)).toMatchObject(promoted)
+  })
+
+  test('whichever members come and go, and in whichever order they hear of it', () => {
+    const bench = benchWith({ standbyReplicas: 9 })
+    const random = new Random(1)
+    const threads = [new Thread(bench, 'first')]
+    for (let step = 0; step < 500; step++) {
+      if (random.chance(8) && threads.length < 4) threads.push(new Thread(bench, `${step}`))
+      if (random.chance(8) && threads.length > 1)
+        threads.splice(random.below(threads.length), 1)[0]!.beat({ memberEpoch: -1 })
+      const thread = random.oneOf(threads)
+      const before = [...thread.active, ...thread.standby]
+      expect(thread.beat().errorCode).toBe(0)
+      const { targetAssignment } = described(bench).members.find(
+        ({ memberId }: Response) => memberId === thread.last.memberId,
+      )
+      const wanted = [...targetAssignment.activeTasks, ...targetAssignment.standbyTasks].flatMap(
+        ({ partitions }) => partitions,
+      )
+      const after = [...thread.active, ...thread.standby]
+      expect(before.filter((task) => wanted.includes(task) && !after.includes(task))).toEqual([])
+      expect(new Set(after).size).toBe(after.length)
+    }
+  })
+})
+
 test("the records come in Kafka's order, and restore the group", () => {
   const bench = benchWith({ standbyReplicas: 1 })
   const a = new Thread(bench, 'a', { clientTags: [{ key: 'zone', value: 'z' }] })

@@ -54,6 +54,11 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
     return this.settingsOf(group).sessionTimeoutMs
   }
 
+  /** Returns whether the members may get short heartbeat intervals. */
+  protected mayHurry(_: Of): boolean {
+    return true
+  }
+
   /** Starts the timers of a group that was loaded or converted. */
   start(group: Of): void {
     for (const member of group.members.values()) {
@@ -119,7 +124,8 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
     const { heartbeatIntervalMs } = this.settingsOf(group)
     const isQuick =
       isWaiting || !isReconciled(member, group.epochs.epoch) || nowMs < this.#activityOf(group).quickUntilMs
-    const intervalMs = isQuick ? this.options.pace.quickMs(heartbeatIntervalMs, nowMs) : heartbeatIntervalMs
+    const intervalMs =
+      isQuick && this.mayHurry(group) ? this.options.pace.quickMs(heartbeatIntervalMs, nowMs) : heartbeatIntervalMs
     this.#presenceOf(group, member.id).heartbeatDueMs = nowMs + intervalMs
     return intervalMs
   }

@@ -14,8 +14,11 @@ export function reconcile(
   isSubscribed: (topicId: Uuid) => boolean,
   owned: Partitions | null,
 ): Assignment {
-  const next = nextOf(group, member, isSubscribed, owned)
-  const { current } = member
+  return stepTo(member.current, nextOf(group, member, isSubscribed, owned))
+}
+
+/** Returns `current` itself if `next` changes nothing. */
+export function stepTo(current: Assignment, next: Assignment): Assignment {
   const isSame =
     next.epoch === current.epoch &&
     next.state === current.state &&

@@ -5,10 +5,10 @@ import type { GroupMachineOptions } from '../contract.ts'
 import { ModernEdit } from '../modern/edit.ts'
 import { isReconciled } from '../modern/member.ts'
 import type { Partitions } from '../modern/partitions.ts'
-import { reconcile } from '../modern/reconcile.ts'
 import { assignTasks } from './assignor.ts'
 import type { Member, StreamsGroup } from './group.ts'
 import * as records from './records.ts'
+import { reconcileTasks } from './roles.ts'
 
 export class StreamsEdit extends ModernEdit<StreamsGroup> {
   readonly #standbyReplicas: number
@@ -29,11 +29,7 @@ export class StreamsEdit extends ModernEdit<StreamsGroup> {
   /** Takes a member towards its target. `owned` is what it says it has, or null. */
   reconcile(id: string, owned: Partitions | null): void {
     const member = this.member(id)
-    if (!isReconciled(member, this.group.epochs.targetEpoch))
-      this.assign(
-        id,
-        reconcile(this.group, member, () => true, owned),
-      )
+    if (!isReconciled(member, this.group.epochs.targetEpoch)) this.assign(id, reconcileTasks(this.group, member, owned))
   }
 
   protected override basisOf(metadataHash: string): Partial<StreamsGroup['epochs']> {

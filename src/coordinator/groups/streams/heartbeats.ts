@@ -24,6 +24,7 @@ import { endpointsOf } from './descriptions.ts'
 import type { StreamsEdit } from './edit.ts'
 import { type Member, StreamsGroup, type Subscription } from './group.ts'
 import type { StreamsMembership } from './membership.ts'
+import { withoutPromoted } from './roles.ts'
 import { fromLists, type TaskLists, toLists } from './tasks.ts'
 import { StatusCode } from './topology.ts'
 import { validateHeartbeat } from './validation.ts'
@@ -202,7 +203,7 @@ function validateMember(
   const member = group.members.get(memberId)
   // A compacted log may have members before their topology.
   if (member === undefined || group.topology === null) return UNKNOWN_MEMBER
-  return isEpochValid(member, memberEpoch, owned)
+  return isEpochValid(member, memberEpoch, owned && withoutPromoted(member, owned))
     ? null
     : { code: ErrorCode.FencedMemberEpoch, message: fencedMessage(member, memberEpoch) }
 }

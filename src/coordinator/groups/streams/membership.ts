@@ -6,6 +6,7 @@ import { rebalanceMember } from '../history.ts'
 import { ModernMembership } from '../modern/membership.ts'
 import { StreamsEdit } from './edit.ts'
 import type { StreamsGroup, Subscription } from './group.ts'
+import { StatusCode } from './topology.ts'
 
 export class StreamsMembership extends ModernMembership<StreamsGroup, StreamsEdit> {
   edit(group: StreamsGroup, change = new Change()): StreamsEdit {
@@ -23,6 +24,12 @@ export class StreamsMembership extends ModernMembership<StreamsGroup, StreamsEdi
         ? { kind: 'join', member, reason: 'it has joined' }
         : { kind: 'subscription', member, reason: 'its process, endpoint, tags or timeout have changed' },
     )
+  }
+
+  /** An application ends when a source topic has been missing for two of the intervals that it is told. */
+  protected override mayHurry(group: StreamsGroup): boolean {
+    const { problem } = group.sized(this.options.topics, group.epochs.metadataHash)
+    return problem?.statusCode !== StatusCode.MissingSourceTopics
   }
 
   protected settingsOf({ id }: StreamsGroup): StreamsGroupSettings {
