@@ -7,6 +7,8 @@
 //   moves      in a mixed cluster the coordinator moves 20 times between the makes, and no member is fenced; streams-moves does so too
 //   failover   real clients lose no record and share no partition while members and the coordinator are killed
 //   directory  Kafka's directory moves to millrace and back under live classic, consumer and streams groups
+//   conversions  Java consumers of both protocols convert groups at every moment of a rebalance, and none is fenced
+import { conversions } from './consumer-groups/conversions.ts'
 import { directoryMoves } from './consumer-groups/directory.ts'
 import { failover } from './consumer-groups/failover.ts'
 import { moves } from './consumer-groups/moves.ts'
@@ -29,6 +31,7 @@ await verify('consumer-groups', options, ({ only, clients, seed, small }, report
     'streams-moves': (report: Report) => moves(report, small ? 2 : 20, true),
     failover: (report: Report) => failover(report, clients.split(',')),
     directory: directoryMoves,
+    conversions: (report: Report) => conversions(report, small ? 400 : 100),
   }
   return runParts(parts, only ?? (small ? 'responses' : undefined), report)
 })

@@ -28,6 +28,8 @@ const GROUP_METADATA_KEY = 2
 const OFFSET_COMMIT_VERSION = 4
 const EXPIRING_OFFSET_COMMIT_VERSION = 1
 const GROUP_METADATA_VERSION = 3
+/** Only this version has tags, which hold the members' epochs. */
+const CONVERTED_GROUP_METADATA_VERSION = 4
 const VALUE_VERSION_MAX = 4
 
 export type ReplayedRecord =
@@ -99,9 +101,10 @@ export function offsetRecord(group: string, { topic, partition, value }: OffsetW
 /** Encodes the group's current state with the given assignments. */
 export function groupRecord(group: ClassicGroup, assignmentOf: (member: GroupMember) => Uint8Array): CoordinatorRecord {
   const key = groupKey(group.id)
+  const version = group.isConverted ? CONVERTED_GROUP_METADATA_VERSION : GROUP_METADATA_VERSION
   writer.rewind()
-  writer.writeInt16(GROUP_METADATA_VERSION)
-  writeGroupMetadataValue(writer, GROUP_METADATA_VERSION, {
+  writer.writeInt16(version)
+  writeGroupMetadataValue(writer, version, {
     protocolType: group.protocolType ?? '',
     generation: group.generation,
     protocol: group.protocolName,
@@ -116,6 +119,7 @@ export function groupRecord(group: ClassicGroup, assignmentOf: (member: GroupMem
       sessionTimeout: member.sessionTimeoutMs,
       subscription: member.metadataFor(group.protocolName),
       assignment: assignmentOf(member),
+      memberEpoch: member.epoch ?? -1,
     })),
   })
   return { key, value: writer.written().slice() }

@@ -3,6 +3,8 @@
 //
 // A key begins with an int16 that gives its type: 1 an offset commit (0 in old logs), 2 a group. A value begins with
 // an int16, its version. A null value is a tombstone.
+//
+// Tag 10000 is millrace's. Only the record that ends a consumer group has it.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -145,7 +147,7 @@ export function readGroupMetadataValue(reader: Reader, version: number): GroupMe
     const at = reader.take(8)
     into.currentStateTimestamp = getInt64(view, at)
   }
-  into.members = readItems(reader, version, reader.readArrayCount(flexible, 15, 104), readMemberMetadata)
+  into.members = readItems(reader, version, reader.readArrayCount(flexible, 15, 112), readMemberMetadata)
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -174,6 +176,7 @@ export interface MemberMetadata {
   sessionTimeout: number
   subscription: Uint8Array
   assignment: Uint8Array
+  memberEpoch: number
 }
 
 function readMemberMetadata(reader: Reader, version: number): MemberMetadata {
@@ -187,6 +190,7 @@ function readMemberMetadata(reader: Reader, version: number): MemberMetadata {
     sessionTimeout: 0,
     subscription: new Uint8Array(0),
     assignment: new Uint8Array(0),
+    memberEpoch: -1,
   }
   into.memberId = reader.readString(flexible)
   if (version >= 3) into.groupInstanceId = reader.readNullableString(flexible)
@@ -196,7 +200,16 @@ function readMemberMetadata(reader: Reader, version: number): MemberMetadata {
   into.sessionTimeout = reader.readInt32()
   into.subscription = reader.readBytes(flexible)
   into.assignment = reader.readBytes(flexible)
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        into.memberEpoch = reader.readInt32()
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -210,5 +223,15 @@ function writeMemberMetadata(writer: Writer, version: number, value: MemberMetad
   writer.writeInt32(value.sessionTimeout)
   writer.writeBytes(value.subscription, flexible)
   writer.writeBytes(value.assignment, flexible)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.memberEpoch !== -1) {
+      const mark = writer.beginTag(10000)
+      writer.writeInt32(value.memberEpoch)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }

@@ -56,6 +56,42 @@ test('a live classic group takes a new member, hands over partitions, and is cla
   expect([bench.describe().members.length, describeGroup(bench).errorCode]).toEqual([1, ErrorCode.GroupIdNotFound])
 })
 
+test.each([
+  ['', () => undefined],
+  [', also after a restart', (bench: Bench) => bench.restart()],
+  [', also after another conversion', (bench: Bench) => new Consumer(bench, 'b')],
+])('a classic member keeps its generation until it has rejoined%s', (_, meanwhile) => {
+  const bench = benchWith()
+  const memberId = classic(bench)
+  const commit = (generationIdOrMemberEpoch: number) =>
+    bench.response(bench.commit({ 0: 5 }, { memberId, generationIdOrMemberEpoch })).topics[0].partitions[0].errorCode
+  new Consumer(bench, 'a').beat({ memberEpoch: -1 })
+  meanwhile(bench)
+  expect([bench.heartbeat(memberId, 1), commit(1), commit(0)]).toEqual([
+    ErrorCode.RebalanceInProgress,
+    ErrorCode.None,
+    ErrorCode.IllegalGeneration,
+  ])
+  const { generationId } = bench.response(bench.join({ member: memberId, protocols: protocolsOf() }))
+  bench.sync(memberId, generationId)
+  bench.restart()
+  expect([bench.heartbeat(memberId, 1), bench.heartbeat(memberId, generationId)]).toEqual([
+    ErrorCode.IllegalGeneration,
+    ErrorCode.None,
+  ])
+})
+
+test('a rebalance in progress goes on, although the member that converts the group subscribes to nothing', () => {
+  const bench = benchWith()
+  const old = classic(bench)
+  bench.joinDynamic({ protocols: protocolsOf() })
+  new Consumer(bench, 'a', { subscribedTopicNames: [] })
+  expect([bench.heartbeat(old, 1), rejoin(bench, old, []).partitions.length]).toEqual([
+    ErrorCode.RebalanceInProgress,
+    3,
+  ])
+})
+
 test('a JoinGroup that waits is told to join again, and partitions in a cooperative handover stay with their owner', () => {
   const bench = benchWith()
   const old = classic(bench, assignmentBytes([], bytes(0, 3)))

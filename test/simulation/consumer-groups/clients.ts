@@ -118,8 +118,11 @@ export class NewClient extends Client {
   }
 }
 
-/** It rebalances eagerly: it gives up all partitions before it joins. */
+/** It gives up all partitions before it joins. A cooperative one keeps those of `orders`, and joins again when it has revoked some. */
 export class ClassicClient extends Client {
+  isCooperative = false
+  protocolNames = ['range']
+  #protocolName = ''
   #step: 'join' | 'sync' | 'heartbeat' = 'join'
   #memberId = ''
   #generationId = -1
@@ -147,11 +150,17 @@ export class ClassicClient extends Client {
       return {
         apiKey: 14,
         version: 5,
-        body: { ...identity, protocolType: 'consumer', protocolName: 'range', assignments: this.#assignments },
+        body: {
+          ...identity,
+          protocolType: 'consumer',
+          protocolName: this.#protocolName,
+          assignments: this.#assignments,
+        },
       }
     this.#joinedTopics = this.topics.join()
     const timeouts = { sessionTimeoutMs: SESSION_MS, rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS }
-    const protocols = [{ name: 'range', metadata: classicSubscription(this.topics) }]
+    const owned = [...this.owned].map((each) => Number(each.split(' ')[1]))
+    const protocols = this.protocolNames.map((name) => ({ name, metadata: classicSubscription(this.topics, owned) }))
     return {
       apiKey: 11,
       version: 9,
@@ -165,12 +174,14 @@ export class ClassicClient extends Client {
     else if (errorCode === ErrorCode.UnknownMemberId || errorCode === ErrorCode.FencedInstanceId) this.#memberId = ''
     const isRetriable = errorCode === ErrorCode.CoordinatorNotAvailable && this.#step === 'heartbeat'
     if (errorCode !== 0) {
-      if (!isRetriable) this.abandon()
+      if (this.isCooperative && errorCode === ErrorCode.RebalanceInProgress) this.#step = 'join'
+      else if (!isRetriable) this.abandon()
       return RETRY_MS
     }
     if (this.#step === 'join') {
       this.#memberId = response.memberId
       this.#generationId = response.generationId
+      this.#protocolName = response.protocolName
       this.#assignedFor = response.leader === response.memberId ? this.#metadata() : null
       this.#assignments = this.#assign(response.members)
       // A leader that may skip the assignment does not know whether that is up to date.
@@ -180,12 +191,13 @@ export class ClassicClient extends Client {
     }
     if (this.#step === 'sync') {
       const assigned = readAssignment(response.assignment)?.assignedPartitions ?? []
+      const before = [...this.owned]
       this.owned = new Set(
         assigned.flatMap(({ topic, partitions }) =>
           partitions.map((each) => `${this.world.topicIds.get(topic)} ${each}`),
         ),
       )
-      this.#step = 'heartbeat'
+      this.#step = before.every((each) => this.owned.has(each)) ? 'heartbeat' : 'join'
     }
     return 3000
   }
@@ -201,11 +213,18 @@ export class ClassicClient extends Client {
 
   #assign(members: readonly Response[]): object[] {
     const subscribed = members.map(({ metadata }) => readSubscription(metadata)!.topics)
+    const owned = members.map(({ metadata }) => readSubscription(metadata)!.ownedPartitions[0]?.partitions ?? [])
     return members.map(({ memberId, metadata }, i) => {
+      const isFree = (partition: number) => owned.every((each, owner) => owner === i || !each.includes(partition))
       const assigned = subscribed[i]!.map((topic) => {
         const rivals = subscribed.filter((topics) => topics.includes(topic))
         const all = Array.from({ length: this.world.partitionCounts.get(topic)! }, (_, partition) => partition)
-        return { topic, partitions: all.filter((partition) => rivals[partition % rivals.length] === subscribed[i]) }
+        return {
+          topic,
+          partitions: all.filter(
+            (partition) => rivals[partition % rivals.length] === subscribed[i] && isFree(partition),
+          ),
+        }
       })
       return { memberId, assignment: assignmentBytes(assigned, metadata) }
     })

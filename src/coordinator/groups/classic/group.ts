@@ -96,6 +96,16 @@ export class ClassicGroup extends Group {
     )
   }
 
+  /** The group was a consumer group, and has not rebalanced since. */
+  get isConverted(): boolean {
+    return [...this.members.values()].some(({ epoch }) => epoch !== null)
+  }
+
+  /** Returns the generation that the member's requests must have. */
+  generationOf(memberId: string): number {
+    return this.members.get(memberId)!.epoch ?? this.generation
+  }
+
   transitionTo(state: GroupState, wallMs: number): void {
     assert(PREVIOUS_STATES[state].includes(this.state), `a group cannot go from ${this.state} to ${state}`)
     this.isInitialRebalance = state === 'PreparingRebalance' && this.state === 'Empty'
@@ -130,7 +140,7 @@ export class ClassicGroup extends Group {
       return isTransactional ? ErrorCode.None : ErrorCode.UnknownMemberId
     const error = this.validateMember(memberId, instanceId)
     if (error !== ErrorCode.None) return error
-    if (epoch !== this.generation) return ErrorCode.IllegalGeneration
+    if (epoch !== this.generationOf(memberId)) return ErrorCode.IllegalGeneration
     return this.state === 'CompletingRebalance' && !isTransactional ? ErrorCode.RebalanceInProgress : ErrorCode.None
   }
 
@@ -263,6 +273,7 @@ export class ClassicGroup extends Group {
 
   startGeneration(wallMs: number): void {
     this.generation++
+    for (const member of this.members.values()) member.epoch = null
     this.protocolName = this.members.size > 0 ? this.selectProtocol() : null
     this.pendingSyncs.clear()
     this.updateSubscriptions()

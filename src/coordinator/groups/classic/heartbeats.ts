@@ -39,7 +39,7 @@ export class Heartbeats {
     if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
     const error = group.validateMember(memberId, groupInstanceId)
     if (error !== ErrorCode.None) return error
-    if (generationId !== group.generation) return ErrorCode.IllegalGeneration
+    if (generationId !== group.generationOf(memberId)) return ErrorCode.IllegalGeneration
     this.#rebalances.renewSession(group.members.get(memberId)!)
     return group.state === 'PreparingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None
   }

@@ -3,7 +3,7 @@
 import type { GroupMetadataValue } from '../../../wire/generated/group-records.ts'
 import type { GroupMachineOptions } from '../contract.ts'
 import type { ClassicGroup } from './group.ts'
-import type { Rebalances } from './rebalance.ts'
+import { CONVERSION, type Rebalances } from './rebalance.ts'
 
 /** Resets everything but the group's offsets. */
 export function unloadGroup(group: ClassicGroup): void {
@@ -33,6 +33,7 @@ export function loadGroup(group: ClassicGroup, value: GroupMetadataValue, rebala
       protocols: [{ name: value.protocol ?? '', metadata: each.subscription }],
     })
     member.assignment = each.assignment
+    member.epoch = each.memberEpoch < 0 ? null : each.memberEpoch
     group.add(member)
   }
   if (value.leader !== null && group.members.has(value.leader)) group.leaderId = value.leader
@@ -40,9 +41,10 @@ export function loadGroup(group: ClassicGroup, value: GroupMetadataValue, rebala
   group.updateSubscriptions()
 }
 
-/** Starts the members' sessions. */
+/** Starts the members' sessions, and a rebalance if one is due. */
 export function startLoadedGroup(group: ClassicGroup, rebalances: Rebalances, { settings }: GroupMachineOptions): void {
   for (const member of group.members.values()) rebalances.renewSession(member)
-  if (group.members.size > settings.groupMaxSize)
+  if (group.isConverted) rebalances.prepare(group, CONVERSION)
+  else if (group.members.size > settings.groupMaxSize)
     rebalances.prepare(group, { kind: 'coordinator', member: null, reason: 'it is larger than group.max.size' })
 }

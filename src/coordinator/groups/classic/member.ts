@@ -38,6 +38,8 @@ export class GroupMember {
   /** The protocols in the member's order of preference, without duplicates. */
   protocols: readonly JoinGroupRequestProtocol[]
   assignment: Uint8Array = NO_ASSIGNMENT
+  /** A member that comes from a consumer group knows this epoch as its generation, until the next generation starts. */
+  epoch: number | null = null
   /** The member has not had a response to its first JoinGroup, so it cannot send heartbeats yet. */
   isNew = false
   join: WaitingRequest<JoinGroupResponse> | null = null

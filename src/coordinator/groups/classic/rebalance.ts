@@ -29,6 +29,12 @@ const NEW_MEMBER_JOIN_TIMEOUT_MS = 300_000
 /** The minimum backoff before another attempt to complete a rebalance that no member has joined. */
 const RETRY_MIN_MS = 1000
 
+export const CONVERSION: Cause = {
+  kind: 'conversion',
+  member: null,
+  reason: 'only classic members are left, so it is a classic group again',
+}
+
 export type JoinFields = Partial<JoinGroupResponse>
 
 export class Rebalances {

@@ -88,7 +88,9 @@ function validateSync(group: ClassicGroup | undefined, request: SyncGroupRequest
   if (group.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
   const error = group.validateMember(request.memberId, request.groupInstanceId)
   if (error !== ErrorCode.None) return error
-  if (generationId !== group.generation) return ErrorCode.IllegalGeneration
+  if (generationId !== group.generationOf(request.memberId)) return ErrorCode.IllegalGeneration
+  // A consumer group tells each member its own first protocol, which the others may have outvoted since.
+  if (group.members.get(request.memberId)!.epoch !== null) return ErrorCode.RebalanceInProgress
   if (differs(protocolType, group.protocolType) || differs(protocolName, group.protocolName))
     return ErrorCode.InconsistentGroupProtocol
   return group.state === 'PreparingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None

@@ -87,18 +87,16 @@ export class ClassicMembers {
     const error = membership.commit(edit, heldBytes)
     if (error !== ErrorCode.None) return { errorCode: appendError(error) }
     // The member may have taken the place of the last one with the new protocol.
-    const classic = groups.findClassic(group.id)
-    if (classic === undefined) {
+    if (groups.find(group.id) === group) {
       membership.renewSession(group, member)
       membership.onProgress(group, member)
       membership.expectProgress(group, member)
     }
-    const protocolName = classic?.protocolName ?? protocols[0]!.name
     return {
       memberId: id,
-      generationId: classic?.generation ?? member.current.epoch,
+      generationId: member.current.epoch,
       protocolType: group.protocolType,
-      protocolName,
+      protocolName: protocols[0]!.name,
     }
   }
 
@@ -112,12 +110,11 @@ export class ClassicMembers {
       reject(member)
       return
     }
-    const protocol = member.subscription.classicMemberMetadata!.supportedProtocols[0]!
+    // A member that has joined before the conversion names the protocol that the classic group chose.
+    const { supportedProtocols } = member.subscription.classicMemberMetadata!
+    const protocol = supportedProtocols.find(({ name }) => name === (protocolName ?? name))
     const { epoch, state, assigned } = member.current
-    if (
-      (protocolType ?? group.protocolType) !== group.protocolType ||
-      (protocolName ?? protocol.name) !== protocol.name
-    )
+    if ((protocolType ?? group.protocolType) !== group.protocolType || protocol === undefined)
       reject(ErrorCode.InconsistentGroupProtocol)
     else if (epoch < group.epochs.targetEpoch && state !== MemberState.Unrevoked) {
       membership.expectProgress(group, member)

@@ -1,10 +1,12 @@
 // Turns a classic group into a consumer group while its members run, and back (KIP-848). The committed offsets stay with the id.
+//
+// Invariant: a conversion changes no member's generation, since a client that is fenced loses its partitions and its last commit.
 import { assignmentBytes, readAssignment, readSubscription } from '../../../wire/consumer-protocol.ts'
 import type { NamedPartitions } from '../../../wire/generated/consumer-protocol.ts'
 import type { Change } from '../change.ts'
 import type { ClassicGroup } from '../classic/group.ts'
 import type { GroupMember } from '../classic/member.ts'
-import type { Rebalances } from '../classic/rebalance.ts'
+import { CONVERSION, type Rebalances } from '../classic/rebalance.ts'
 import type { GroupMachineOptions, GroupTopics } from '../contract.ts'
 import { groupRecord, groupTombstone } from '../group-records.ts'
 import type { Groups } from '../groups.ts'
@@ -38,11 +40,10 @@ export class Conversions {
     if (!allowsUpgrade) return 'group.consumer.migration.policy allows no upgrade'
     if (!classic.usesConsumerProtocol) return 'its members are not consumers'
     if (classic.members.size > maxSize) return 'it is larger than group.consumer.max.size'
-    const epoch = classic.generation
     const claims = new Map<string, Partitions>()
     const add = (member: Member, claimed: Partitions) => {
       const free = filter(claimed, (topicId, partition) => group.ownerOf(topicId, partition) === undefined)
-      const assigned = union(member.current.assigned, since(free, epoch))
+      const assigned = union(member.current.assigned, since(free, member.current.epoch))
       group.setMember(member.id, { ...member, target: assigned, current: { ...member.current, assigned } })
     }
     for (const each of classic.members.values()) {
@@ -52,6 +53,7 @@ export class Conversions {
       if (subscription === null || assignment === null) return 'a subscription or an assignment is malformed'
       if (assignment.userData?.length) return "a custom assignor's user data would be lost"
       const { id, instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs, protocols } = each
+      const epoch = classic.generationOf(id)
       const blank = newMember(id)
       const member = {
         ...blank,
@@ -80,7 +82,10 @@ export class Conversions {
     }
     // In the middle of a cooperative rebalance, a member still has partitions that no assignment names.
     for (const [id, claimed] of claims) add(group.members.get(id)!, claimed)
-    group.epochs = { epoch, metadataHash: topics.hashOf(group.topics.keys()), targetEpoch: epoch, targetTimestamp: 0 }
+    // A rebalance in progress goes on as a new epoch, because the joining member may cause none.
+    const targetEpoch = classic.generation
+    const epoch = classic.state === 'Stable' ? targetEpoch : targetEpoch + 1
+    group.epochs = { epoch, metadataHash: topics.hashOf(group.topics.keys()), targetEpoch, targetTimestamp: 0 }
     for (const record of groupRecords(group)) change.write(record)
     return group
   }
@@ -108,7 +113,8 @@ export class Conversions {
     }
     classic.restore(group.protocolType, group.epochs.epoch)
     for (const member of classic.members.values()) {
-      const { assigned } = group.members.get(member.id)!.current
+      const { assigned, epoch } = group.members.get(member.id)!.current
+      member.epoch = epoch
       classic.setAssignment(
         member,
         assignmentBytes(byName(assigned, this.#options.topics), subscriptionOf(classic, member)),
@@ -117,8 +123,7 @@ export class Conversions {
     change.write(groupRecord(classic, ({ assignment }) => assignment))
     change.onAccept(() => {
       for (const member of classic.members.values()) this.#rebalances.renewSession(member)
-      const reason = 'only classic members are left, so it is a classic group again'
-      this.#rebalances.prepare(classic, cause ?? { kind: 'conversion', member: null, reason })
+      this.#rebalances.prepare(classic, cause ?? CONVERSION)
     })
     return classic
   }
