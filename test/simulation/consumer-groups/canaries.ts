@@ -95,7 +95,9 @@ function downgradingQuietly(): () => void {
     }),
     around(Conversions.prototype, 'downgrade', (original, _, ...given) => {
       const classic = original(...given)
-      if (edit.successors.size > 0) quiet.add(classic)
+      if (edit.successors.size === 0) return classic
+      quiet.add(classic)
+      for (const member of classic.members.values()) member.epoch = null
       return classic
     }),
     around(
