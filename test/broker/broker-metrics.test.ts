@@ -133,6 +133,8 @@ test('consumer lag is shown for a limited number of partitions, with a count of 
     'millrace_group_committed_offset{group="b",topic="orders",partition="0"} 0',
     'millrace_group_lags_left_out 6',
   ])
+  const withLagging = stage({ shards: [shards[0]!, shards[2]!, shard([lag('d', 0, 0, 1)], 0)], groupLagsMax: 3 })
+  expect(await withLagging.metrics.text()).toContain('millrace_group_lag{group="d",topic="orders",partition="0"} 1')
 })
 
 test('durable offset, high watermark and log end offset are shown for a limited number of partitions', async () => {

@@ -62,13 +62,23 @@ test('every committed offset gets the end offset of its partition, which is requ
   expect(requested).toEqual([0, 1])
 })
 
-test('lags beyond the limit are counted, and their end offsets are not requested', async () => {
+test('beyond the limit, offsets without lag are left out first, and counted', async () => {
   const committed = Array.from({ length: 6 }, (_, partition): Committed => ['a', 'orders', partition, 1])
-  const { requested, lags } = stage(committed, [1, 2, 3, 4, 5, 6])
-  const found = await lags(2)
-  expect(found.lags.map(shown)).toEqual(['a 0: 1 of 1', 'a 1: 1 of 2'])
-  expect(found.leftOut).toBe(4)
-  expect(requested).toEqual([0, 1])
+  const found = await stage(committed, [1, 1, 1, null, 1, 6]).lags(3)
+  expect(found.lags.map(shown)).toEqual(['a 5: 1 of 6', 'a 3: 1 of NOT_LEADER_OR_FOLLOWER', 'a 0: 1 of 1'])
+  expect(found.leftOut).toBe(3)
+})
+
+test('a group that lags in every partition hides no other group', async () => {
+  const ends = Array.from({ length: 100 }, (_, partition) => 1000 + partition)
+  const wide = ends.map((_, partition): Committed => ['wide', 'orders', partition, 0])
+  const found = await stage([['first', 'orders', 0, 999], ...wide, ['last', 'orders', 0, 998]], ends).lags(4)
+  expect(found.lags.map(shown)).toEqual([
+    'wide 99: 0 of 1099',
+    'last 0: 998 of 1000',
+    'first 0: 999 of 1000',
+    'wide 98: 0 of 1098',
+  ])
 })
 
 test('an id that is too long for a label is left out', async () => {

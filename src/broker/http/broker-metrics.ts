@@ -18,6 +18,7 @@ import { counter, type Family, gauge, histogram, render, type Sample } from '../
 import type { GroupLag, GroupLags } from '../../shard/reports/group-lags.ts'
 import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../shard/reports/partition-offsets.ts'
 import type { ShardState } from '../../shard/reports/shard-state.ts'
+import { recordsBehind, worstLags } from '../../shard/reports/worst-lags.ts'
 import { apis } from '../../wire/generated/apis.ts'
 import type { ShardApi } from '../threads/thread-apis.ts'
 import { clientMetrics } from './client-metrics.ts'
@@ -451,17 +452,16 @@ export class BrokerMetrics {
 
   #groups(results: readonly GroupLags[]): Family[] {
     const all = results.flatMap(({ lags }) => lags)
-    const shown = all.slice(0, this.#options.groupLagsMax)
+    const shown = worstLags(all, this.#options.groupLagsMax, ({ endOffset }) => endOffset)
     const leftOut = results.reduce((sum, result) => sum + result.leftOut, all.length - shown.length)
     const labelled = ({ group, topic, partition }: GroupLag) => ({ group, topic, partition })
     const known: Sample[] = []
     const unknown: Sample[] = []
     for (const lag of shown) {
-      const { committedOffset, endOffset, settledCount = 0 } = lag
+      const { endOffset } = lag
       const cause = typeof endOffset === 'number' ? 'the settled records are not counted' : endOffset.unknown
-      // A group that was reset past the end, or whose partition was truncated, is not behind.
-      if (typeof endOffset === 'number' && settledCount >= 0)
-        known.push({ labels: labelled(lag), value: Math.max(0, endOffset - committedOffset - settledCount) })
+      const value = recordsBehind(lag, endOffset)
+      if (value !== null) known.push({ labels: labelled(lag), value })
       else unknown.push({ labels: { ...labelled(lag), cause }, value: 1 })
     }
     const committed = shown.filter(({ settledCount }) => settledCount === undefined)

@@ -9,11 +9,15 @@ import { LATEST } from '../../model/offset-marks.ts'
 import type { GroupCoordinators } from '../coordinators/group-coordinators.ts'
 import type { ShareCoordinators } from '../coordinators/share-coordinators.ts'
 import type { KeptForecasts } from './kept-forecasts.ts'
-import { LeaderOffsets, type LeaderOffsetsOptions } from './leader-offsets.ts'
+import { LeaderOffsets, type LeaderOffsetsOptions, REPORT_MS_MAX } from './leader-offsets.ts'
 import { type Reader, secondsToLoss } from './loss-forecast.ts'
+import { type EndOffset, recordsBehind, worstLags } from './worst-lags.ts'
 
 /** A longer group id does not become a label, because clients choose the ids. */
 const GROUP_ID_LENGTH_MAX = 255
+/** A report holds at most this multiple of the lags that it shows. */
+const CANDIDATES_FACTOR = 4
+const NOT_FOUND = { unknown: 'its leader has not told' }
 
 export interface Position extends Reader {
   readonly topic: string
@@ -24,7 +28,7 @@ export interface Position extends Reader {
 
 export interface GroupLag extends Omit<Position, 'recordsPerSecond'> {
   /** The end offset of the partition, or the reason why it is unknown. */
-  readonly endOffset: number | { readonly unknown: string }
+  readonly endOffset: EndOffset
   /** It is Infinity if the group loses nothing at its pace, and NaN if that is unknown. */
   readonly secondsToLoss: number
 }
@@ -42,15 +46,49 @@ export interface GroupLagsOptions extends LeaderOffsetsOptions {
   readonly settingsOf: (topic: string) => TopicSettings
 }
 
-/** Reports at most `countMax` lags. A deleted partition has none. */
+/** Reports at most `countMax` lags. */
 export async function groupLags(options: GroupLagsOptions, countMax: number, kept?: KeptForecasts): Promise<GroupLags> {
+  const deadlineMs = options.clock.nowMs() + REPORT_MS_MAX
+  let positions: Position[] = []
+  const count = forEachPosition(options, (position) => {
+    if (positions.length <= countMax) positions.push(position)
+  })
+  if (positions.length > countMax) positions = await worstPositions(options, countMax)
+  kept?.beginScrape()
+  return { lags: await lagsAt(positions, options, kept, deadlineMs), leftOut: Math.max(0, count - positions.length) }
+}
+
+/** It takes half of the report's time at most, so that a leader that hangs leaves time for the forecasts of the others. */
+async function worstPositions(options: GroupLagsOptions, countMax: number): Promise<Position[]> {
+  const leaders = new LeaderOffsets(options, options.clock.nowMs() + REPORT_MS_MAX / 2)
+  const ends = new Map<string, Map<number, EndOffset>>()
+  const lookUps: Promise<unknown>[] = []
+  forEachPosition(options, ({ topic, partition }) => {
+    const ofTopic = ends.get(topic) ?? new Map<number, EndOffset>()
+    if (ofTopic.has(partition)) return
+    ends.set(topic, ofTopic.set(partition, NOT_FOUND))
+    lookUps.push(
+      leaders.lookUp(topic, partition, LATEST).then((end) => 'offset' in end && ofTopic.set(partition, end.offset)),
+    )
+  })
+  await Promise.all(lookUps)
+  const endOf = ({ topic, partition }: Position) => ends.get(topic)?.get(partition) ?? NOT_FOUND
+  let worst: Position[] = []
+  forEachPosition(options, (position) => {
+    if (worst.length >= countMax && recordsBehind(position, endOf(position)) === 0) return
+    if (worst.push(position) === CANDIDATES_FACTOR * countMax) worst = worstLags(worst, countMax, endOf)
+  })
+  return worstLags(worst, countMax, endOf)
+}
+
+/** Visits the positions that may become series, and returns the number of all. A deleted partition has none. */
+function forEachPosition(options: GroupLagsOptions, visit: (position: Position) => void): number {
   const { image, coordinators, shareCoordinators, clock } = options
-  const positions: Position[] = []
-  let leftOut = 0
+  let count = 0
   const add = (position: Position) => {
     if (image.topics.byName(position.topic)?.partitions[position.partition] === undefined) return
-    if (positions.length === countMax || position.group.length > GROUP_ID_LENGTH_MAX) leftOut++
-    else positions.push(position)
+    count++
+    if (position.group.length <= GROUP_ID_LENGTH_MAX) visit(position)
   }
   coordinators.forEachCommitted(clock.wallMs(), (group, topic, partition, committedOffset, recordsPerSecond) =>
     add({ group, topic, partition, committedOffset, recordsPerSecond }),
@@ -59,8 +97,7 @@ export async function groupLags(options: GroupLagsOptions, countMax: number, kep
     const topic = image.topics.byId(topicId)?.name ?? ''
     add({ group, topic, partition, committedOffset, settledCount, recordsPerSecond: 0 })
   })
-  kept?.beginScrape()
-  return { lags: await lagsAt(positions, options, kept), leftOut }
+  return count
 }
 
 /** The end offsets are requested first, so a report that runs out of time lacks only forecasts. */
@@ -68,8 +105,9 @@ export function lagsAt(
   positions: readonly Position[],
   options: GroupLagsOptions,
   kept?: KeptForecasts,
+  deadlineMs?: number,
 ): Promise<GroupLag[]> {
-  const leaders = new LeaderOffsets(options)
+  const leaders = new LeaderOffsets(options, deadlineMs)
   const wallMs = options.clock.wallMs()
   const lagAt = async (position: Position): Promise<GroupLag> => {
     const { group, topic, partition, committedOffset, settledCount } = position

@@ -9,7 +9,7 @@ import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 const ANY_EPOCH = -1
 const CONSUMER = -1
 /** A scrape waits two seconds for a shard, and must get the other results even if one leader does not respond. */
-const REPORT_MS_MAX = 1500
+export const REPORT_MS_MAX = 1500
 
 export interface LeaderOffsetsOptions {
   readonly image: MetadataImage
@@ -36,9 +36,9 @@ export class LeaderOffsets {
   /** The look-ups that wait, by leader. A leader has one request in flight. */
   readonly #waiting = new Map<number, LookUp[]>()
 
-  constructor(options: LeaderOffsetsOptions) {
+  constructor(options: LeaderOffsetsOptions, deadlineMs = options.clock.nowMs() + REPORT_MS_MAX) {
     this.#options = options
-    this.#deadlineMs = options.clock.nowMs() + REPORT_MS_MAX
+    this.#deadlineMs = deadlineMs
   }
 
   lookUp(topic: string, partition: number, timestamp: number): Promise<Found> {
