@@ -33,16 +33,18 @@ export interface ProduceLoad {
   readonly crc32c: Crc32c
 }
 
-/** With a rate, a request that is sent late counts from the time when it was due. So a stall shows in every record that it has delayed. */
+/**
+ * With a rate, a request takes all records that are due, as Kafka's producer does. A record that is sent late counts from the time when it
+ * was due, so a stall shows in every record that it has delayed.
+ */
 export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
   const { leaders, measurement, ending } = run
   const { rate, recordBytes, batchBytes } = load
   const fullCount = Math.max(1, Math.floor((batchBytes - BATCH_HEADER_BYTES) / (recordBytes + RECORD_BYTES)))
-  // With a rate, a request has one batch with the records of a millisecond.
-  const perBatch = Math.min(fullCount, Math.ceil(rate / 1000))
-  const batchesMax = Number.isFinite(rate)
-    ? 1
-    : Math.max(1, Math.floor(REQUEST_BYTES_MAX / Math.max(batchBytes, recordBytes)))
+  const isPaced = Number.isFinite(rate)
+  // The records of a millisecond are due together.
+  const perStep = isPaced ? Math.min(fullCount, Math.ceil(rate / 1000)) : Number.POSITIVE_INFINITY
+  const batchesMax = Math.max(1, Math.floor(REQUEST_BYTES_MAX / Math.max(batchBytes, recordBytes)))
   const stamped = batchMaker(load)
   const turns = new Map<number, number>()
   const startedMs = performance.now()
@@ -50,13 +52,15 @@ export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
 
   return runLanes(run, load.inFlight, async (leaderId, partitions) => {
     const isCounted = measurement.isWarm
+    const due = isPaced ? Math.floor(((performance.now() - startedMs) * rate) / 1000) + 1 - scheduled : 0
     const count = Math.min(
-      perBatch * Math.min(batchesMax, partitions.length),
+      due > perStep ? Math.max(perStep, due - (due % fullCount) + coarse(due % fullCount)) : perStep,
+      fullCount * Math.min(batchesMax, partitions.length),
       isCounted ? left : Number.POSITIVE_INFINITY,
     )
     if (count === 0) return pause(10, ending.signal)
     if (isCounted) left -= count
-    let fromMs = Number.isFinite(rate) ? startedMs + (1000 * scheduled) / rate : performance.now()
+    let fromMs = isPaced ? startedMs + (1000 * scheduled) / rate : performance.now()
     scheduled += count
     if (fromMs > performance.now()) {
       await pause(fromMs - performance.now(), ending.signal)
@@ -65,8 +69,8 @@ export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
     }
     const turn = turns.get(leaderId) ?? 0
     const batches = Array.from(
-      { length: Math.ceil(count / perBatch) },
-      (_, i) => [partitions[(turn + i) % partitions.length]!, Math.min(perBatch, count - i * perBatch)] as const,
+      { length: Math.ceil(count / fullCount) },
+      (_, i) => [partitions[(turn + i) % partitions.length]!, Math.min(fullCount, count - i * fullCount)] as const,
     )
     turns.set(leaderId, turn + batches.length)
     try {
@@ -85,9 +89,18 @@ export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
       scheduled -= count
       throw error
     }
-    if (isCounted) measurement.add(count, count * recordBytes, performance.now() - fromMs)
+    const latencyMs = performance.now() - fromMs
+    for (let at = 0; isCounted && at < count; at += perStep) {
+      const records = Math.min(perStep, count - at)
+      measurement.add(records, records * recordBytes, latencyMs - (1000 * at) / rate)
+    }
     if (measurement.records >= load.records) ending.abort()
   })
+}
+
+/** Rounds down to four binary digits, so that batches of only a few sizes are built and kept. */
+function coarse(count: number): number {
+  return count & (-1 << Math.max(0, 28 - Math.clz32(count)))
 }
 
 /** Values are random capital letters, as in Kafka's own tool. A returned batch is valid until the next call. */

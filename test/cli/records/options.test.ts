@@ -127,3 +127,14 @@ test('with a rate, a stall shows in the requests that it has delayed; from the e
   ])
   expect(followed).toMatchObject({ latencyOf: 'end-to-end', latencyMs: { p99: expect.any(Number) } })
 })
+
+test('with a rate, the records that a stall has delayed share requests', async () => {
+  await millrace('topic create batched')
+  await cluster.delayNext('Produce', 400)
+  expect(await jsonOf('perf produce batched --rate 1000 --records 300 --record-bytes 1 --in-flight 1')).toMatchObject({
+    records: 300,
+  })
+  const { records, bytes } = await jsonOf('perf consume batched')
+  // A record has 9 bytes at most, and the header of a batch 61.
+  expect([records, bytes <= 300 * 9 + 3 * 61]).toEqual([300, true])
+})
