@@ -4,7 +4,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import { statusOf } from '../client/admin/health/health.ts'
-import { EXPLAINED_MAX } from '../client/admin/health/partition-reasons.ts'
 import type { Quorum, Status } from '../client/admin/health/report.ts'
 import { summaryOf } from '../client/admin/health/unhealthy-partitions.ts'
 import { topicsOf } from '../client/admin/topics.ts'
@@ -79,18 +78,16 @@ function nodeTable({ nodes, brokers }: Status): string {
   )
 }
 
-function unhealthyTable({ lacking }: Status): string[] {
-  if (lacking.length === 0) return []
-  const rows = lacking
-    .slice(0, EXPLAINED_MAX)
-    .map(({ topic, partition, state, leader, replicas, inSync, reasons = [] }): Cell[] => [
-      ...[topic, partition, state, leader ?? 'none', replicas.join(','), inSync.join(','), reasons.join('; ')],
-    ])
-  const left = lacking.length - rows.length
+function unhealthyTable({ lackingTopics, lackingTopicCount }: Status): string[] {
+  if (lackingTopicCount === 0) return []
+  const rows = lackingTopics.map(({ topic, summary, partition, leader, replicas, inSync, reasons = [] }): Cell[] => [
+    ...[topic, summary, partition, leader ?? 'none', replicas.join(','), inSync.join(','), reasons.join('; ')],
+  ])
+  const left = lackingTopicCount - rows.length
   return [
     '',
-    table(['TOPIC', 'PARTITION', 'STATE', 'LEADER', 'REPLICAS', 'ISR', 'REASON'], rows),
-    ...(left > 0 ? [`${left} more like these are not shown: --json has all`] : []),
+    table(['TOPIC', 'PARTITIONS', 'WORST', 'LEADER', 'REPLICAS', 'ISR', 'REASON'], rows),
+    ...(left > 0 ? [`${left} more topics are not shown: --json has all partitions`] : []),
   ]
 }
 

@@ -211,7 +211,7 @@ const OUTAGES: readonly Outage[] = [
       expect(await consoleOf('groups')).toMatchObject({ problems, rows: [{ lag: null, isLagUnknown: true }] })
       const loss = 'shipper: unread records of logs-1 will be past their retention in 168 h at this pace'
       expect(await consoleOf('group?group=shipper')).toMatchObject({ problems, lag: null, dataLoss: [loss] })
-      expect(await command('status')).toMatch(/^logs +0 +offline .* waiting for 4$/m)
+      expect(await command('status')).toMatch(/^logs +1 offline +0 .* waiting for 4$/m)
       for (const [line, last] of [
         ['topic describe logs', problem],
         ['group describe shipper', `${problem}\n${loss}`],

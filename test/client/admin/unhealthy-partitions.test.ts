@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
-import { summaryOf, unhealthyPartitions } from '../../../src/client/admin/health/unhealthy-partitions.ts'
+import {
+  summaryOf,
+  unhealthyPartitions,
+  unhealthyTopics,
+} from '../../../src/client/admin/health/unhealthy-partitions.ts'
 import type { Client } from '../../../src/client/client.ts'
 import type { MetadataResponseTopic } from '../../../src/wire/generated/03-metadata.ts'
 
@@ -7,7 +11,7 @@ function topic(name: string, ...partitions: readonly [leaderId: number, isrNodes
   const described = partitions.map(([leaderId, isrNodes], partitionIndex) => {
     return { partitionIndex, leaderId, isrNodes, replicaNodes: [1, 2, 3] }
   })
-  return { name, partitions: described } as unknown as MetadataResponseTopic
+  return { name, isInternal: name.startsWith('__'), partitions: described } as unknown as MetadataResponseTopic
 }
 
 /** Every topic has min.insync.replicas=2. */
@@ -41,4 +45,16 @@ test('a healthy cluster gets no DescribeConfigs request', async () => {
   const requested: string[][] = []
   expect(summaryOf(await unhealthyPartitions(clientOf(requested), [topic('well', [2, [1, 2, 3]])]))).toBe('')
   expect(requested).toEqual([])
+})
+
+test("each topic is shown once, the user's worst first, and the internal ones however many those are", async () => {
+  const many = Array.from({ length: 30 }, (_, i) => topic(`topic-${i}`, [1, [1, 2]]))
+  const topics = [topic('__consumer_offsets', [-1, []], [-1, []]), ...many, topic('orders', [1, [1, 2]], [1, [1]])]
+  const { lackingTopics, lackingTopicCount } = unhealthyTopics(await unhealthyPartitions(clientOf([]), topics), topics)
+  expect([lackingTopicCount, lackingTopics.length, lackingTopics[0], lackingTopics.at(-1)]).toMatchObject([
+    32,
+    21,
+    { topic: 'orders', partition: 1, summary: '1 under min ISR, 1 under-replicated' },
+    { topic: '__consumer_offsets', summary: '2 offline' },
+  ])
 })

@@ -11,7 +11,7 @@ import { ELR_ADVICE } from './elr-advice.ts'
 import type { NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
 import { judgeTier, tierAdvice } from './tier.ts'
 import { DENIED, type StuckTransaction } from './transactions.ts'
-import { summaryOf } from './unhealthy-partitions.ts'
+import { summaryOf, unhealthyTopics } from './unhealthy-partitions.ts'
 
 const TRANSACTIONS_NAMED_MAX = 10
 /** A live observer fetches several times within this. */
@@ -63,6 +63,7 @@ export function judge(survey: Survey): Status {
     partitionCount: partitionCountOf(topics),
     moving: known === null ? null : partitionCountOf(known.reassignments),
     lacking,
+    ...unhealthyTopics(lacking, topics),
     ...(tier && { tier }),
   }
 }

@@ -3,12 +3,13 @@ import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.
 import { describeTopicPartitionsApi } from '../../../wire/generated/75-describe-topic-partitions.ts'
 import type { Client } from '../../client.ts'
 import type { Cluster } from '../cluster.ts'
+import { nameOf } from '../partitions.ts'
 import type { Controllers } from './controllers.ts'
 import type { Broker, UnhealthyPartition } from './report.ts'
-import { unhealthyPartitions } from './unhealthy-partitions.ts'
+import { unhealthyPartitions, unhealthyTopics } from './unhealthy-partitions.ts'
 
-/** Only this many partitions get reasons. */
-export const EXPLAINED_MAX = 20
+/** Only this many partitions get reasons, beside those that stand for their topics. */
+const EXPLAINED_MAX = 20
 
 export async function surveyPartitions(
   client: Client,
@@ -18,14 +19,16 @@ export async function surveyPartitions(
   brokers: readonly Broker[],
 ): Promise<UnhealthyPartition[]> {
   const lacking = await unhealthyPartitions(client, withoutAdding(topics, reassignments))
-  const first = lacking.slice(0, EXPLAINED_MAX)
+  const shown = new Set(unhealthyTopics(lacking, topics).lackingTopics.map(nameOf))
+  const first = lacking.filter((each, i) => i < EXPLAINED_MAX || shown.has(nameOf(each)))
   const lagOf = await cluster.replicaLags(first.filter(({ leader }) => leader !== null))
   const explained = first.map(async (each) => {
     const missing = each.replicas.filter((id) => !each.inSync.includes(id) || each.leader === null)
     const reasons = missing.map((id) => reasonOf(id, brokers, each.leader === null ? 'offline' : lagOf(each, id)))
     return { ...each, reasons: each.leader === null ? [...reasons, ...(await candidatesOf(client, each))] : reasons }
   })
-  return [...(await Promise.all(explained)), ...lacking.slice(EXPLAINED_MAX)]
+  const withReasons = new Map((await Promise.all(explained)).map((each, i) => [first[i], each]))
+  return lacking.map((each) => withReasons.get(each) ?? each)
 }
 
 /** A replica that a reassignment is still adding does not make its partition under-replicated. */

@@ -18,6 +18,9 @@ export interface Status {
   /** The number of partitions that are being reassigned, or null if it is unknown. */
   readonly moving: number | null
   readonly lacking: readonly UnhealthyPartition[]
+  /** These are the first of the `lackingTopicCount` topics in `lacking`: the user's worst ones, and then all internal ones. */
+  readonly lackingTopics: readonly UnhealthyTopic[]
+  readonly lackingTopicCount: number
   /** The sums over the brokers that responded. It is missing without tiered topics. */
   readonly tier?: {
     readonly tieredBytes: number
@@ -79,6 +82,12 @@ export interface UnhealthyPartition {
   readonly leader: number | null
   readonly replicas: readonly number[]
   readonly inSync: readonly number[]
-  /** The reasons why replicas are out of the ISR or do not lead. Only the first partitions have them. */
+  /** The reasons why replicas are out of the ISR or do not lead. Only the first partitions have them, and those of `lackingTopics`. */
   readonly reasons?: readonly string[]
+}
+
+/** A topic is shown by its worst partition. */
+export interface UnhealthyTopic extends UnhealthyPartition {
+  /** It counts all unhealthy partitions of the topic, such as `2 offline, 5 under-replicated`. */
+  readonly summary: string
 }

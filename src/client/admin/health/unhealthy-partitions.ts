@@ -2,22 +2,25 @@
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
 import { configsOf } from '../configs.ts'
-import type { UnhealthyPartition } from './report.ts'
+import type { Status, UnhealthyPartition } from './report.ts'
 
 /** The worst state comes first. */
 const STATES = ['offline', 'under min ISR', 'under-replicated'] as const
 const IN_SYNC_MIN = 'min.insync.replicas'
+const USER_TOPICS_MAX = 20
 
-/** Resolves to the partitions with the worst state first. */
+/** Resolves to the partitions with the worst state first, and within a state with the user's first. */
 export async function unhealthyPartitions(
   client: Pick<Client, 'request'>,
   topics: readonly MetadataResponseTopic[],
 ): Promise<UnhealthyPartition[]> {
-  const lacking = topics.flatMap(({ name, partitions }) =>
-    partitions
-      .filter(({ leaderId, isrNodes, replicaNodes }) => leaderId < 0 || isrNodes.length < replicaNodes.length)
-      .map((partition) => ({ ...partition, topic: name ?? '' })),
-  )
+  const lacking = topics
+    .toSorted((a, b) => Number(a.isInternal) - Number(b.isInternal))
+    .flatMap(({ name, partitions }) =>
+      partitions
+        .filter(({ leaderId, isrNodes, replicaNodes }) => leaderId < 0 || isrNodes.length < replicaNodes.length)
+        .map((partition) => ({ ...partition, topic: name ?? '' })),
+    )
   const minimums = await inSyncMinimums(client, [...new Set(lacking.map(({ topic }) => topic))])
   return lacking
     .map(({ topic, partitionIndex: partition, leaderId, replicaNodes: replicas, isrNodes: inSync }) => {
@@ -28,6 +31,22 @@ export async function unhealthyPartitions(
       return { topic, partition, state, leader: leaderId < 0 ? null : leaderId, replicas, inSync }
     })
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))
+}
+
+/** `lacking` has the worst state first. */
+export function unhealthyTopics(
+  lacking: readonly UnhealthyPartition[],
+  topics: readonly MetadataResponseTopic[],
+): Pick<Status, 'lackingTopics' | 'lackingTopicCount'> {
+  const byName = new Map<string, UnhealthyPartition[]>()
+  for (const each of lacking) if (!byName.get(each.topic)?.push(each)) byName.set(each.topic, [each])
+  const internal = new Set(topics.filter(({ isInternal }) => isInternal).map(({ name }) => name))
+  const those = (areInternal: boolean) => [...byName].filter(([name]) => internal.has(name) === areInternal)
+  const shown = [...those(false).slice(0, USER_TOPICS_MAX), ...those(true)]
+  return {
+    lackingTopics: shown.map(([, partitions]) => ({ ...partitions[0]!, summary: summaryOf(partitions) })),
+    lackingTopicCount: byName.size,
+  }
 }
 
 /** Returns text such as `2 offline, 5 under-replicated`, or an empty string if there are none. */

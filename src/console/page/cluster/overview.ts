@@ -1,5 +1,5 @@
 // The overview: the health of the cluster, its nodes, and their load.
-import type { NodeStatus, UnhealthyPartition } from '../../../client/admin/health/report.ts'
+import type { NodeStatus } from '../../../client/admin/health/report.ts'
 import type { Status } from '../../responses.ts'
 import { get, isDenied } from '../api.ts'
 import { element, facts, fill, linkTo, problemList } from '../dom.ts'
@@ -48,8 +48,7 @@ function drawDenied(state: HTMLElement, nodes: HTMLElement): void {
 }
 
 function drawState(section: HTMLElement, status: Status): void {
-  const { isWell, clusterId, topics, partitionCount, moving, lackingCount, lacking, brokers, problems, advice, tier } =
-    status
+  const { isWell, clusterId, topics, partitionCount, moving, lackingCount, brokers, problems, advice, tier } = status
   fill(
     section,
     element('h1', { class: isWell ? 'well' : 'ill' }, isWell ? 'All is well' : 'Something is wrong'),
@@ -64,12 +63,12 @@ function drawState(section: HTMLElement, status: Status): void {
       ...(moving !== 0 && { Reassignments: count(moving, UNKNOWN) }),
       ...(tier && { 'In the tier': bytes(tier.tieredBytes), 'Not uploaded': bytes(tier.pendingBytes) }),
     }),
-    ...(lackingCount === 0 ? [] : unhealthyTable(lacking, lackingCount)),
+    ...(lackingCount === 0 ? [] : unhealthyTable(status)),
   )
 }
 
-function unhealthyTable(lacking: readonly UnhealthyPartition[], lackingCount: number): HTMLElement[] {
-  const left = lackingCount - lacking.length
+function unhealthyTable({ lackingCount, lackingTopics, lackingTopicCount }: Status): HTMLElement[] {
+  const left = lackingTopicCount - lackingTopics.length
   const text = plural(lackingCount, 'offline or under-replicated partition')
   const shown = table(
     text,
@@ -78,16 +77,23 @@ function unhealthyTable(lacking: readonly UnhealthyPartition[], lackingCount: nu
         title: 'Topic',
         cell: ({ topic }) => element('a', { href: linkTo('topic', { name: topic, tab: 'partitions' }) }, topic),
       },
-      { title: 'Partition', isNumber: true, cell: ({ partition }) => partition },
-      { title: 'State', cell: ({ state }) => element('span', { class: 'ill' }, state) },
+      { title: 'Partitions', cell: ({ summary }) => element('span', { class: 'ill' }, summary) },
+      { title: 'Worst', isNumber: true, cell: ({ partition }) => partition },
       { title: 'Leader', isNumber: true, cell: ({ leader }) => leader ?? 'none' },
       { title: 'Replicas', cell: ({ replicas }) => replicas.join(', ') },
       { title: 'ISR', cell: ({ inSync }) => inSync.join(', ') },
       { title: 'Reason', cell: ({ reasons = [] }) => reasons.join('; ') },
     ],
-    lacking,
+    lackingTopics,
   )
-  return [element('h2', {}, left > 0 ? `${text}, the first ${count(lacking.length)}` : text), shown]
+  return [
+    element(
+      'h2',
+      {},
+      left > 0 ? `${text}, ${count(lackingTopics.length)} of ${plural(lackingTopicCount, 'topic')}` : text,
+    ),
+    shown,
+  ]
 }
 
 function drawNodes(section: HTMLElement, { quorum, brokers, nodes }: Status): void {
