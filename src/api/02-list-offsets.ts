@@ -13,6 +13,7 @@ import {
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import {
+  arrivalMinutesOf,
   DURABLE,
   EARLIEST,
   EARLIEST_LOCAL,
@@ -118,7 +119,9 @@ async function validate(topic: string, requested: Requested, context: ShardConte
   if (!isTopicAllowed(context, Operation.Describe, topic)) return ErrorCode.TopicAuthorizationFailed
   if (isDuplicate) return ErrorCode.InvalidRequest
   const isKnown =
-    timestamp >= 0 || context.apiVersion >= (SPECIAL_TIMESTAMPS_FROM.get(timestamp) ?? Number.POSITIVE_INFINITY)
+    timestamp >= 0 ||
+    arrivalMinutesOf(timestamp) > 0 ||
+    context.apiVersion >= (SPECIAL_TIMESTAMPS_FROM.get(timestamp) ?? Number.POSITIVE_INFINITY)
   if (!isKnown) return ErrorCode.UnsupportedVersion
   return validateLeader(topic, partitionIndex, context, currentLeaderEpoch)
 }

@@ -18,7 +18,7 @@ import { partitionsOf, topicConfigsOf, topicOf } from './topics.ts'
 import type { Workspace } from './workspaces.ts'
 
 const UNHEALTHY_MAX = 100
-const HOT_MS = 5 * 60_000
+const HOT_MINUTES = 5
 /** The overview's partitions are no older than this. */
 const STATUS_AGE_MS_MAX = 250
 
@@ -44,7 +44,7 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   topics: (link, query, { topics }) => topics.page(link, query),
   partitions: partitionsOf,
   configs: topicConfigsOf,
-  hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), Date.now() - HOT_MS),
+  hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), HOT_MINUTES),
   messages: messagesOf,
   message: messageOf,
   tail: tailOf,

@@ -174,6 +174,7 @@ export interface GroupRow {
 export interface HotSpots {
   readonly records: number
   readonly sampled: number
+  readonly uncounted: number
   readonly findings: readonly string[]
   readonly problems: readonly string[]
 }

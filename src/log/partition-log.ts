@@ -17,6 +17,7 @@ import { assert, broken } from '../lib/assert.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { LeaderEpochs } from '../replication/leader-epochs.ts'
 import type { AppendedBatch } from './appended-batch.ts'
+import { type Arrivals, forgetArrivals, newArrivals, noteArrival } from './arrivals.ts'
 import { CheckpointMarks } from './checkpoint-marks.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
@@ -53,6 +54,7 @@ export class PartitionLog extends LogProgress {
   producers: ProducerState | null
   /** Null until there is a transaction. */
   transactions: Transactions | null
+  readonly arrivals: Arrivals
   readonly checkpoint = new CheckpointMarks()
   readonly #rows: RowWatcher | null
   /** A leader has sent batches with offsets missing between or within them. The log's checkpoint row records this. */
@@ -80,6 +82,7 @@ export class PartitionLog extends LogProgress {
     this.segments = state.segments
     this.#list = new SegmentList(identity, state.segments, rolls)
     this.#rolls = rolls
+    this.arrivals = state.arrivals ?? newArrivals(state.endOffset, rolls)
     this.leaderEpochs = state.leaderEpochs
     this.producers = state.producers
     this.transactions = state.transactions
@@ -212,7 +215,13 @@ export class PartitionLog extends LogProgress {
     this.leaderEpochs.assign(leaderEpoch, batch.baseOffset)
     this.tail ??= new Tail()
     this.tail.push(batch)
+    noteArrival(this.arrivals, batch, this.#rolls)
     this.advanceEnd(batch.nextOffset)
+  }
+
+  /** The records so far were replayed or copied late, so the time of their append is not when they were produced. */
+  markLate(): void {
+    forgetArrivals(this.arrivals, this.#rolls)
   }
 
   /** Marks the log as one in which offsets may be missing. Its next checkpoint row records that. */
@@ -479,5 +488,7 @@ export interface RecoveredLog {
   transactions: Transactions | null
   /** See `PartitionLog`. */
   isSparse?: boolean
+  /** Only a log from another shard has them. */
+  arrivals?: Arrivals
   tier?: StoredTier
 }

@@ -1,4 +1,4 @@
-// Defines the negative timestamps that have a special meaning in ListOffsets: Kafka's, and five of millrace's. millrace
+// Defines the negative timestamps that have a special meaning in ListOffsets: Kafka's, and some of millrace's. millrace
 // echoes one of its marks as the response's timestamp. A broker that does not know the mark takes it for a time, and
 // returns a record's timestamp.
 export const LATEST = -1
@@ -21,6 +21,21 @@ export const REPLICA_SYNCED = -1004
 export const LOG_END_TIMESTAMP = -1002
 /** Asks for the size of the log in bytes, in place of an offset. */
 export const LOG_BYTES = -1005
+/** This replaces the echo of `arrivedWithin` if the leader knows only the last part of that time. */
+export const ARRIVED_PARTLY = -1006
+const ARRIVED = -1_000_000
+const ARRIVED_MINUTES_MAX = 1_000_000
+
+/** Returns the mark that asks for the first offset that came within these minutes, even if it is deleted, or else for the end offset. */
+export function arrivedWithin(minutes: number): number {
+  return ARRIVED - minutes
+}
+
+/** Returns 0 for a timestamp that is not from `arrivedWithin`. */
+export function arrivalMinutesOf(timestamp: number): number {
+  const minutes = ARRIVED - timestamp
+  return minutes > 0 && minutes <= ARRIVED_MINUTES_MAX ? minutes : 0
+}
 
 /**
  * Returns the timestamp of a response to `SYNCED`. `lossMs` is when the leader started after the last power cut that

@@ -14,6 +14,7 @@
 // recovery needs none of the log's entries in the old shard's journal.
 import type { PartitionCheckpoint } from '../journal/checkpoint-row.ts'
 import type { Disk } from '../lib/env.ts'
+import type { Arrivals } from '../log/arrivals.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
@@ -36,6 +37,7 @@ const CHECKPOINTS_TRIED = 3
 export interface MovedLog {
   readonly checkpointRow: PartitionCheckpoint
   readonly cleanOffset: number
+  readonly arrivals: Arrivals
 }
 
 export interface LogMovesOptions {
@@ -96,7 +98,7 @@ export class LogMoves {
       const startIsFinal = entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
       await Promise.all([this.#quiesce(log), startIsFinal])
       if (hasFollowers || log.checkpoint.wasTruncated) await passJournal()
-      await take({ checkpointRow: rowOf(log, arenas), cleanOffset: log.cleanOffset })
+      await take({ checkpointRow: rowOf(log, arenas), cleanOffset: log.cleanOffset, arrivals: log.arrivals })
       manager.handOver(route, shard)
       await drainer.discard(log)
       await checkpoint()
@@ -142,7 +144,7 @@ export class LogMoves {
   }
 
   /** Opens a moved log from its checkpoint row. Resolves when this shard may append to it. */
-  async take(route: PartitionRoute, { checkpointRow, cleanOffset }: MovedLog): Promise<void> {
+  async take(route: PartitionRoute, { checkpointRow, cleanOffset, arrivals }: MovedLog): Promise<void> {
     const { disk, native, manager, checkpoint, wallMs } = this.#options
     const { crc32c } = native
     const identity = manager.identityOf(route)
@@ -161,7 +163,7 @@ export class LogMoves {
       isBatchIntact: (bytes) => isBatchIntact(bytes, crc32c),
       nowMs: wallMs(),
     })
-    manager.take(route, state, checkpointRow.highWatermark).markClean(cleanOffset)
+    manager.take(route, { ...state, arrivals }, checkpointRow.highWatermark).markClean(cleanOffset)
     await checkpoint()
   }
 }

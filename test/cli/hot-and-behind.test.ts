@@ -1,5 +1,6 @@
 // `millrace topic hot`, and the time until a group loses data, against a broker in memory.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { fetch } from '../../src/client/apis.ts'
 import { Client as RecordsClient } from '../../src/client/client.ts'
 import { batchOf, produceBatch, produceRecords } from '../../src/client/records.ts'
 import { compressedBatch } from '../../src/compression/record-batches.ts'
@@ -74,6 +75,36 @@ test('of Zipf keys the five hottest are named, each share within 3 points', asyn
 test.each([8, 64, 1000])('%i uniform keys name none', async (count) => {
   await fill(`uniform-${count}`, new Array(count).fill(1))
   expect((await millrace(`topic hot uniform-${count}`)).slice(2)).toEqual(['no partition is hot', 'no key is hot'])
+})
+
+test('records count when they come, whatever their timestamps, and also after they are deleted', async () => {
+  await millrace('topic create backfill -p 3')
+  const yesterdays = { key: 'big', value: 'x', timestampMs: Date.now() - 86_400_000 }
+  await produceRecords(producer, 'backfill', 0, new Array(900).fill(yesterdays))
+  await produceRecords(producer, 'backfill', 1, new Array(100).fill({ value: 'x' }))
+  const found = async () => (await millrace('topic hot backfill')).slice(2)
+  const findings = ['partition 0 takes 90 % of the topic', 'key "big" is 100 % of partition 0, and 90 % of the topic']
+  expect(await found()).toEqual(findings)
+
+  // Retention passes between the look-up of the offsets and the first fetch.
+  const { request } = RecordsClient.prototype
+  const spy = vi.spyOn(RecordsClient.prototype, 'request').mockImplementation(async function (
+    this: RecordsClient,
+    ...given
+  ) {
+    if ((given[0] as unknown) === fetch) {
+      spy.mockRestore()
+      expect(await millrace('topic delete-records backfill:0 --before 800')).toContain('exit 0')
+    }
+    return request.apply(this, given)
+  })
+  expect([await found(), await found()]).toEqual([findings, findings])
+  await millrace('topic delete-records backfill:0 --before 900')
+  expect(await found()).toEqual([
+    findings[0],
+    'no sampled key is hot',
+    expect.stringMatching(/^the keys of partition 0 are unknown/),
+  ])
 })
 
 test('an idle topic says so, and an unknown one is an error', async () => {

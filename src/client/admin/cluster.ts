@@ -35,6 +35,8 @@ type Marker = Omit<WritableTxnMarker, 'topics'>
 export interface FoundOffset extends PartitionResult {
   /** It is -1 if there is no such offset. */
   readonly offset: number
+  /** The timestamp of ListOffsets' response. */
+  readonly timestamp?: number
 }
 
 /** The producer states that a partition holds. */
@@ -129,7 +131,7 @@ export class Cluster extends Brokers {
       return topics.flatMap(({ name: topic, partitions }) =>
         partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp: echoed }) => {
           const isUnknown = (timestamp === DURABLE || timestamp === LOG_END_TIMESTAMP) && echoed !== timestamp
-          return { topic, partition, errorCode, offset: isUnknown ? -1 : offset }
+          return { topic, partition, errorCode, offset: isUnknown ? -1 : offset, timestamp: echoed }
         }),
       )
     }

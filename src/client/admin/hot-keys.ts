@@ -4,20 +4,21 @@
 // the broker's ACLs decide who sees the keys.
 import { createHash } from 'node:crypto'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { LATEST } from '../../model/offset-marks.ts'
 import type { ShownBytes } from '../../model/shown-bytes.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { fetchOnce } from '../records.ts'
 import { shownBytes } from '../shown-bytes.ts'
+import { unknownOf } from './brokers.ts'
 import type { Cluster } from './cluster.ts'
-import { unknownLines } from './unknown-offsets.ts'
+import { type RecentRecords, recentRecords } from './recent-records.ts'
 
 /** The busiest partitions are sampled, each at places that are spread over its recent records. */
 const PARTITIONS_MAX = 32
 const PLACES = 256
 const PLACES_MIN = 4
 const RECORDS_PER_PLACE = 100
-const FETCH_BYTES = 128 << 10
+/** A fetch waits only for records that come from the tier. */
+const FETCH = { maxBytes: 128 << 10, maxWaitMs: 1000 }
 /** A key is hot if it has this multiple of the median key's share, and is neither rare in the sample nor small in the topic. */
 const HOT_FACTOR = 2
 const SAMPLED_MIN = 30
@@ -38,9 +39,11 @@ export interface HotKey {
 
 export interface HotSpots {
   readonly topic: string
-  /** The records since the given time, and those of them whose keys were read. */
+  /** The records of the given time, and those of them whose keys were read. */
   readonly records: number
   readonly sampled: number
+  /** The number of partitions that could not be counted. All counts and shares are those of the others. */
+  readonly uncounted: number
   readonly partitions: readonly { readonly partition: number; readonly share: number }[]
   /** It is null if the user may not read the topic. */
   readonly keys: readonly HotKey[] | null
@@ -50,57 +53,43 @@ export interface HotSpots {
   readonly problems: readonly string[]
 }
 
-interface Range {
-  readonly partition: number
-  readonly from: number
-  readonly count: number
-}
-
 interface Tally {
   readonly key: ShownBytes
   count: number
 }
 
 /** Throws a `RefusedError`, also if the topic does not exist. */
-export async function hotSpotsOf(cluster: Cluster, topic: string, sinceMs: number): Promise<HotSpots> {
+export async function hotSpotsOf(cluster: Cluster, topic: string, minutes: number): Promise<HotSpots> {
   const leaders = await cluster.connectToLeaders(topic)
   if (leaders === null) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `there is no topic ${topic}`)
   const all = Array.from(leaders.keys(), (partition) => ({ topic, partition }))
-  const starts = await cluster.offsets(all, sinceMs)
-  const ends = await cluster.offsets(all, LATEST)
-  const ranges = all
-    .map(({ partition }, i) => ({ partition, from: starts[i]!.offset, count: ends[i]!.offset - starts[i]!.offset }))
-    .filter(({ partition, from, count }) => from >= 0 && count > 0 && leaders.get(partition) !== null)
-    .sort((a, b) => b.count - a.count)
+  const { counted, problems } = await recentRecords(cluster, all, minutes)
+  const uncounted = all.length - counted.length
+  const ranges = counted.filter(({ count }) => count > 0).sort((a, b) => b.count - a.count)
   const records = ranges.reduce((sum, { count }) => sum + count, 0)
-  const isHot = (share: number) => all.length > 1 && share >= Math.min(DOMINANT_SHARE, HOT_FACTOR / all.length)
+  // A partition may be dominant only because another is missing.
+  const hotShare = Math.min(uncounted === 0 ? DOMINANT_SHARE : 1, HOT_FACTOR / counted.length)
   const partitions = ranges
     .map(({ partition, count }) => ({ partition, share: count / records }))
-    .filter(({ share }) => isHot(share))
+    .filter(({ share }) => counted.length > 1 && share >= hotShare)
     .slice(0, NAMED_MAX)
-  const problems = unknownLines([...starts, ...ends])
   if (ranges.length > PARTITIONS_MAX)
     problems.push(`keys were sampled only in the ${PARTITIONS_MAX} busiest partitions`)
   const samples: Sample[] = []
-  try {
-    for (const range of ranges.slice(0, PARTITIONS_MAX))
-      samples.push(await sample(leaders.get(range.partition)!, topic, range, range.count / records))
-  } catch (error) {
-    if (!(error instanceof RefusedError) || error.code !== ErrorCode.TopicAuthorizationFailed) throw error
-    problems.push(`keys are not shown: this user may not read ${topic}`)
-    return {
-      topic,
-      records,
-      sampled: 0,
-      partitions,
-      keys: null,
-      findings: findingsOf(records, partitions, null),
-      problems,
+  let isDenied = false
+  for (const range of ranges.slice(0, PARTITIONS_MAX)) {
+    try {
+      samples.push(await sample(leaders.get(range.partition) ?? null, topic, range, range.count / records))
+    } catch (error) {
+      isDenied = error instanceof RefusedError && error.code === ErrorCode.TopicAuthorizationFailed
+      if (isDenied) break
+      problems.push(`the keys of partition ${range.partition} are unknown: ${unknownOf(error).unknown}`)
     }
   }
-  const keys = hotKeysIn(samples)
+  if (isDenied) problems.push(`keys are not shown: this user may not read ${topic}`)
   const sampled = samples.reduce((sum, { size }) => sum + size, 0)
-  return { topic, records, sampled, partitions, keys, findings: findingsOf(records, partitions, keys), problems }
+  const spots = { topic, records, sampled, uncounted, partitions, keys: isDenied ? null : hotKeysIn(samples), problems }
+  return { ...spots, findings: findingsOf(spots, counted) }
 }
 
 interface Sample {
@@ -113,19 +102,22 @@ interface Sample {
 }
 
 async function sample(
-  leader: Client,
+  leader: Client | null,
   topic: string,
-  { partition, from, count }: Range,
+  { partition, keptFrom: from, end }: RecentRecords,
   share: number,
 ): Promise<Sample> {
+  if (leader === null) throw new RefusedError(ErrorCode.LeaderNotAvailable, 'it has no leader')
+  const count = end - from
   const places = Math.min(Math.ceil(count / RECORDS_PER_PLACE), Math.max(PLACES_MIN, Math.round(PLACES * share)))
   const tallies = new Map<string, Tally>()
   let size = 0
   for (let place = 0; place < places; place++) {
     const [first, next] = [place, place + 1].map((each) => from + Math.floor((count * each) / places))
-    const { records } = await fetchOnce(leader, topic, partition, first!, {
-      maxBytes: FETCH_BYTES,
-      partitionMaxBytes: FETCH_BYTES,
+    const { records } = await fetchOnce(leader, topic, partition, first!, FETCH).catch((error) => {
+      // Retention may have passed this place by now.
+      if (error instanceof RefusedError && error.code === ErrorCode.OffsetOutOfRange) return { records: [] }
+      throw error
     })
     for (const { key } of records.slice(0, RECORDS_PER_PLACE).filter(({ offset }) => offset < next!)) {
       size++
@@ -135,6 +127,7 @@ async function sample(
       tallies.get(hash)!.count++
     }
   }
+  if (size === 0) throw new RefusedError(ErrorCode.OffsetOutOfRange, 'none of its recent records can be read')
   return { partition, share, size, tallies }
 }
 
@@ -155,17 +148,24 @@ function hotKeysIn(samples: readonly Sample[]): HotKey[] {
     .map(({ count: _, ...key }) => key)
 }
 
-function findingsOf(records: number, partitions: HotSpots['partitions'], keys: HotSpots['keys']): string[] {
-  if (records === 0) return ['no record was produced in this time']
+function findingsOf(spots: Omit<HotSpots, 'findings'>, counted: readonly RecentRecords[]): string[] {
+  const { records, sampled, uncounted, partitions, keys, problems } = spots
+  if (counted.length === 0) return []
+  const whole = uncounted === 0 ? 'the topic' : `the ${counted.length} partitions that were counted`
+  const where = uncounted === 0 ? '' : ` in ${whole}`
+  if (records === 0) {
+    const isByTimestamp = counted.some((each) => each.isByTimestamp)
+    return [`no record ${isByTimestamp ? 'has a timestamp' : 'was produced'} in this time${where}`]
+  }
   const percent = (share: number) => `${Math.round(100 * share)} %`
   const nameOf = (key: ShownBytes) => (key.text !== undefined ? JSON.stringify(key.text) : `0x${key.hex}`)
   return [
-    ...partitions.map(({ partition, share }) => `partition ${partition} takes ${percent(share)} of the topic`),
-    ...(partitions.length === 0 ? ['no partition is hot'] : []),
+    ...partitions.map(({ partition, share }) => `partition ${partition} takes ${percent(share)} of ${whole}`),
+    ...(partitions.length === 0 ? [`no partition is hot${where}`] : []),
     ...(keys ?? []).map(
       ({ key, share, partition, shareOfPartition }) =>
-        `key ${nameOf(key)} is ${percent(shareOfPartition)} of partition ${partition}, and ${percent(share)} of the topic`,
+        `key ${nameOf(key)} is ${percent(shareOfPartition)} of partition ${partition}, and ${percent(share)} of ${whole}`,
     ),
-    ...(keys?.length === 0 ? ['no key is hot'] : []),
+    ...(keys?.length === 0 && sampled > 0 ? [`no ${problems.length > 0 ? 'sampled key' : 'key'} is hot`] : []),
   ]
 }

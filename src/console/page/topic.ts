@@ -84,13 +84,13 @@ async function showPartitions(context: ViewContext, section: HTMLElement, topic:
 
 async function showHotSpots(context: ViewContext, section: HTMLElement, topic: string): Promise<void> {
   try {
-    const { records, sampled, findings, problems } = await get<HotSpots>('hot', { topic }, context.signal)
+    const { records, sampled, uncounted, findings, problems } = await get<HotSpots>('hot', { topic }, context.signal)
     fill(
       section,
       element(
         'p',
         { class: 'quiet' },
-        `${count(records)} records in the last 5 minutes, and the keys of ${count(sampled)} were sampled.`,
+        `${uncounted > 0 ? 'At least ' : ''}${count(records)} records in the last 5 minutes, and the keys of ${count(sampled)} were sampled.`,
       ),
       problemList(problems),
       element('ul', {}, ...findings.map((finding) => element('li', {}, finding))),

@@ -4,6 +4,7 @@
 
 import type { EpochEndResult, OffsetResult, PartitionQueries } from '../../api/define-api.ts'
 import type { Clock } from '../../lib/env.ts'
+import { firstArrival } from '../../log/arrivals.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import {
   type FetchIsolation,
@@ -17,6 +18,8 @@ import type { TimedOffset } from '../../log/read/record-search.ts'
 import type { TimeLookup } from '../../log/read/time-lookup.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import {
+  ARRIVED_PARTLY,
+  arrivalMinutesOf,
   DURABLE,
   EARLIEST,
   EARLIEST_LOCAL,
@@ -235,8 +238,15 @@ export class Queries implements PartitionQueries {
       case EARLIEST_PENDING_UPLOAD:
         return tierEnd(log, call, timestamp === LATEST_TIERED)
       default:
+        if (arrivalMinutesOf(timestamp) > 0) return this.#findArrival(log, timestamp, isolation)
         return this.#find(log, timestamp, isolation, call)
     }
+  }
+
+  #findArrival(log: PartitionLog, mark: number, isolation: FetchIsolation): TimedOffset {
+    const wallMs = this.#options.clock.wallMs()
+    const { offset, isExact } = firstArrival(log.arrivals, 60_000 * arrivalMinutesOf(mark), { wallMs })
+    return { offset: Math.min(offset, limitOf(log, isolation)), timestamp: isExact ? mark : ARRIVED_PARTLY }
   }
 
   async #find(

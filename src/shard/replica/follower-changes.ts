@@ -74,6 +74,7 @@ export class FollowerChanges {
     if (this.startsWithinBatch(log, offset))
       await this.truncateFullyAndAppend(log, offset, bytes.length, block, requestedOffset)
     else followerAppends.append(log, offset, bytes.length, block)
+    log.markLate()
     arena.release(block)
     return log.endOffset > requestedOffset ? bytes.length : 0
   }
@@ -105,6 +106,7 @@ export class FollowerChanges {
       await truncations.truncateFully(log, baseOffset)
       if (!log.isClosed && !log.partition.isLeader && log.partition.leaderEpoch === leaderEpoch) {
         followerAppends.append(log, offset, length, block)
+        log.markLate()
         // The full truncation has reset the high watermark, and the leader does not send the same one twice.
         log.partition.onLeaderHighWatermark(highWatermark)
       }

@@ -271,6 +271,7 @@ export class ReplicaFetcher implements LinkUser {
         ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block)
         : (ErrorCode.None as ErrorCode)
     this.#options.throttles.onReceived(log.identity, recordsLength)
+    if (highWatermark > requestedOffset) log.markLate()
     log.partition.onLeaderHighWatermark(highWatermark)
     partition.leaderStartOffset = Math.max(
       partition.leaderStartOffset,

@@ -43,6 +43,7 @@ export function appendReplayed(target: ReplayTarget, log: PartitionLog, offset: 
   batch.baseOffset = batchBaseOffset(view, offset)
   batch.nextOffset = batchLastOffset(view, offset) + 1
   log.appendAsIs(batch, batchRecordCount(view, offset), batchLeaderEpoch(view, offset))
+  log.markLate()
   log.advanceDurable(batch.nextOffset)
   log.commit()
   if (batchIsTransactional(view, offset)) log.trackTransaction(arena.bytes, view, offset)
