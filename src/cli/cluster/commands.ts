@@ -5,18 +5,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { NO_TIMEOUT } from '../../client/admin/brokers.ts'
-import type { Cluster } from '../../client/admin/cluster.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import { byTopic } from '../../client/admin/partitions.ts'
 import type { Client } from '../../client/client.ts'
 import type { SettingsError } from '../../config/settings.ts'
 import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
 import { collect } from '../arguments.ts'
+import { KnownBrokers } from '../known-brokers.ts'
 import { type Amount, showingProgress } from '../progress.ts'
 import { type RemoteOptions, type Result, remote, runRemote, usingCluster } from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
-import { findCopied, findPlacement, isReassigning } from './placement.ts'
+import { type FoundPartition, findCopied, findPlacement, isReassigning } from './placement.ts'
 import { detailOf, type RunOptions, runReassignments } from './reassignment-run.ts'
 import { removeNode } from './remove-node.ts'
 
@@ -62,8 +62,9 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
     .action((options: RemoteOptions & { cancel?: boolean; wait?: boolean }) =>
       runRemote(options, terminal, async (client) => {
         if (options.cancel) return cancelReassignments(client)
-        if (options.wait) await awaitReassignments(client, terminal)
-        return listReassignments(client)
+        if (!options.wait) return listOf(await findReassigning(client))
+        await awaitReassignments(failingOver(options.bootstrap, null, terminal), terminal)
+        return listOf([])
       }),
     )
 }
@@ -106,6 +107,15 @@ function parseNode(text: string): number {
   return node
 }
 
+function failingOver(
+  bootstrap: RemoteOptions['bootstrap'],
+  leaving: number | null,
+  terminal: Terminal,
+): RunOptions['withBroker'] {
+  const brokers = new KnownBrokers(bootstrap, leaving)
+  return (action) => brokers.retry(action, (message) => terminal.writeError(`millrace: ${message}`))
+}
+
 /** `leaving` is the node that must lose all its replicas, or null. */
 function showingReassignments<Found>(
   {
@@ -121,7 +131,7 @@ function showingReassignments<Found>(
   let amount: Amount | null = null
   const run: RunOptions = {
     clock: { nowMs: () => performance.now(), sleep: (ms: number) => sleep(ms) },
-    bootstrap,
+    withBroker: failingOver(bootstrap, leaving, terminal),
     goal: { replicationFactor: replicationFactor ?? null, leaving },
     atOnce,
     print: json ? () => undefined : (line: string) => terminal.writeOut(line),
@@ -145,9 +155,11 @@ async function spread(options: ReassignOptions, terminal: Terminal): Promise<Res
   }
 }
 
-async function listReassignments(client: Client): Promise<Result> {
-  const { partitions } = await findPlacement(client)
-  const reassignments = partitions.filter(isReassigning)
+async function findReassigning(client: Client): Promise<FoundPartition[]> {
+  return (await findPlacement(client)).partitions.filter(isReassigning)
+}
+
+function listOf(reassignments: readonly FoundPartition[]): Result {
   return {
     json: reassignments.map(({ topic, partition, replicas, adding, removing, inSync }) => {
       return { topic, partition, replicas, adding, removing, inSync }
@@ -165,29 +177,30 @@ async function listReassignments(client: Client): Promise<Result> {
   }
 }
 
-async function awaitReassignments(client: Client, terminal: Terminal): Promise<void> {
+async function awaitReassignments(withBroker: RunOptions['withBroker'], terminal: Terminal): Promise<void> {
   let amount: Amount | null = null
   let total = 0
-  const work = async (cluster: Cluster) => {
-    for (;;) {
-      const reassigning = (await findPlacement(client)).partitions.filter(isReassigning)
-      if (reassigning.length === 0) return
-      total = Math.max(total, reassigning.length)
-      const detail = detailOf(reassigning.length, await findCopied(cluster, reassigning))
-      amount = { done: total - reassigning.length, total, unit: 'partitions', detail }
-      await sleep(POLL_MS)
+  const isDone = async (client: Client) => {
+    const reassigning = await findReassigning(client)
+    if (reassigning.length === 0) return true
+    total = Math.max(total, reassigning.length)
+    const copied = await usingCluster(client, NO_TIMEOUT, (cluster) => findCopied(cluster, reassigning))
+    amount = {
+      done: total - reassigning.length,
+      total,
+      unit: 'partitions',
+      detail: detailOf(reassigning.length, copied),
     }
+    return false
   }
-  await showingProgress(
-    terminal,
-    () => amount,
-    () => usingCluster(client, NO_TIMEOUT, work),
-  )
+  const work = async () => {
+    while (!(await withBroker(isDone))) await sleep(POLL_MS)
+  }
+  await showingProgress(terminal, () => amount, work)
 }
 
 async function cancelReassignments(client: Client): Promise<Result> {
-  const { partitions } = await findPlacement(client)
-  const reassignments = partitions.filter(isReassigning)
+  const reassignments = await findReassigning(client)
   if (reassignments.length === 0) return { json: { cancelled: 0 }, text: 'no reassignment is in progress' }
   const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: TIMEOUT_MS,

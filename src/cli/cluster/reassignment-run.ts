@@ -2,16 +2,14 @@
 // to do. So it can be stopped at any time and the next run resumes, and a broker that restarts only makes it wait.
 
 import { NO_TIMEOUT } from '../../client/admin/brokers.ts'
-import { type SecuredAddress, secured } from '../../client/admin/connect.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import { byTopic, nameOf } from '../../client/admin/partitions.ts'
 import type { Client } from '../../client/client.ts'
-import { type Address, AuthenticationError, ConnectionError } from '../../client/connection.ts'
 import type { Clock } from '../../lib/env.ts'
 import { electLeadersApi } from '../../wire/generated/43-elect-leaders.ts'
 import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
 import type { Amount } from '../progress.ts'
-import { connectToFirst, usingCluster } from '../remote.ts'
+import { usingCluster } from '../remote.ts'
 import {
   type Copied,
   type FoundPartition,
@@ -34,7 +32,8 @@ const NAMED_MAX = 10
 
 export interface RunOptions {
   readonly clock: Pick<Clock, 'nowMs' | 'sleep'>
-  readonly bootstrap: readonly SecuredAddress[]
+  /** Runs the action with a broker, and again with another if that fails. */
+  withBroker<Found>(action: (client: Client) => Promise<Found>): Promise<Found>
   readonly goal: Goal
   /** The number of partitions that are reassigned at a time. */
   readonly atOnce: number
@@ -57,54 +56,39 @@ interface Poll {
   readonly copied: Copied
   readonly hindrances: readonly string[]
   readonly hasTooFewBrokers: boolean
-  /** The brokers for the next poll: the one that served this poll may be stopped by then. */
-  readonly bootstrap: readonly SecuredAddress[]
 }
 
 /** Resolves when every partition meets the goal with all replicas in sync, or when the run is blocked. */
 export async function runReassignments(options: RunOptions): Promise<RunResult> {
-  const { clock, goal, onProgress } = options
-  let { bootstrap } = options
+  const { clock, goal, onProgress, withBroker } = options
   let total = 0
   let state = ''
   let changedMs = clock.nowMs()
   for (;;) {
-    const beganMs = clock.nowMs()
-    const found = await pollIfReachable({ ...options, bootstrap }, changedMs)
-    if (found !== null) {
-      bootstrap = found.bootstrap
-      if (total === 0 && found.hasTooFewBrokers) return { partitions: 0, hindrances: found.hindrances }
-      total = Math.max(total, goal.leaving === null ? found.partitions : found.pending.length)
-      const { pending, hindrances, copied, reassigning } = found
-      if (pending.length === 0) {
-        onProgress(null)
-        if (total > 0) await electPreferredLeaders(bootstrap)
-        return { partitions: total, hindrances: [] }
-      }
-      const now = `${pending.length} ${copied.bytes} ${pending.map(({ inSync }) => inSync.length)}`
-      if (now !== state) changedMs = clock.nowMs()
-      state = now
-      onProgress({ done: total - pending.length, total, unit: 'partitions', detail: detailOf(reassigning, copied) })
-      if (hindrances.length > 0 && clock.nowMs() - changedMs > STANDSTILL_MS_MAX)
-        return { partitions: total, hindrances }
+    let beganMs = 0
+    const found = await withBroker((client) => {
+      beganMs = clock.nowMs()
+      return poll(client, options)
+    })
+    if (total === 0 && found.hasTooFewBrokers) return { partitions: 0, hindrances: found.hindrances }
+    total = Math.max(total, goal.leaving === null ? found.partitions : found.pending.length)
+    const { pending, hindrances, copied, reassigning } = found
+    if (pending.length === 0) {
+      onProgress(null)
+      if (total > 0) await withBroker(electPreferredLeaders)
+      return { partitions: total, hindrances: [] }
     }
+    const now = `${pending.length} ${copied.bytes} ${pending.map(({ inSync }) => inSync.length)}`
+    if (now !== state) changedMs = clock.nowMs()
+    state = now
+    onProgress({ done: total - pending.length, total, unit: 'partitions', detail: detailOf(reassigning, copied) })
+    if (hindrances.length > 0 && clock.nowMs() - changedMs > STANDSTILL_MS_MAX) return { partitions: total, hindrances }
     await clock.sleep(Math.max(POLL_MS, WAIT_PER_POLL * (clock.nowMs() - beganMs)))
   }
 }
 
-/** Resolves to null if no broker is reachable at the moment. */
-async function pollIfReachable(options: RunOptions, sinceMs: number): Promise<Poll | null> {
-  try {
-    return await withFirst(options.bootstrap, (client) => poll(client, options))
-  } catch (error) {
-    const mayPass = error instanceof ConnectionError && !(error instanceof AuthenticationError)
-    if (!mayPass || options.clock.nowMs() - sinceMs > STANDSTILL_MS_MAX) throw error
-    return null
-  }
-}
-
 /** Finds what is left to do, and starts as many reassignments as may run at a time. */
-async function poll(client: Client, { goal, atOnce, bootstrap }: RunOptions): Promise<Poll> {
+async function poll(client: Client, { goal, atOnce }: RunOptions): Promise<Poll> {
   const placement = await findPlacement(client)
   const { brokers, partitions } = placement
   const reassignments = planReassignments(brokers, partitions, goal)
@@ -124,7 +108,6 @@ async function poll(client: Client, { goal, atOnce, bootstrap }: RunOptions): Pr
     copied: await usingCluster(client, NO_TIMEOUT, (cluster) => findCopied(cluster, reassigning)),
     hindrances: [...errors, ...shortage, ...hindrancesOf(placement, pending, goal)],
     hasTooFewBrokers: shortage.length > 0,
-    bootstrap: addressesBeside(goal.leaving, brokers, bootstrap),
   }
 }
 
@@ -159,43 +142,18 @@ async function begin(client: Client, reassignments: readonly Reassignment[]): Pr
   )
 }
 
-/** Returns the unfenced brokers that stay, followed by the addresses that were known before. */
-export function addressesBeside(
-  leaving: number | null,
-  brokers: Placement['brokers'],
-  known: readonly SecuredAddress[],
-): readonly SecuredAddress[] {
-  const others = brokers.filter(({ id, isServing }) => isServing && id !== leaving)
-  const isOther = (address: Address) => !others.some(({ host, port }) => host === address.host && port === address.port)
-  return [...others.map((broker) => secured(broker, known[0]?.security)), ...known.filter(isOther)]
-}
-
 /** Elects the preferred leaders that are in sync. The controller would do so too, but minutes later. */
-function electPreferredLeaders(bootstrap: readonly SecuredAddress[]): Promise<void> {
-  return withFirst(bootstrap, async (client) => {
-    const { partitions } = await findPlacement(client)
-    const led = partitions.filter(
-      ({ leader, replicas, inSync }) => leader !== replicas[0] && inSync.includes(replicas[0]!),
-    )
-    if (led.length === 0) return
-    await client.request(electLeadersApi, {
-      electionType: PREFERRED,
-      topicPartitions: byTopic(led),
-      timeoutMs: TIMEOUT_MS,
-    })
+async function electPreferredLeaders(client: Client): Promise<void> {
+  const { partitions } = await findPlacement(client)
+  const led = partitions.filter(
+    ({ leader, replicas, inSync }) => leader !== replicas[0] && inSync.includes(replicas[0]!),
+  )
+  if (led.length === 0) return
+  await client.request(electLeadersApi, {
+    electionType: PREFERRED,
+    topicPartitions: byTopic(led),
+    timeoutMs: TIMEOUT_MS,
   })
-}
-
-export async function withFirst<Found>(
-  bootstrap: readonly SecuredAddress[],
-  action: (client: Client) => Promise<Found>,
-): Promise<Found> {
-  const client = await connectToFirst(bootstrap)
-  try {
-    return await action(client)
-  } finally {
-    client.close()
-  }
 }
 
 /** Each replica of a partition needs a different broker. */

@@ -6,26 +6,24 @@ import { unregisterBrokerApi } from '../../wire/generated/64-unregister-broker.t
 import { removeRaftVoterApi } from '../../wire/generated/81-remove-raft-voter.ts'
 import type { Result } from '../remote.ts'
 import { findPlacement, type Placement } from './placement.ts'
-import { addressesBeside, type RunOptions, runReassignments, withFirst } from './reassignment-run.ts'
+import { type RunOptions, runReassignments } from './reassignment-run.ts'
 
 const POLL_MS = 500
 
-/** The goal in `options` names the node as leaving. */
-export async function removeNode(node: number, options: RunOptions): Promise<Result> {
-  const { placement, voter } = await withFirst(options.bootstrap, async (client) => {
+/** The goal in `run` names the node as leaving. */
+export async function removeNode(node: number, run: RunOptions): Promise<Result> {
+  const { placement, voter } = await run.withBroker(async (client) => {
     return { placement: await findPlacement(client), voter: await voterOf(client, node) }
   })
   if (brokerOf(placement, node) === undefined && voter === null) {
     return { json: null, text: '', errors: [`the cluster has no node ${node}`] }
   }
-  const bootstrap = addressesBeside(node, placement.brokers, options.bootstrap)
-  const run = { ...options, bootstrap }
   let isPrompted = false
   for (;;) {
     const { partitions, hindrances } = await runReassignments(run)
     if (hindrances.length > 0) return { json: { node, isRemoved: false, hindrances }, text: '', errors: hindrances }
     if (partitions > 0) run.print(`node ${node} has no replicas any more`)
-    const isServing = await withFirst(bootstrap, async (client) => {
+    const isServing = await run.withBroker(async (client) => {
       await removeVoter(client, node, run)
       const placement = await findPlacement(client)
       const broker = brokerOf(placement, node)

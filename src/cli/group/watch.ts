@@ -1,12 +1,13 @@
 // `millrace group watch`: shows consumer lag. A terminal is redrawn in place, and any other output gets one table after another.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
 import { dataLossLines } from '../../client/admin/data-loss.ts'
 import { describeGroup } from '../../client/admin/groups.ts'
 import { UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
 import { durationText } from '../../lib/duration-text.ts'
-import { connectToFirst, forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
+import { KnownBrokers } from '../known-brokers.ts'
+import { isTransient, pause } from '../records/retries.ts'
+import { forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
 import { type Cell, shownText, table } from '../table.ts'
 import type { RecordStreams } from '../terminal.ts'
 import { type Lag, lagsOf, type Sample } from './lag.ts'
@@ -27,27 +28,37 @@ export async function watchGroups(
 ): Promise<void> {
   const stopping = new AbortController()
   streams.onInterrupt(() => stopping.abort())
-  const client = await connectToFirst(bootstrap)
-  try {
-    let before: Sample | null = null
-    while (!stopping.signal.aborted) {
-      const { results, errors } = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
-        forEachNamed(groups, (group) => describeGroup(cluster, group)),
-      )
-      const now: Sample = { atMs: performance.now(), groups: results }
-      const problems = [...errors, ...unknownLines(results.flatMap(({ unknown }) => unknown))]
-      const lines = [
-        ...problems,
-        ...dataLossLines(results).map(shownText),
-        ...linesOf(lagsOf(now, before), linesMaxOf(streams), problems.length === 0),
-      ]
-      streams.output.write(streams.isShown ? painted(lines) : `${lines.join('\n')}\n\n`)
-      before = now
-      await sleep(interval * 1000, undefined, { signal: stopping.signal }).catch(() => undefined)
-    }
-  } finally {
-    client.close()
+  const brokers = new KnownBrokers(bootstrap)
+  let before: Sample | null = null
+  while (!stopping.signal.aborted) {
+    const isFirst: boolean = before === null
+    const { results, problems } = await describeAll(brokers, groups).catch((error) => {
+      // Only at the start is it likelier that the address is wrong than that the cluster is down.
+      if (isFirst || !isTransient(error)) throw error
+      return { results: [], problems: `millrace: ${error.message}`.split('\n') }
+    })
+    const now: Sample = { atMs: performance.now(), groups: results }
+    const lines = [
+      ...problems,
+      ...dataLossLines(results).map(shownText),
+      ...linesOf(lagsOf(now, before), linesMaxOf(streams), problems.length === 0),
+    ]
+    streams.output.write(streams.isShown ? painted(lines) : `${lines.join('\n')}\n\n`)
+    before = now
+    await pause(interval * 1000, stopping.signal)
   }
+}
+
+function describeAll(brokers: KnownBrokers, groups: readonly string[]) {
+  return brokers.use(async (client) => {
+    const { results, errors } = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
+      forEachNamed(groups, (group) => describeGroup(cluster, group)),
+    )
+    const problems = [...errors, ...unknownLines(results.flatMap(({ unknown }) => unknown))]
+    // This broker may have lost the controllers, and name leaders that have been replaced.
+    if (problems.length > 0) brokers.putLast(client.address)
+    return { results, problems }
+  })
 }
 
 /** Only a terminal limits the number of rows. */

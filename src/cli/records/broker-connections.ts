@@ -9,7 +9,7 @@ import { formatAddress } from '../../config/listeners.ts'
 import { CLIENT } from '../remote.ts'
 
 /** This leaves time for a second name server. */
-const CONNECT_MS = 10_000
+export const CONNECT_MS = 10_000
 const REQUEST_MS = 30_000
 
 export class BrokerConnections {

@@ -1,4 +1,4 @@
-// Decides which errors are retriable, and how long `produce` and `consume` retry them.
+// Decides which errors are retriable, and how long commands retry them.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RefusedError } from '../../client/client.ts'
 import { AuthenticationError, ConnectionError } from '../../client/connection.ts'

@@ -1,0 +1,66 @@
+// Lets a command that polls the cluster go on with another broker. Each poll connects anew, and learns the brokers for the next.
+//
+// The command stays with a broker while that serves it, so that its metadata does not go back in time.
+import { type SecuredAddress, secured } from '../client/admin/connect.ts'
+import { metadataRequest } from '../client/admin/topics.ts'
+import { metadata } from '../client/apis.ts'
+import type { Client } from '../client/client.ts'
+import { type Address, ConnectionError } from '../client/connection.ts'
+import { formatAddress } from '../config/listeners.ts'
+import { CONNECT_MS } from './records/broker-connections.ts'
+import { Failures, type Notify } from './records/retries.ts'
+import { connectToFirst } from './remote.ts'
+
+const OUTAGE_MS_MAX = 60_000
+
+export class KnownBrokers {
+  /** They are tried in this order. A broker stays when it is fenced, since it may be the first one to return. */
+  #addresses: readonly SecuredAddress[]
+  readonly #leaving: number | null
+  /** It is undefined until a broker has responded. */
+  #clusterId: string | null | undefined
+
+  /** The node `leaving` is used only if no other responds. */
+  constructor(bootstrap: readonly SecuredAddress[], leaving: number | null = null) {
+    this.#addresses = bootstrap
+    this.#leaving = leaving
+  }
+
+  /** Polls the first broker that responds, once. */
+  async use<Found>(poll: (client: Client) => Promise<Found>): Promise<Found> {
+    const client = await connectToFirst(this.#addresses, CONNECT_MS)
+    try {
+      await this.#learnFrom(client)
+      return await poll(client)
+    } catch (error) {
+      this.putLast(client.address)
+      throw error
+    } finally {
+      client.close()
+    }
+  }
+
+  /** Repeats the poll while brokers or controllers fail over, so it must be safe to repeat. */
+  retry<Found>(poll: (client: Client) => Promise<Found>, notify: Notify): Promise<Found> {
+    return new Failures('the cluster', notify, OUTAGE_MS_MAX).retry(new AbortController().signal, () => this.use(poll))
+  }
+
+  putLast(address: Address): void {
+    const rankOf = (each: Address) => Number(formatAddress(each) === formatAddress(address))
+    this.#addresses = this.#addresses.toSorted((a, b) => rankOf(a) - rankOf(b))
+  }
+
+  async #learnFrom(client: Client): Promise<void> {
+    const { clusterId, brokers } = await client.request(metadata, metadataRequest([]))
+    if (this.#clusterId !== undefined && clusterId !== this.#clusterId)
+      throw new ConnectionError(`${formatAddress(client.address)} is a broker of another cluster`)
+    this.#clusterId = clusterId
+    // The only broker of a cluster is reached where it has responded, whatever it advertises.
+    const staying = brokers.length === 1 ? [] : brokers.filter(({ nodeId }) => nodeId !== this.#leaving)
+    const known = [client.address, ...this.#addresses]
+    const names = new Set(staying.map(formatAddress))
+    const preferred = this.#leaving === null ? known : known.filter((each) => names.has(formatAddress(each)))
+    const all = [...preferred, ...staying, ...known].map((each) => secured(each, client.security))
+    this.#addresses = [...new Map(all.map((each) => [formatAddress(each), each])).values()]
+  }
+}
