@@ -44,7 +44,7 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   topics: (link, query, { topics }) => topics.page(link, query),
   partitions: partitionsOf,
   configs: topicConfigsOf,
-  hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), HOT_MINUTES),
+  hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), HOT_MINUTES, Date.now()),
   messages: messagesOf,
   message: messageOf,
   tail: tailOf,

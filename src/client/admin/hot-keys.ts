@@ -59,11 +59,11 @@ interface Tally {
 }
 
 /** Throws a `RefusedError`, also if the topic does not exist. */
-export async function hotSpotsOf(cluster: Cluster, topic: string, minutes: number): Promise<HotSpots> {
+export async function hotSpotsOf(cluster: Cluster, topic: string, minutes: number, wallMs: number): Promise<HotSpots> {
   const leaders = await cluster.connectToLeaders(topic)
   if (leaders === null) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `there is no topic ${topic}`)
   const all = Array.from(leaders.keys(), (partition) => ({ topic, partition }))
-  const { counted, problems } = await recentRecords(cluster, all, minutes)
+  const { counted, problems } = await recentRecords(cluster, all, minutes, wallMs)
   const uncounted = all.length - counted.length
   const ranges = counted.filter(({ count }) => count > 0).sort((a, b) => b.count - a.count)
   const records = ranges.reduce((sum, { count }) => sum + count, 0)

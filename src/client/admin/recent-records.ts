@@ -22,11 +22,12 @@ export async function recentRecords(
   cluster: Pick<Cluster, 'offsets'>,
   all: readonly TopicPartition[],
   minutes: number,
+  wallMs: number,
 ): Promise<{ counted: RecentRecords[]; problems: string[] }> {
   const mark = arrivedWithin(minutes)
   const arrivals = await cluster.offsets(all, mark)
   const inexact = all.filter((_, i) => arrivals[i]!.timestamp !== mark)
-  const timed = await cluster.offsets(inexact, Math.max(0, Date.now() - minutes * 60_000))
+  const timed = await cluster.offsets(inexact, Math.max(0, wallMs - minutes * 60_000))
   const [starts, ends] = [await cluster.offsets(all, EARLIEST), await cluster.offsets(all, LATEST)]
   const failed = [...timed, ...starts, ...ends].filter(({ errorCode }) => errorCode !== ErrorCode.None)
   const unknown = new Set(failed.map(({ partition }) => partition))
