@@ -169,4 +169,16 @@ inEveryWorld({}, (broker) => {
     }
     expect(broker().failure).toBe(null)
   })
+
+  test('a batch that grows by recompression and is then rejected gives its memory back once', async () => {
+    const client = await broker().connect()
+    await createTopic(client, 'keyed', 3, { 'cleanup.policy': 'compact', 'compression.type': 'gzip' })
+    for (let i = 0; i < 12; i++) {
+      expect((await produce(client, 'keyed', i % 3, batchOf(['no key']))).errorCode).toBe(ErrorCode.InvalidRecord)
+    }
+    // A long request makes the arena count the holds of its blocks.
+    expect((await produce(client, 'keyed', 0, batchOf(['x'.repeat(2 << 20)]))).errorCode).toBe(
+      ErrorCode.MessageTooLarge,
+    )
+  })
 })

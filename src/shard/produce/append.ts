@@ -45,6 +45,9 @@ export class Append implements AppendWaiter, AwaitsOffset {
   block = 0
   offset = 0
   length = 0
+  /** If recompression has moved the batch, the block that it came in stays held until its records are accepted. Otherwise -1. */
+  receivedBlock = -1
+  receivedArena = 0
   acks = 0
   /** The version of the Produce request. */
   apiVersion = 0

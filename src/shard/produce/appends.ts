@@ -199,6 +199,13 @@ export class Appends {
 
   /** Releases the batch's block, unless another shard still has to read the records to name the invalid ones. */
   reject(append: Append, error: number): void {
+    if (append.receivedBlock >= 0) {
+      // The caller knows only the batch as it came.
+      this.#options.arenas[append.arena]!.release(append.block)
+      append.arena = append.receivedArena
+      append.block = append.receivedBlock
+      append.receivedBlock = -1
+    }
     const { arena, block } = append
     const isStillHeld = append.call === null && isRecordError(error)
     if (error === RECORDS_WITH_INVALID_TIMESTAMP) append.appendTimeMs = this.wallMs
@@ -239,6 +246,10 @@ export class Appends {
     else if (this.#offload(append, log, rows, at)) return ErrorCode.None
     const error = this.#validateRecords(log, rows, at)
     if (error !== ErrorCode.None) return error
+    if (append.receivedBlock >= 0) {
+      this.#options.arenas[append.receivedArena]!.release(append.receivedBlock)
+      append.receivedBlock = -1
+    }
     const recordCount = rows[at + BATCH_RECORD_COUNT]!
     let verdict = SEQUENCE_OK
     if (marker !== null) verdict = validateMarker(log, marker)

@@ -164,7 +164,8 @@ export class Recompressions {
     else {
       const offset = this.#pieces.put(batch)
       if (offset < 0) return false
-      before.release(append.block)
+      append.receivedArena = append.arena
+      append.receivedBlock = append.block
       append.arena = shardIndex
       append.block = arena.blockOf(offset)
       append.offset = offset
