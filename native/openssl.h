@@ -14,7 +14,9 @@ struct SslMethod;
 struct Bio;
 struct BioMethod;
 struct X509;
+struct X509Name;
 struct X509Store;
+struct Stack;
 struct PrivateKey;
 
 using SslMessageCallback = void (*)(int is_sent, int version, int type, const void* bytes, size_t length, Ssl*, void*);
@@ -41,6 +43,13 @@ using SslMessageCallback = void (*)(int is_sent, int version, int type, const vo
   F(void, EVP_PKEY_free, (PrivateKey*))                              \
   F(void, X509_free, (X509*))                                        \
   F(int, i2d_X509, (const X509*, uint8_t**))                         \
+  F(int, X509_check_ca, (X509*))                                     \
+  F(X509Name*, X509_get_subject_name, (const X509*))                 \
+  F(X509Name*, X509_get_issuer_name, (const X509*))                  \
+  F(int, X509_NAME_get0_der, (const X509Name*, const char**, size_t*)) \
+  F(X509Name*, d2i_X509_NAME, (X509Name**, const char**, long))      \
+  F(Stack*, OPENSSL_sk_new_null, ())                                 \
+  F(int, OPENSSL_sk_push, (Stack*, const void*))                     \
   F(int, X509_STORE_add_cert, (X509Store*, X509*))                   \
   F(int, X509_STORE_set_flags, (X509Store*, unsigned long))          \
   F(const char*, X509_verify_cert_error_string, (long))              \
@@ -55,6 +64,7 @@ using SslMessageCallback = void (*)(int is_sent, int version, int type, const vo
   F(int, SSL_CTX_use_certificate, (SslContext*, X509*))              \
   F(int, SSL_CTX_use_PrivateKey, (SslContext*, PrivateKey*))         \
   F(X509Store*, SSL_CTX_get_cert_store, (const SslContext*))         \
+  F(void, SSL_CTX_set_client_CA_list, (SslContext*, Stack*))         \
   F(void, SSL_CTX_set_verify, (SslContext*, int, void*))             \
   F(void, SSL_CTX_set_default_read_buffer_len, (SslContext*, size_t)) \
   F(Ssl*, SSL_new, (SslContext*))                                    \

@@ -1,5 +1,7 @@
 #include "tls_context.h"
 
+#include <set>
+
 namespace millrace {
 
 // ssl.h, x509_vfy.h.
@@ -26,6 +28,8 @@ constexpr long TLS_1_3 = 0x304;
 
 /** One receive takes up to this much. Only a connection with unread bytes has such a buffer. */
 constexpr size_t READ_BUFFER_BYTES = 96 * 1024;
+/** Java refuses a handshake message beyond 32 KiB. */
+constexpr size_t AUTHORITY_NAMES_BYTES_MAX = 31 * 1024;
 
 /** Calls `use` for each certificate of the PEM text, until it returns false. */
 template <typename Use>
@@ -63,6 +67,31 @@ static bool use_identity(SslContext* context, const std::string& chain, const st
   return has_key;
 }
 
+/**
+ * A request for a client's certificate names the issuers that are accepted, because Java chooses its key by them. If they do not all
+ * fit, it names none, which lets a client offer any key.
+ */
+static void name_authorities(SslContext* context, const std::string& trusted) {
+  const OpenSsl& library = openssl();
+  std::set<std::string> names;
+  size_t bytes = 0;
+  for_each_certificate(trusted, [&](X509* certificate) {
+    // A truststore may have a client's own certificate.
+    const auto name_of = library.X509_check_ca(certificate) != 0 ? library.X509_get_subject_name : library.X509_get_issuer_name;
+    const char* der = nullptr;
+    size_t length = 0;
+    if (library.X509_NAME_get0_der(name_of(certificate), &der, &length) == 1 && names.emplace(der, length).second) bytes += 2 + length;
+    return true;
+  });
+  if (bytes > AUTHORITY_NAMES_BYTES_MAX) return;
+  Stack* list = library.OPENSSL_sk_new_null();
+  for (const std::string& name : names) {
+    const char* der = name.data();
+    library.OPENSSL_sk_push(list, library.d2i_X509_NAME(nullptr, &der, static_cast<long>(name.size())));
+  }
+  library.SSL_CTX_set_client_CA_list(context, list);
+}
+
 static bool configure(SslContext* context, const Napi::Object& options) {
   const OpenSsl& library = openssl();
   const auto text = [&](const char* name) { return options.Get(name).ToString().Utf8Value(); };
@@ -82,6 +111,7 @@ static bool configure(SslContext* context, const Napi::Object& options) {
   const std::string peer = text("peerCertificate");
   const int mode = peer == "none" ? 0 : VERIFY_PEER | (peer == "required" ? VERIFY_FAIL_IF_NO_PEER_CERT : 0);
   library.SSL_CTX_set_verify(context, mode, nullptr);
+  if (mode != 0) name_authorities(context, text("ca"));
   X509Store* trusted = library.SSL_CTX_get_cert_store(context);
   // As in Java, every certificate of a truststore is trusted, whether it is a root or not.
   library.X509_STORE_set_flags(trusted, V_FLAG_PARTIAL_CHAIN);

@@ -183,6 +183,8 @@ bool TlsStream::encrypt(const uint8_t* bytes, uint32_t length) {
   if (unsent_.capacity() == 0) unsent_.swap(spare_buffer);
   const OpenSsl& library = openssl();
   if (error_ == 0 && library.SSL_write(ssl_, bytes, static_cast<int>(length)) > 0) return true;
+  // OpenSSL allows no further call after a failed write, not even SSL_shutdown.
+  if (error_ == 0) error_ = EPROTO;
   library.ERR_clear_error();
   return false;
 }

@@ -46,7 +46,7 @@ class TlsStream {
   /** Sends encrypted bytes with one call. Returns how many the socket took, or a negative errno. */
   ssize_t flush();
   uint32_t unsent_bytes() const { return static_cast<uint32_t>(unsent_.size() - sent_); }
-  /** Sends close_notify, if the socket takes it at once. */
+  /** Sends close_notify, if the socket takes it at once. It does nothing after a failed read, write or send. */
   void say_goodbye();
 
   /** Whether nothing is buffered in either direction. */

@@ -16,12 +16,13 @@ import {
   CLOSED_OUTPUT_OVERFLOW,
 } from '../../src/native/contract.ts'
 import { loadNative } from '../../src/native/load.ts'
+import { createAuthority, issueCertificate } from '../../src/tls/issue.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { seededIntegers } from '../kit/random.ts'
 import { hasProgram } from '../kit/run.ts'
 import { until } from '../kit/until.ts'
 import { framed, type SmallShard } from './small-shard.ts'
-import { Peer, TlsShard } from './tls-shard.ts'
+import { authority, Peer, TlsShard } from './tls-shard.ts'
 
 const MEBIBYTE = 1 << 20
 const request = framed(Buffer.from('a request'))
@@ -65,6 +66,27 @@ async function ticks(shard: SmallShard, count = 3): Promise<void> {
     await shard.until(() => shard.ticks > before)
   }
 }
+
+async function namedAuthorities({ port }: TlsShard, version = '-tls1_3'): Promise<string[]> {
+  const openssl = spawn('openssl', ['s_client', '-connect', `127.0.0.1:${port}`, version], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  })
+  const output = (await openssl.stdout.toArray()).join('')
+  expect(output).toContain('Requested Signature Algorithms')
+  return output.match(/(?<=^CN ?= ?)\S.*/gm) ?? []
+}
+
+test("the add-on names the issuer of a client's own certificate, and none of more authorities than Java reads", async () => {
+  const named = (ca: string) =>
+    namedAuthorities(
+      new TlsShard(loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }), { peerCertificate: 'requested', ca }),
+    )
+  expect(await named(issueCertificate(authority, { subject: 'alice', hosts: [], days: 1 }).cert)).toEqual([
+    'test authority',
+  ])
+  const many = Array.from({ length: 33 }, (_, i) => createAuthority(`${i}`.padEnd(1000, 'x'), 1).cert)
+  expect(await named(many.join(''))).toEqual([])
+})
 
 describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   const native = loadNative({ ...process.env, MILLRACE_NATIVE: mode })
@@ -264,6 +286,11 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
       await until(() => output.includes(`response ${round}`))
     }
     expect(output.match(/<<< .*KeyUpdate/g)).toHaveLength(2)
+  })
+
+  test.each(['-tls1_2', '-tls1_3'])('with %s a request for a certificate names the authorities', async (version) => {
+    const shard = new TlsShard(native, { peerCertificate: 'requested' })
+    expect(await namedAuthorities(shard, version)).toEqual(['test authority'])
   })
 
   test('one token may be shorter than a request', async () => {
