@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DEFINITIONS } from './definitions.ts'
 import { factsOf, type Given, KNOWN_NAMES, quote } from './given.ts'
+import { countsWhenEmpty, isAboutSecurity, javaTlsWarnings, securitySettingOf } from './security/variables.ts'
 import { topicConfigs } from './topic-configs.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -40,21 +41,32 @@ export function addEnvironment(
   if (added.length > 0) notes.push(`settings from the environment: ${added.map(({ source }) => source).join(', ')}`)
 }
 
-/**
- * An empty variable counts as not set, but an empty cleanup policy keeps all records. Bitnami's image puts KAFKA_CFG_ before the same
- * names.
- */
+/** Bitnami's image puts KAFKA_CFG_ before the same names. A setting's own variable wins over one that stands for it. */
 function readEnvironment(environment: Environment, warnings: string[]): Given[] {
-  return Object.entries(environment).flatMap(([source, text = '']) => {
-    const [, name] = /^KAFKA_(?:CFG_)?(\w+)$/.exec(source) ?? []
-    if (name === undefined || JAVA_VARIABLE.test(source)) return []
-    const key = keyOf(name)
-    if (text.trim() === '' && key !== 'log.cleanup.policy') return []
-    if (factsOf(key) !== undefined) return [{ key, text, source }]
-    const meant = KNOWN_NAMES.likelyMeant(key)
-    if (meant !== undefined) warnings.push(`${source} is no setting; did you mean ${variableOf(meant)}?`)
-    return []
+  warnings.push(...javaTlsWarnings(environment.KAFKA_OPTS ?? ''))
+  const all = Object.entries(environment).flatMap(([source, text = '']) => {
+    const [, name] = /^KAFKA_(?:CFG_)?([\w-]+)$/.exec(source) ?? []
+    return name === undefined || JAVA_VARIABLE.test(source) ? [] : [{ key: keyOf(name), text, source }]
   })
+  // Most empty variables count as not set, but an empty cleanup policy keeps all records.
+  const isSet = (entry: Given) =>
+    entry.text.trim() !== '' || entry.key === 'log.cleanup.policy' || countsWhenEmpty(entry, warnings)
+  const known: Given[] = all.filter((entry) => factsOf(entry.key) !== undefined && isSet(entry))
+  for (const unknown of all.filter(({ key }) => factsOf(key) === undefined)) {
+    const entry = securitySettingOf(unknown)
+    const stronger = known.find(({ key }) => key === entry?.key)
+    if (entry === undefined) warnOfUnknown(unknown, warnings)
+    else if (stronger !== undefined) warnings.push(`${quote(entry)} is overruled by ${quote(stronger)}`)
+    else if (isSet(entry)) known.push(entry)
+  }
+  return known
+}
+
+function warnOfUnknown({ key, text, source }: Given, warnings: string[]): void {
+  if (text.trim() === '') return
+  const meant = KNOWN_NAMES.likelyMeant(key)
+  if (meant !== undefined) warnings.push(`${source} is no setting; did you mean ${variableOf(meant)}?`)
+  else if (isAboutSecurity(source)) warnings.push(`${source} is no setting, and has no effect on TLS or SASL`)
 }
 
 /** Three underscores are a hyphen, two an underscore, one a dot. */

@@ -108,6 +108,7 @@ export function loadSettings(
   if (unused.length > 0) warnings.push(`settings of Kafka that have no effect here: ${unused.join(', ')}`)
   const settings: Settings = { ...resolved, security, given: textsOf(given.values()) }
   problems.push(...scope.problems)
+  warnings.push(...scope.warnings)
   problems.push(...assertLimits(settings))
   if (problems.length > 0) throw new SettingsError(limited(problems))
   return { settings: deepFreeze(settings), warnings: [...limited(warnings), ...limited(warningsOfWhole)], notes }

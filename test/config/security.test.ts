@@ -433,3 +433,88 @@ describe('a client.properties', () => {
     expect(() => client(...lines)).toThrow(words)
   })
 })
+
+describe('no setting of TLS or SASL is dropped in silence', () => {
+  test('an empty variable means what it does in a file, or gets a warning', () => {
+    const { settings, warnings } = load([...SSL, TRUSTSTORE], {
+      KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM: '',
+      KAFKA_LISTENER_NAME_SSL_SSL_TRUSTSTORE_LOCATION: '',
+      KAFKA_SSL_CLIENT_AUTH: '',
+    })
+    expect(settings.security.toBrokers.tls).toMatchObject({ checksHostName: false, truststore: null })
+    expect(settings.security.listeners.SSL!.tls!.checksHostName).toBe(false)
+    expect(warnings).toContain('KAFKA_SSL_CLIENT_AUTH is empty, so it counts as not set')
+  })
+
+  test("the official images' variables name stores, and files with passwords", () => {
+    const environment = {
+      KAFKA_LISTENERS: 'SSL://127.0.0.1:1',
+      KAFKA_SSL_KEYSTORE_FILENAME: file('node.jks', ''),
+      KAFKA_SSL_KEYSTORE_CREDENTIALS: file('store-password', 'one\n'),
+      KAFKA_SSL_KEY_CREDENTIALS: file('key-password', 'two\r\n'),
+      KAFKA_SSL_TRUSTSTORE_FILENAME: file('ca.jks', ''),
+      KAFKA_SSL_TRUSTSTORE_CREDENTIALS: file('trust-password', 'three'),
+    }
+    expect(load([], environment).settings.security.toBrokers.tls).toMatchObject({
+      keystore: { location: join(directory, 'node.jks'), password: 'one', keyPassword: 'two' },
+      truststore: { location: join(directory, 'ca.jks'), password: 'three' },
+    })
+    expect(load([], { ...environment, KAFKA_SSL_KEY_PASSWORD: 'four' }).warnings).toEqual([
+      'ssl.key.password=(hidden) (KAFKA_SSL_KEY_CREDENTIALS) is overruled by ssl.key.password=(hidden) (KAFKA_SSL_KEY_PASSWORD)',
+    ])
+    const problem = problems([], { ...environment, KAFKA_SSL_KEY_CREDENTIALS: join(directory, 'planted') })
+    expect(problem).toContain('(KAFKA_SSL_KEY_CREDENTIALS) must name a file in /etc/kafka/secrets')
+    expect(problem).not.toContain('planted')
+  })
+
+  test.each([
+    ['SASL__SSL', 'SCRAM___SHA___512'],
+    ['SASL__SSL', 'SCRAM-SHA-512'],
+    ['SASL_SSL', 'SCRAM_SHA_512'],
+  ])('a variable may spell its prefixes as %s and %s', (listener, mechanism) => {
+    const { settings } = load(
+      ['listeners=SASL_SSL://127.0.0.1:1', 'sasl.enabled.mechanisms=SCRAM-SHA-512', KEYSTORE, TRUSTSTORE],
+      {
+        [`KAFKA_LISTENER_NAME_${listener}_SSL_CLIENT_AUTH`]: 'required',
+        [`KAFKA_LISTENER_NAME_${listener}_${mechanism}_CONNECTIONS_MAX_REAUTH_MS`]: '7',
+      },
+    )
+    expect(settings.security.listeners.SASL_SSL).toMatchObject({
+      tls: { clientAuth: 'required' },
+      sasl: { mechanisms: [{ reauthMs: 7 }] },
+    })
+  })
+
+  test('other variables, properties of Java and JAAS options are named without their values', () => {
+    const jaas = `listener.name.in.oauthbearer.sasl.jaas.config=${OAUTHBEARER} required ssl.truststore.location="/ca.pem" ssl.provider=x requiredScope=x;`
+    const { settings, warnings } = load([...WITH_OAUTH, jaas], {
+      KAFKA_OPTS: '-Djavax.net.ssl.trustStorePassword=planted',
+      KAFKA_CLIENT_PASSWORDS: 'planted',
+      KAFKA_TLS_SERVICE_HOST: '10.0.0.1',
+    })
+    expect(settings.security.listeners.IN!.sasl!.mechanisms[0]!.jwt!.issuerTls!.truststore!.location).toBe('/ca.pem')
+    expect(warnings).toEqual([
+      '-Djavax.net.ssl.trustStorePassword (KAFKA_OPTS) is for Java, and has no effect: use the ssl.* settings',
+      'KAFKA_CLIENT_PASSWORDS is no setting, and has no effect on TLS or SASL',
+      'the JAAS option "requiredScope" has no effect on OAUTHBEARER',
+      'the JAAS option "ssl.provider" has no effect on OAUTHBEARER',
+    ])
+  })
+
+  test('a client names those that its protocol does not use', () => {
+    const entries = Object.entries({
+      'security.protocol': 'SSL',
+      'ssl.ca.location': '/ca.pem',
+      'sasl.mechanism': 'PLAIN',
+    })
+    const warnings: string[] = []
+    connectionSecurityOf(
+      entries.map(([key, text]) => ({ key, text, source: 'file' })),
+      {},
+      (line) => warnings.push(line),
+    )
+    expect(warnings).toEqual([
+      'these settings have no effect with security.protocol=SSL (file): ssl.ca.location, sasl.mechanism',
+    ])
+  })
+})

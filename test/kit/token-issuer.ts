@@ -1,7 +1,8 @@
 // An OAuth server on loopback: it serves its JWKS, and issues signed JWTs for client credentials.
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type RequestListener } from 'node:http'
+import { createServer as createTlsServer, type ServerOptions } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import type { NodeSettings } from './settings.ts'
 
@@ -19,7 +20,7 @@ export interface TokenIssuer {
 }
 
 /** A client with another secret than `clientSecret` gets a token with a forged signature, so that the broker has to reject it. */
-export async function startTokenIssuer(clientSecret: string): Promise<TokenIssuer> {
+export async function startTokenIssuer(clientSecret: string, tls?: ServerOptions): Promise<TokenIssuer> {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const issue = (sub: string, isForged = false) => {
     const iat = Math.floor(Date.now() / 1000)
@@ -30,7 +31,7 @@ export async function startTokenIssuer(clientSecret: string): Promise<TokenIssue
     const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
     return `${signed}.${sign('sha256', Buffer.from(isForged ? 'another text' : signed), privateKey).toString('base64url')}`
   }
-  const server = createServer((request, response) => {
+  const respond: RequestListener = (request, response) => {
     const basic = request.headers.authorization?.replace(/^Basic /, '') ?? ''
     const [id = '', secret] = Buffer.from(basic, 'base64').toString().split(':')
     const body =
@@ -38,9 +39,10 @@ export async function startTokenIssuer(clientSecret: string): Promise<TokenIssue
         ? { keys: [{ ...publicKey.export({ format: 'jwk' }), kid: 'only', alg: 'RS256', use: 'sig' }] }
         : { access_token: issue(id, secret !== clientSecret), token_type: 'Bearer', expires_in: 3600 }
     request.resume().on('end', () => response.setHeader('content-type', 'application/json').end(JSON.stringify(body)))
-  })
+  }
+  const server = tls ? createTlsServer(tls, respond) : createServer(respond)
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  const root = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const root = `${tls ? 'https' : 'http'}://127.0.0.1:${(server.address() as AddressInfo).port}`
   const jwksUrl = `${root}/jwks`
   const settings = {
     'sasl.oauthbearer.jwks.endpoint.url': jwksUrl,

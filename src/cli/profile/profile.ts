@@ -61,8 +61,9 @@ export class Profile {
   /** `scheme` is the protocol before the addresses. Reads the stores, and throws if the security cannot be had as it is set. */
   security(scheme: string | undefined): ClientSecurity {
     const protocol = this.#lastOf(PROTOCOL)
-    if (protocol === undefined && scheme !== undefined) return securityOf([...this.#settings, givenOf(scheme)])
-    const security = securityOf(this.#settings)
+    if (protocol === undefined && scheme !== undefined)
+      return securityOf([...this.#settings, givenOf(scheme)], this.#warn)
+    const security = securityOf(this.#settings, this.#warn)
     // Kafka's clients ignore the prefix, so `PLAINTEXT://` stands in files that ask for more.
     if (scheme !== undefined && scheme !== 'PLAINTEXT' && scheme !== protocolOf(security)) {
       throw new Error(`${scheme}:// contradicts ${quote(protocol!)}`)
@@ -94,8 +95,8 @@ export function securityOfScheme(scheme: string | undefined): ClientSecurity {
   return scheme === 'SSL' ? securityOf([givenOf(scheme)]) : PLAINTEXT
 }
 
-function securityOf(settings: readonly Given[]): ClientSecurity {
-  return clientSecurityOf(connectionSecurityOf(settings))
+function securityOf(settings: readonly Given[], warn?: Warn): ClientSecurity {
+  return clientSecurityOf(connectionSecurityOf(settings, process.env, warn))
 }
 
 function givenOf(scheme: string): Given {

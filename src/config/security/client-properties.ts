@@ -12,6 +12,7 @@ import type { ConnectionSecurity, LoginSettings } from './security-settings.ts'
 export function connectionSecurityOf(
   entries: readonly Given[],
   environment: Environment = process.env,
+  warn: (line: string) => void = () => undefined,
 ): ConnectionSecurity {
   const given = new Map(entries.map((entry) => [entry.key, entry]))
   resolveVariables(given, environment)
@@ -25,12 +26,16 @@ export function connectionSecurityOf(
   const tls = protocol.endsWith('SSL') ? resolveClientTls(scope) : null
   const login = protocol.startsWith('SASL') ? loginOf(entry, given.get('sasl.mechanism'), scope) : null
   if (scope.problems.size > 0) throw new Error([...scope.problems].join('\n'))
+  for (const line of scope.warnings) warn(line)
+  const unused = [...given.keys()].filter((key) => /^(ssl|sasl)\.[\w.]+$/.test(key) && !scope.used.has(key))
+  if (unused.length > 0) warn(`these settings have no effect with ${quote(entry)}: ${unused.join(', ')}`)
   return { tls, login }
 }
 
 function loginOf(protocol: Given, entry: Given | undefined, scope: Scope): LoginSettings | null {
   if (entry === undefined)
     throw new Error(`${quote(protocol)} needs sasl.mechanism: its default ${unknownMechanism('GSSAPI')}`)
+  scope.used.add(entry.key)
   const mechanism = entry.text.trim()
   if (!isMechanism(mechanism)) throw new Error(`${quote(entry)} ${entry.unresolved ?? unknownMechanism(mechanism)}`)
   return resolveLogin(scope, mechanism, ['KafkaClient'], 'the login')

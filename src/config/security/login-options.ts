@@ -3,12 +3,14 @@ import { readBytes } from '../settings-file.ts'
 import { decodeSettings } from '../settings-text.ts'
 import { LOGIN_MODULES } from './classes.ts'
 import { type LoginModule, parseJaasFile, parseJaasText } from './jaas.ts'
-import type { Scope } from './scope.ts'
-import type { SaslMechanism } from './security-settings.ts'
+import { resolveClientTls } from './resolve-tls.ts'
+import { Scope } from './scope.ts'
+import type { SaslMechanism, TlsSettings } from './security-settings.ts'
 
 const FILE_OPTION = /^-Djava\.security\.auth\.login\.config==?(?:file:(?:\/\/)?)?(.+)$/s
 const WORDS = /(?:"[^"]*"|'[^']*'|\S)+/g
 const KERBEROS_MODULE = /\.Krb5LoginModule$/
+const READ_OPTIONS = /^(user_.*|username|password|tokenauth|clientId|clientSecret|scope)$/s
 
 /**
  * `sections` are those of the file, of which the first one that is there counts. Without JAAS there are no options. Returns null
@@ -22,13 +24,32 @@ export function loginOptionsOf(
   const text = scope.innermost().get('sasl.jaas.config')
   const file = fileOf(scope.environment.KAFKA_OPTS ?? '')
   try {
-    if (text !== null) return optionsOf(parseJaasText(text), mechanism)
-    return file === undefined ? new Map() : optionsInFile(file, mechanism, sections)
+    if (text === null && file === undefined) return new Map()
+    const options =
+      text === null ? optionsInFile(file!, mechanism, sections) : optionsOf(parseJaasText(text), mechanism)
+    const isRead = (name: string) => READ_OPTIONS.test(name) || (mechanism === 'OAUTHBEARER' && name.startsWith('ssl.'))
+    for (const name of options.keys()) if (!isRead(name)) warnOfOption(scope, name, mechanism)
+    return options
   } catch (error) {
     if (text !== null) scope.problem('sasl.jaas.config', `cannot be used: ${(error as Error).message}`)
     else scope.problems.add(`the JAAS file ${file} (KAFKA_OPTS) cannot be used: ${(error as Error).message}`)
     return null
   }
+}
+
+/** As in Kafka, the `ssl.*` options of OAUTHBEARER are for the connections to the issuer. Returns nothing if there are none. */
+export function issuerTlsOf(scope: Scope, options: ReadonlyMap<string, string> | null): { issuerTls?: TlsSettings } {
+  const entries = [...(options ?? [])].filter(([key]) => key.startsWith('ssl.'))
+  if (entries.length === 0) return {}
+  const own = Scope.of(new Map(entries.map(([key, text]) => [key, { key, text, source: 'JAAS' }])), scope.environment)
+  const issuerTls = resolveClientTls(own)
+  for (const problem of own.problems) scope.problems.add(problem)
+  for (const [key] of entries) if (!own.used.has(key)) warnOfOption(scope, key, 'OAUTHBEARER')
+  return { issuerTls }
+}
+
+function warnOfOption({ warnings }: Scope, name: string, mechanism: SaslMechanism): void {
+  warnings.add(`the JAAS option ${JSON.stringify(name.slice(0, 100))} has no effect on ${mechanism}`)
 }
 
 /** As in Java, the last option counts. */

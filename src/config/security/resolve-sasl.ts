@@ -1,6 +1,6 @@
 // Resolves the `sasl.*` settings: the mechanisms of a listener, and the login of a client or a node.
 import { LOGIN_MODULES, requireKnownClasses } from './classes.ts'
-import { loginOptionsOf } from './login-options.ts'
+import { issuerTlsOf, loginOptionsOf } from './login-options.ts'
 import type { Scope } from './scope.ts'
 import type { JwtSettings, LoginSettings, MechanismSettings, SaslMechanism, SaslSettings } from './security-settings.ts'
 
@@ -47,7 +47,8 @@ function resolveMechanism(scope: Scope, name: SaslMechanism, listener: string): 
       `PLAIN has no users on listener ${listener}: add user_<name>="<password>" to ${scope.prefixes[0]}sasl.jaas.config`,
     )
   }
-  return { name, reauthMs, users, jwt: name === 'OAUTHBEARER' ? resolveJwt(scope, listener) : null }
+  const jwt = name === 'OAUTHBEARER' ? { ...resolveJwt(scope, listener), ...issuerTlsOf(scope, options) } : null
+  return { name, reauthMs, users, jwt }
 }
 
 function resolveJwt(scope: Scope, listener: string): JwtSettings {
@@ -123,7 +124,14 @@ function resolveTokenLogin(scope: Scope, options: ReadonlyMap<string, string>, s
     return null
   }
   const tokenScope = scope.get('sasl.oauthbearer.scope') ?? options.get('scope') ?? null
-  return { mechanism: 'OAUTHBEARER', tokenUrl, clientId, clientSecret, scope: tokenScope }
+  return {
+    mechanism: 'OAUTHBEARER',
+    tokenUrl,
+    clientId,
+    clientSecret,
+    scope: tokenScope,
+    ...issuerTlsOf(scope, options),
+  }
 }
 
 /** Returns an empty text if it is not set. */

@@ -72,7 +72,9 @@ function resolveListener({ name, protocol }: Listener, node: Scope): ListenerSec
   if (!protocol.endsWith('SSL')) return { tls: null, sasl }
   // Beside SASL, Kafka asks for certificates only by the listener's own setting, and takes the principal from the login.
   const clientAuth = (sasl === null ? scope : scope.innermost()).get('ssl.client.auth')
-  const tls = resolveServerTls(scope, `listener ${name}`, clientAuth)
+  // The console and the schema registry connect to the listener with its own settings.
+  const checksHostName = scope.get('ssl.endpoint.identification.algorithm') !== ''
+  const tls = { ...resolveServerTls(scope, `listener ${name}`, clientAuth), checksHostName }
   return {
     tls: sasl === null && clientAuth !== 'none' ? { ...tls, principalRules: resolvePrincipalRules(scope) } : tls,
     sasl,

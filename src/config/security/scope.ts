@@ -11,23 +11,25 @@ export class Scope {
   /** The most specific one comes first, and the last one is empty. */
   readonly prefixes: readonly string[]
   readonly environment: Environment
-  /** All scopes of one set of settings share these two. */
+  /** All scopes of one set of settings share these three. */
   readonly problems: Set<string>
+  readonly warnings: Set<string>
   readonly used: Set<string>
   readonly #given: ReadonlyMap<string, Given>
 
   static of(given: ReadonlyMap<string, Given>, environment: Environment): Scope {
-    return new Scope(given, { prefixes: [''], environment, problems: new Set(), used: new Set() })
+    return new Scope(given, { prefixes: [''], environment, problems: new Set(), warnings: new Set(), used: new Set() })
   }
 
   private constructor(
     given: ReadonlyMap<string, Given>,
-    parts: Pick<Scope, 'prefixes' | 'environment' | 'problems' | 'used'>,
+    parts: Pick<Scope, 'prefixes' | 'environment' | 'problems' | 'warnings' | 'used'>,
   ) {
     this.#given = given
     this.prefixes = parts.prefixes
     this.environment = parts.environment
     this.problems = parts.problems
+    this.warnings = parts.warnings
     this.used = parts.used
   }
 

@@ -32,6 +32,8 @@ export interface TlsSettings {
 /** How a listener validates bearer tokens. */
 export interface JwtSettings {
   readonly jwksUrl: string
+  /** Without it, an https URL is read with Node's defaults. */
+  readonly issuerTls?: TlsSettings
   readonly refreshMs: number
   readonly issuer: string
   readonly audiences: readonly string[]
@@ -76,6 +78,7 @@ export type LoginSettings =
       readonly mechanism: 'OAUTHBEARER'
       /** An http(s) URL issues tokens for client credentials. A file URL names a file that has a token. */
       readonly tokenUrl: string
+      readonly issuerTls?: TlsSettings
       readonly clientId: string | null
       readonly clientSecret: string | null
       readonly scope: string | null

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import type { LoginSettings } from '../../config/security/security-settings.ts'
 import { boundedBytes } from '../../lib/bounded-bytes.ts'
 import { realClock } from '../../lib/real-env.ts'
+import { askIssuer } from '../issuer-request.ts'
 
 export interface GivenToken {
   readonly mechanism: 'OAUTHBEARER'
@@ -80,9 +81,8 @@ async function requestToken(login: TokenUrl, timeoutMs: number): Promise<Issued>
   const { origin, pathname } = new URL(login.tokenUrl)
   const endpoint = `the token endpoint ${origin}${pathname}`
   const startMs = realClock.nowMs()
-  const { status, text } = await post(login, timeoutMs).catch(({ name, cause, message }) => {
-    const reason = name === 'TimeoutError' ? `no response in ${timeoutMs} ms` : (cause?.code ?? message)
-    throw new TokenUnavailableError(`${endpoint} failed: ${String(reason).replaceAll(login.tokenUrl, 'its URL')}`)
+  const { status, text } = await post(login, timeoutMs).catch(({ message }) => {
+    throw new TokenUnavailableError(`${endpoint} failed: ${message}`)
   })
   if (status >= 500 || status === 429) throw new TokenUnavailableError(`${endpoint} responded with status ${status}`)
   const { access_token: given, expires_in: seconds, error } = fieldsOf(text)
@@ -95,17 +95,10 @@ async function requestToken(login: TokenUrl, timeoutMs: number): Promise<Issued>
   return { token, refreshAtMs: startMs + lifetimeMs * REFRESH_SHARE, expiresAtMs: startMs + lifetimeMs }
 }
 
-async function post({ tokenUrl, clientId, clientSecret, scope }: TokenUrl, timeoutMs: number) {
-  const credentials = Buffer.from(`${clientId ?? ''}:${clientSecret ?? ''}`).toString('base64')
-  const { status, body } = await fetch(tokenUrl, {
-    method: 'POST',
-    headers: { accept: 'application/json', authorization: `Basic ${credentials}` },
-    body: new URLSearchParams({ grant_type: 'client_credentials', ...(scope !== null && { scope }) }),
-    // The secret goes to the configured URL only.
-    redirect: 'manual',
-    signal: AbortSignal.timeout(timeoutMs),
-  })
-  return { status, text: (await boundedBytes(body ?? [], BYTES_MAX)).toString() }
+function post({ tokenUrl, issuerTls: tls, clientId, clientSecret, scope }: TokenUrl, timeoutMs: number) {
+  const authorization = `Basic ${Buffer.from(`${clientId ?? ''}:${clientSecret ?? ''}`).toString('base64')}`
+  const fields = { grant_type: 'client_credentials', ...(scope !== null && { scope }) }
+  return askIssuer(new URL(tokenUrl), { tls, timeoutMs, bytesMax: BYTES_MAX, form: { fields, authorization } })
 }
 
 /** The broker goes by the token's `exp`, and the endpoint by `expires_in`. A token that has neither is used once. */

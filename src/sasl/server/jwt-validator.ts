@@ -7,6 +7,7 @@ import type { JWTVerifyGetKey } from 'jose'
 import type { JwtSettings } from '../../config/security/security-settings.ts'
 import { boundedBytes } from '../../lib/bounded-bytes.ts'
 import type { Clock } from '../../lib/env.ts'
+import { askIssuer } from '../issuer-request.ts'
 import type { JwtVerdict } from './exchange.ts'
 
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519']
@@ -99,28 +100,25 @@ export class JwtValidator {
   async #fetch(): Promise<void> {
     try {
       const { createLocalJWKSet } = await import('jose')
-      const text = await readUrl(new URL(this.#settings.jwksUrl))
+      const text = await readKeys(this.#settings)
       // A file that is no JSON may be a secret, which JSON.parse would quote.
       if (!text.trimStart().startsWith('{')) throw new Error('it is no JSON object')
       this.#keys = createLocalJWKSet(JSON.parse(text))
       this.#staleAtMs = this.#clock.nowMs() + this.#settings.refreshMs
     } catch (error) {
       this.#staleAtMs = this.#clock.nowMs() + RETRY_MS
-      const { message, cause } = error as Error
-      this.#onProblem(
-        `the keys of sasl.oauthbearer.jwks.endpoint.url cannot be read: ${(cause as Error | undefined)?.message ?? message}`,
-      )
+      this.#onProblem(`the keys of sasl.oauthbearer.jwks.endpoint.url cannot be read: ${(error as Error).message}`)
     }
   }
 }
 
-async function readUrl(url: URL): Promise<string> {
-  return new TextDecoder().decode(await boundedBytes(await bodyOf(url), JWKS_BYTES_MAX))
-}
-
-async function bodyOf(url: URL): Promise<AsyncIterable<Uint8Array> | Iterable<Uint8Array>> {
-  if (url.protocol === 'file:') return process.getBuiltinModule('node:fs').createReadStream(fileURLToPath(url))
-  const response = await fetch(url, { signal: AbortSignal.timeout(FETCH_MS_MAX), redirect: 'error' })
-  if (!response.ok) throw new Error(`the server responded with status ${response.status}`)
-  return response.body ?? []
+async function readKeys({ jwksUrl, issuerTls: tls }: JwtSettings): Promise<string> {
+  const url = new URL(jwksUrl)
+  if (url.protocol === 'file:') {
+    const file = process.getBuiltinModule('node:fs').createReadStream(fileURLToPath(url))
+    return new TextDecoder().decode(await boundedBytes(file, JWKS_BYTES_MAX))
+  }
+  const { status, text } = await askIssuer(url, { tls, timeoutMs: FETCH_MS_MAX, bytesMax: JWKS_BYTES_MAX })
+  if (status >= 300) throw new Error(`the server responded with status ${status}`)
+  return text
 }

@@ -1,0 +1,59 @@
+// Sends one HTTP request to the issuer of bearer tokens. It follows no redirect, so a secret goes to the configured URL only.
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import type { RequestOptions } from 'node:https'
+import type { TlsSettings } from '../config/security/security-settings.ts'
+import { boundedBytes } from '../lib/bounded-bytes.ts'
+import { contextOptionsOf } from '../native/node-tls-options.ts'
+import { loadTlsOptions } from '../tls/options.ts'
+
+const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/
+
+export interface IssuerRequest {
+  readonly tls: TlsSettings | undefined
+  readonly timeoutMs: number
+  readonly bytesMax: number
+  /** With it the request is a POST. */
+  readonly form?: { readonly fields: Record<string, string>; readonly authorization: string }
+}
+
+/** Rejects with an error in words, which never quotes the URL. */
+export async function askIssuer(
+  url: URL,
+  { tls, timeoutMs, bytesMax, form }: IssuerRequest,
+): Promise<{ status: number; text: string }> {
+  const isSecure = url.protocol === 'https:'
+  const { request } = isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')
+  const signal = AbortSignal.timeout(timeoutMs)
+  const headers = {
+    ...{ accept: 'application/json', 'user-agent': 'millrace', connection: 'close' },
+    ...(form && { authorization: form.authorization, 'content-type': 'application/x-www-form-urlencoded' }),
+  }
+  try {
+    const sent = request(url, {
+      method: form ? 'POST' : 'GET',
+      headers,
+      signal,
+      ...(isSecure && tls && optionsOf(tls)),
+    })
+    // An error after the response has begun ends its stream too.
+    sent.on('error', () => undefined).end(form && `${new URLSearchParams(form.fields)}`)
+    const [response] = (await once(sent, 'response')) as [IncomingMessage]
+    return { status: response.statusCode!, text: new TextDecoder().decode(await boundedBytes(response, bytesMax)) }
+  } catch (error) {
+    const { code = '', message } = error as NodeJS.ErrnoException
+    const remedy = UNTRUSTED.test(code) ? ': name its authority with ssl.truststore.location in the JAAS text' : ''
+    throw new Error(signal.aborted ? `no response in ${timeoutMs} ms` : `${message || code}${remedy}`)
+  }
+}
+
+/** The stores are read for each request, so that renewed ones take effect. */
+function optionsOf(tls: TlsSettings): RequestOptions {
+  return {
+    ...contextOptionsOf(loadTlsOptions(tls, 'client')),
+    rejectUnauthorized: true,
+    // Node's default includes NODE_EXTRA_CA_CERTS.
+    ...(tls.truststore === null && { ca: undefined }),
+    ...(!tls.checksHostName && { checkServerIdentity: () => undefined }),
+  }
+}
