@@ -11,7 +11,7 @@ import type { ConsoleApi, ConsoleStart } from '../broker/http/console-thread.ts'
 import { LoginError } from '../client/login.ts'
 import { bearerOf, hasToken } from '../observe/bearer.ts'
 import type { ConsoleRequest, ConsoleResponse } from '../observe/http.ts'
-import { isForeign, isForHost, isProxied } from '../observe/http-guard.ts'
+import { CERTIFICATE_NEEDED, isForeign, isForHost, isProxied } from '../observe/http-guard.ts'
 import type { RegistryApi } from '../registry/contract.ts'
 import { CHANGES } from './changes.ts'
 import { ENDPOINTS } from './endpoints.ts'
@@ -75,6 +75,9 @@ export class ConsolePages implements ConsoleApi {
     if (isForeign(headers)) return errorResponse(403, 'cross-site requests are not allowed')
     if (!isRead && method !== 'POST') return errorResponse(405, 'GET and POST only')
     const route = name.slice('api/'.length)
+    // The console reaches the listener with the node's certificate, so it must see the user's itself.
+    const isOfUser = route === 'login' ? !isRead : session !== null
+    if (isOfUser && this.#node.needsCertificate && !request.isCertified) return errorResponse(401, CERTIFICATE_NEEDED)
     try {
       if (route === 'login') return isRead ? json(200, this.#methods()) : await this.#logIn(body)
       if (!mayChange && !(isRead && isDirect && this.#node.isOpen)) return errorResponse(401, this.#whyRefused(isRead))

@@ -34,3 +34,7 @@ export function isProxied({ headers, httpVersion }: Pick<ConsoleRequest, 'header
 export function isForeign({ 'sec-fetch-site': site }: IncomingHttpHeaders): boolean {
   return site !== undefined && !['same-origin', 'none'].includes(String(site))
 }
+
+export const CERTIFICATE_NEEDED =
+  'the listener of the users requires a client certificate (ssl.client.auth), and so does a login here: ' +
+  'show one that it trusts, over HTTPS (millrace.http.ssl=true) and past any proxy that ends TLS'

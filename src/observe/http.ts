@@ -13,6 +13,7 @@ import type { Server as HttpsServer, ServerOptions } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { hasToken } from './bearer.ts'
+import { HttpConnections } from './http-connections.ts'
 import { PROMETHEUS_CONTENT_TYPE } from './prometheus.ts'
 
 const CONNECTIONS_MAX = 64
@@ -28,6 +29,8 @@ export interface ConsoleRequest {
   readonly path: string
   readonly headers: IncomingHttpHeaders
   readonly body: string
+  /** The client has shown a certificate that the port trusts. */
+  readonly isCertified: boolean
 }
 
 export interface ConsoleResponse {
@@ -64,18 +67,17 @@ export class HttpPort {
   readonly port: number
   readonly #server: Server
   readonly #console: Console | null
-  /** The server itself does not know the sockets that are still in their handshake. */
-  readonly #sockets = new Set<Socket>()
+  readonly #connections: HttpConnections
 
   /** Rejects when the address can't be bound. */
   static async open(options: HttpOptions): Promise<HttpPort> {
     const server = serverOf(options, (request, response) => {
       serve(options, request, response).catch((error) => {
-        options.onError(error)
+        // A client that leaves in the middle of its request is no failure of the node.
+        if (error !== request.errored) options.onError(error)
         send(response, 500, 'text/plain', 'the request failed; the log of the broker says why\n')
       })
     })
-    server.maxConnections = CONNECTIONS_MAX
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
       server.listen(options.port, options.host, resolve)
@@ -86,12 +88,10 @@ export class HttpPort {
   private constructor(server: Server, consolePages: Console | null) {
     this.#server = server
     this.#console = consolePages
+    this.#connections = new HttpConnections(server, CONNECTIONS_MAX)
     this.port = (server.address() as AddressInfo).port
     // The owner of the port decides how long the process lives.
-    server.unref().on('connection', (socket) => {
-      this.#sockets.add(socket.unref())
-      socket.once('close', () => this.#sockets.delete(socket))
-    })
+    server.unref().on('connection', (socket) => socket.unref())
   }
 
   /** New connections of an HTTPS port get these certificates. Open ones stay. */
@@ -102,7 +102,7 @@ export class HttpPort {
 
   close(): void {
     this.#server.close()
-    for (const socket of this.#sockets) socket.destroy()
+    this.#connections.closeAll()
     this.#console?.close()
   }
 }
@@ -121,6 +121,12 @@ export function serverOf(
     const isPlain = code === 'ERR_SSL_HTTP_REQUEST'
     onRefused(remoteAddress, isPlain ? 'this port speaks HTTPS, not HTTP' : `the TLS handshake failed: ${code}`)
   })
+}
+
+/** Whether the client has shown a certificate that the port trusts. */
+export function isCertified(socket: Socket): boolean {
+  const secure = socket as TLSSocket
+  return secure.authorized === true && secure.getPeerX509Certificate() !== undefined
 }
 
 async function serve(options: HttpOptions, request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -168,7 +174,14 @@ async function serveConsole(
     response.setHeader('connection', 'close')
     return send(response, 413, 'text/plain', `${BODY_BYTES_MAX} bytes at most\n`)
   }
-  const result = await pages.respond({ method, httpVersion, path, headers, body })
+  const result = await pages.respond({
+    method,
+    httpVersion,
+    path,
+    headers,
+    body,
+    isCertified: isCertified(request.socket),
+  })
   if (method === 'POST' && result.status === 401) {
     options.onRefused(request.socket.remoteAddress, 'authentication to the console failed')
   }

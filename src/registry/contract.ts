@@ -22,6 +22,8 @@ export interface RegistryStart extends RegistryLinks {
   /** `millrace.http.token`, whose holder may do everything. */
   readonly token: string | null
   readonly needsLogin: boolean
+  /** A user must show a client certificate beside the login. */
+  readonly needsCertificate: boolean
   readonly hasAuthorizer: boolean
 }
 

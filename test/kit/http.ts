@@ -11,7 +11,7 @@ export interface HttpResponse {
 export interface RequestOptions
   extends Pick<
     NodeOptions,
-    'host' | 'servername' | 'rejectUnauthorized' | 'signal' | 'method' | 'agent' | 'localAddress'
+    'host' | 'servername' | 'rejectUnauthorized' | 'signal' | 'method' | 'agent' | 'localAddress' | 'key' | 'cert'
   > {
   readonly headers?: Readonly<Record<string, string>>
   /** With a body the request is a POST by default. */

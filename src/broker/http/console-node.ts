@@ -11,6 +11,7 @@ import type { RegistryApi } from '../../registry/contract.ts'
 import { nodeTls } from '../../tls/node-tls.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
 import type { NodeTls } from '../security/certificates.ts'
+import { needsCertificate, usersListener } from './http-users.ts'
 
 const SESSIONS_MAX = 4096
 
@@ -32,6 +33,8 @@ export interface ConsoleNode {
   readonly hosts: readonly string[] | null
   /** The state of console/sessions.ts, which outlives the console's thread. */
   readonly sessions: { readonly key: Uint8Array; readonly slots: SharedArrayBuffer }
+  /** A user must show a client certificate with the login, and with each request of the session. */
+  readonly needsCertificate: boolean
   readonly hasRegistry: boolean
   readonly shards: number
   /** The shards' shared counters and histograms: see observe/. */
@@ -77,6 +80,7 @@ export function consoleNode(
       key: new Uint8Array(randomBytes(32)),
       slots: new SharedArrayBuffer(SESSIONS_MAX * Float64Array.BYTES_PER_ELEMENT),
     },
+    needsCertificate: needsCertificate(settings, served.listeners),
     hasRegistry: served.registry !== null,
     shards,
     counters: served.counters,
@@ -99,12 +103,6 @@ export function consoleRoutes(settings: Settings, listeners: readonly BoundListe
 export function ownRoute(settings: Settings, listeners: readonly BoundListener[], tls: NodeTls): Route | null {
   const between = listeners.filter(({ name }) => name === settings['inter.broker.listener.name'])
   return consoleRoutes(settings, [...between, ...listeners], tls).ofNode
-}
-
-/** Returns the SASL listener whose users log in over HTTP. The inter-broker listener is often hidden from them, so it comes last. */
-export function usersListener(settings: Settings, listeners: readonly BoundListener[]): BoundListener | undefined {
-  const withSasl = listeners.filter(({ name }) => settings.security.listeners[name]!.sasl !== null)
-  return withSasl.find(({ name }) => name !== settings['inter.broker.listener.name']) ?? withSasl[0]
 }
 
 function isSecured({ listeners, security }: Settings): boolean {

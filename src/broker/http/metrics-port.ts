@@ -7,7 +7,6 @@ import type { Settings } from '../../config/settings.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { serverPropertyOf } from '../../metadata/topic-defaults.ts'
-import { contextOptionsOf } from '../../native/node-tls-options.ts'
 import type { Counters } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
 import { Histograms } from '../../observe/histograms.ts'
@@ -24,6 +23,7 @@ import type { NodeTier } from '../tier/node-tier.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
 import { consoleNode, consoleRoutes, type Served } from './console-node.ts'
 import { ConsoleThread } from './console-thread.ts'
+import { httpsOptions } from './http-users.ts'
 import { quorumMetrics } from './quorum-metrics.ts'
 import { unreadiness } from './readiness.ts'
 import { securityMetrics } from './security-metrics.ts'
@@ -88,11 +88,11 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
       consoleRoutes(settings, served.listeners, certificates.current),
     )
   const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)
-  const { http: tls } = certificates.current
+  const https = () => httpsOptions(settings, served?.listeners ?? [], certificates.current)
   try {
     const port = await HttpPort.open({
       ...listener,
-      tls: tls && contextOptionsOf(tls),
+      tls: https(),
       metricsToken: settings['millrace.http.metrics.token'],
       metrics: () => metrics.text(),
       health: () => metrics.problems(),
@@ -103,7 +103,7 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
         clientLog.write('info', () => ({ address, reason }), 'an HTTP client was refused'),
     })
     certificates.onRenewed(({ http }) => {
-      if (http !== null) port.renew(contextOptionsOf(http))
+      if (http !== null) port.renew(https()!)
       consoleThread?.onRenewed()
     })
     log.info({ port: port.port }, 'metrics are served')

@@ -10,13 +10,13 @@ import { threadFlags } from '../../lib/thread-flags.ts'
 import { setTimeout } from '../../lib/timers.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../model/acl.ts'
-import { contextOptionsOf } from '../../native/node-tls-options.ts'
 import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../registry/contract.ts'
 import { schemasTopic } from '../internal-topics.ts'
 import type { BoundListener } from '../listeners.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import { registryWorker } from '../thread-programs.ts'
-import { ownRoute, usersListener } from './console-node.ts'
+import { ownRoute } from './console-node.ts'
+import { httpsOptions, needsCertificate, usersListener } from './http-users.ts'
 
 const RESTART_MS = 1000
 const RESOURCE_LIMITS = { maxOldGenerationSizeMb: 1024 }
@@ -94,6 +94,7 @@ export class RegistryThread {
       compatibility: settings['millrace.schema.registry.compatibility'],
       token: settings['millrace.http.token'],
       needsLogin: requiresLogins(brokerListeners(settings).map(({ name }) => settings.security.listeners[name]!)),
+      needsCertificate: needsCertificate(settings, this.#node!.listeners),
       hasAuthorizer: settings.security.authorizer !== null,
     }
     try {
@@ -118,8 +119,7 @@ export class RegistryThread {
           'and the username and password of its sasl.jaas.config',
       )
     }
-    const { http } = certificates.current
-    return { broker: ofNode, https: http && contextOptionsOf(http) }
+    return { broker: ofNode, https: httpsOptions(options.settings, listeners, certificates.current) }
   }
 
   #host(): RegistryHost {

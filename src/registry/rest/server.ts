@@ -3,8 +3,10 @@ import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
 import { isLoopback } from '../../config/listeners.ts'
-import { serverOf } from '../../observe/http.ts'
-import { isForeign, isForHost, loopbackHosts, SAFE_HEADERS } from '../../observe/http-guard.ts'
+import { hasToken } from '../../observe/bearer.ts'
+import { isCertified, serverOf } from '../../observe/http.ts'
+import { HttpConnections } from '../../observe/http-connections.ts'
+import { CERTIFICATE_NEEDED, isForeign, isForHost, loopbackHosts, SAFE_HEADERS } from '../../observe/http-guard.ts'
 import type { RegistryResponse, RegistryStart } from '../contract.ts'
 import { Code, refuse } from '../state/errors.ts'
 import type { Access, Rights } from './access.ts'
@@ -29,7 +31,8 @@ export interface Service {
   onRefused(address: string | undefined, reason: string): void
 }
 
-export async function listen({ listener, https, needsLogin }: RegistryStart, service: Service): Promise<Server> {
+export async function listen(start: RegistryStart, service: Service): Promise<Server> {
+  const { listener, https, token, needsLogin, needsCertificate } = start
   const hosts = needsLogin || !isLoopback(listener.host) ? null : loopbackHosts(listener.host)
   let [heldBytes, requestCount] = [0, 0]
 
@@ -40,6 +43,8 @@ export async function listen({ listener, https, needsLogin }: RegistryStart, ser
       refuse(Code.Forbidden, 'Requests of web pages are not allowed.')
     if (!isForHost(headers, hosts))
       refuse(Code.OtherHost, 'The registry is not served under this name: send the Host localhost.')
+    if (needsCertificate && !isCertified(socket) && !hasToken(headers, token))
+      refuse(Code.Unauthenticated, `Unauthorized: ${CERTIFICATE_NEEDED}.`)
     hold(0)
     const rights = await service.access.rightsOf(headers.authorization ?? '', socket.remoteAddress ?? '')
     const isRead = method === 'GET' || method === 'HEAD'
@@ -77,8 +82,8 @@ export async function listen({ listener, https, needsLogin }: RegistryStart, ser
     requestCount--
     heldBytes -= held
   })
-  Object.assign(server, { maxConnections: CONNECTIONS_MAX, keepAliveTimeout: KEEP_ALIVE_MS, timeout: SILENCE_MS_MAX })
-  server.on('drop', () => server.closeIdleConnections())
+  Object.assign(server, { keepAliveTimeout: KEEP_ALIVE_MS, timeout: SILENCE_MS_MAX })
+  new HttpConnections(server, CONNECTIONS_MAX)
   await once(server.listen(listener.port, listener.host), 'listening')
   return server
 }
