@@ -100,8 +100,6 @@ export class FetchCall extends Call implements Timed, PartOwner {
   #commitNewsDeadlineMs = -1
   /** The connection has closed: the call ends as soon as no read is in flight. */
   #isCancelled = false
-  /** The most bytes that the caller's quota lets one response have. */
-  #burstBytes = Number.POSITIVE_INFINITY
   /** The follower's broker id; -1 for a consumer. */
   replicaId = -1
   deadlineMs = 0
@@ -167,9 +165,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     this.#commitDeadlineMs = -1
     this.#commitNewsDeadlineMs = -1
     this.#isCancelled = false
-    const isLimited = !this.isExempt && this.#quotas.isActive
-    this.#burstBytes = isLimited ? this.#quotas.burstOf(this.caller!, QuotaKey.Fetch) : Number.POSITIVE_INFINITY
-    const isOverQuota = isLimited && this.#quotas.charge(this.caller!, QuotaKey.Fetch, 0) > 0
+    const isOverQuota = this.#isLimited() && this.#quotas.charge(this.caller!, QuotaKey.Fetch, 0) > 0
     // Only a session that exists survives an empty response. An unproven follower gets none, since it would evict consumers'.
     const error = this.#parts.begin(context, !isOverQuota && (this.replicaId < 0 || this.isExempt))
     if (error !== ErrorCode.None || isOverQuota) {
@@ -372,8 +368,14 @@ export class FetchCall extends Call implements Timed, PartOwner {
     return this.replicaId >= 0 ? Math.min(1, this.request.minBytes) : this.request.minBytes
   }
 
+  #isLimited(): boolean {
+    return !this.isExempt && this.#quotas.isActive
+  }
+
+  /** The quota may change while the call waits. */
   #responseBytesMax(): number {
-    return Math.min(this.request.maxBytes, this.#context.fetchBytesMax, this.#burstBytes)
+    const bytesMax = Math.min(this.request.maxBytes, this.#context.fetchBytesMax)
+    return this.#isLimited() ? Math.min(bytesMax, this.#quotas.burstOf(this.caller!, QuotaKey.Fetch)) : bytesMax
   }
 
   /**
@@ -412,7 +414,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   }
 
   #respond(bytes: number): void {
-    if (this.#burstBytes < Number.POSITIVE_INFINITY) this.#quotas.charge(this.caller!, QuotaKey.Fetch, bytes)
+    if (this.#isLimited()) this.#quotas.charge(this.caller!, QuotaKey.Fetch, bytes)
     this.#state = 'complete'
     fillResponse(this.#response, this.#parts, this.#context)
     this.#parts.settle(this.#context)

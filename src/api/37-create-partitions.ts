@@ -20,6 +20,7 @@ export const createPartitions = defineControlApi(createPartitionsCodec, async (r
     timeoutMs > 0
       ? await withinMutationQuota(context, {
           topics,
+          validateOnly,
           strictFrom: STRICT_QUOTA_VERSION,
           partitionsOf: ({ name, count }) => count - (context.image.topics.byName(name)?.partitions.length ?? count),
           submit: (topics) => context.submit('create-partitions', { topics, validateOnly }),

@@ -16,6 +16,8 @@ interface Result {
 
 interface Mutations<Topic, Done> {
   readonly topics: readonly Topic[]
+  /** A request that changes nothing costs nothing. */
+  readonly validateOnly?: boolean
   /** From this version on a topic over the quota is rejected. Older clients cannot retry that, and are only paused. */
   readonly strictFrom: number
   partitionsOf(topic: Topic): number
@@ -25,9 +27,9 @@ interface Mutations<Topic, Done> {
 /** Submits the topics that the quota admits. The one that exhausts it still passes, and a topic that fails costs nothing. */
 export async function withinMutationQuota<Topic extends { readonly name: string | null }, Done extends Result>(
   { quotas, caller, apiVersion }: ControlContext,
-  { topics, strictFrom, partitionsOf, submit }: Mutations<Topic, Done>,
+  { topics, validateOnly, strictFrom, partitionsOf, submit }: Mutations<Topic, Done>,
 ): Promise<readonly (Done | (Topic & { error: ApiError }))[]> {
-  if (!quotas.isActive) return submit(topics)
+  if (!quotas.isActive || validateOnly) return submit(topics)
   const charge = (partitions: number) => quotas.charge(caller, QuotaKey.Mutation, partitions)
   const [admitted, rejected]: [Topic[], Topic[]] = [[], []]
   const charged = new Map<string | null, number>()

@@ -2,6 +2,7 @@
 // joins groups.
 import { formatAddress } from '../config/listeners.ts'
 import { checkOptions, type OptionKinds } from '../config/options.ts'
+import { realClock } from '../lib/real-env.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { DecodeError } from '../wire/errors.ts'
 import {
@@ -22,6 +23,7 @@ import {
   securityOfOptions,
   type TokenLogin,
 } from './security.ts'
+import type { Throttle } from './throttle.ts'
 
 /** @internal */
 export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1' }
@@ -57,7 +59,7 @@ export function throwIfError(code: number, message?: string | null): void {
 export interface ClientOptions {
   /** The client id, which the broker's log shows. The default is `millrace`. */
   readonly clientId?: string
-  /** The timeout for connecting, and for each response. The default is 30 seconds. */
+  /** The timeout for connecting, and for each response. A quota's pauses do not count. The default is 30 seconds. */
   readonly timeoutMs?: number
   /** Aborting it closes the connection, also while it is being opened. */
   readonly signal?: AbortSignal
@@ -147,6 +149,11 @@ export class Client {
     return this.#connection.ended
   }
 
+  /** @internal */
+  get throttle(): Throttle {
+    return this.#connection.throttle
+  }
+
   /** Returns the negotiated version of the API. Throws a `RefusedError` if there is none in common. */
   versionOf({ key, name, minVersion, maxVersion }: ClientApi<never, unknown>): number {
     const served = this.#served.get(key)
@@ -176,7 +183,7 @@ export class Client {
    */
   request<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
     const session = this.#session
-    if (session?.isDue) {
+    if (session?.isDue(this.throttle.untilMs)) {
       void this.#connection.exclusively((send) => session.logIn((step, body) => this.#call(send, step, body)))
     }
     return this.#call(this.#connection.request, api, request)
@@ -189,8 +196,11 @@ export class Client {
 
   async #call<Request, Response>(send: Send, api: ClientApi<Request, Response>, request: Request): Promise<Response> {
     const version = this.versionOf(api)
+    const sentMs = realClock.nowMs()
     const reader = await send(api.key, version, (writer) => api.write(writer, version, request))
-    return decoded(api, () => api.read(reader, version))
+    const response = decoded(api, () => api.read(reader, version))
+    this.throttle.heed(response, sentMs)
+    return response
   }
 }
 

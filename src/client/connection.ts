@@ -3,9 +3,11 @@
 // Nothing is retried. A request that times out closes the connection, because later responses could no longer be matched with their
 // requests. A broker's responses are bounded and validated like a client's requests.
 import { connect, type Socket } from 'node:net'
+import { realClock } from '../lib/real-env.ts'
 import type { Reader } from '../wire/reader.ts'
 import { Frames, requestFrame, responseReader, type WriteBody } from './frames.ts'
 import { type ClientSecurity, PLAINTEXT } from './security.ts'
+import { startTimeout, Throttle } from './throttle.ts'
 import { rejectionOf, startTls } from './tls-socket.ts'
 
 /** The broker can't be reached, or the connection has ended. */
@@ -14,6 +16,8 @@ export class ConnectionError extends Error {
   override name = 'ConnectionError'
   /** The host refused the connection (ECONNREFUSED): no process listens on the port. */
   readonly isRefused: boolean
+  /** @internal The request has waited behind a quota's pause, so the broker was serving. A session may expire meanwhile. */
+  wasThrottled = false
 
   /** @internal */
   constructor(message: string, isRefused = false) {
@@ -47,7 +51,8 @@ interface InFlight {
   readonly apiKey: number
   readonly apiVersion: number
   readonly correlationId: number
-  readonly timer: NodeJS.Timeout
+  readonly sentMs: number
+  readonly cancelTimeout: () => void
   readonly resolve: (response: Reader) => void
   readonly reject: (error: Error) => void
 }
@@ -55,6 +60,7 @@ interface InFlight {
 export class Connection {
   /** Resolves when the connection has ended, for whatever reason. */
   readonly ended: Promise<void>
+  readonly throttle = new Throttle()
   readonly #socket: Socket
   readonly #clientId: string
   readonly #timeoutMs: number
@@ -156,10 +162,9 @@ export class Connection {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) return reject(this.#failure)
       const frame = requestFrame(apiKey, apiVersion, correlationId, this.#clientId, writeBody)
-      const timer = setTimeout(() => {
-        this.#end(new ConnectionError(`the broker did not respond in ${this.#timeoutMs} ms`))
-      }, this.#timeoutMs)
-      const request = { apiKey, apiVersion, correlationId, timer, resolve, reject }
+      const giveUp = () => this.#end(new ConnectionError(`the broker did not respond in ${this.#timeoutMs} ms`))
+      const cancelTimeout = startTimeout(this.#timeoutMs, () => this.throttle, giveUp)
+      const request = { apiKey, apiVersion, correlationId, sentMs: realClock.nowMs(), cancelTimeout, resolve, reject }
       if (mayHold && this.#held !== null) this.#held.push({ request, frame })
       else this.#write(request, frame)
     })
@@ -207,16 +212,19 @@ export class Connection {
     const reader = responseReader(frame, inFlight.apiKey, inFlight.apiVersion, inFlight.correlationId)
     this.#inFlight.shift()
     this.#responseCount++
-    clearTimeout(inFlight.timer)
+    inFlight.cancelTimeout()
     inFlight.resolve(reader)
   }
 
   #end(failure: Error): void {
+    const [oldest] = this.#inFlight
+    if (failure instanceof ConnectionError && oldest !== undefined)
+      failure.wasThrottled = oldest.sentMs < this.throttle.untilMs
     this.#failure ??= failure
     this.#socket.destroy()
     const held = this.#held?.splice(0).map(({ request }) => request) ?? []
-    for (const { timer, reject } of [...this.#inFlight.splice(0), ...held]) {
-      clearTimeout(timer)
+    for (const { cancelTimeout, reject } of [...this.#inFlight.splice(0), ...held]) {
+      cancelTimeout()
       reject(this.#failure)
     }
   }

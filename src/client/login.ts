@@ -36,8 +36,9 @@ export class Session {
     this.#broker = broker
   }
 
-  get isDue(): boolean {
-    return realClock.nowMs() >= this.#renewAtMs
+  /** The broker reads a request only after the pause of a quota. */
+  isDue(pausedUntilMs = 0): boolean {
+    return Math.max(realClock.nowMs(), pausedUntilMs) >= this.#renewAtMs
   }
 
   /** No other request may be sent until it settles. Rejects with an `AuthenticationError` if another attempt would fail too. */

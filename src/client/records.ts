@@ -20,9 +20,10 @@ import {
 import { type BatchOptions, RecordBatchBuilder } from '../wire/record-batch-builder.ts'
 import { RecordCursor } from '../wire/record-cursor.ts'
 import { encodeText } from '../wire/text.ts'
-import { fetch, produce } from './apis.ts'
+import { produce } from './apis.ts'
 import { type Client, throwIfError } from './client.ts'
 import { FETCH_BYTES_MAX, type FetchBounds, fetchRequest, produceRequest } from './record-requests.ts'
+import { fetchWithinQuota } from './within-quota.ts'
 
 const RECORD_FIELDS = ['key', 'value', 'timestampMs', 'headers']
 /** A fetch below the high watermark waits only while the broker downloads evicted records. */
@@ -132,7 +133,7 @@ export async function fetchRecords(
 }
 
 export async function fetchOnce(client: Client, topic: string, partition: number, offset: number, bounds: FetchBounds) {
-  const { bytes, response } = await client.request(fetch, fetchRequest(topic, [[partition, offset]], bounds))
+  const { bytes, response } = await fetchWithinQuota(client, fetchRequest(topic, [[partition, offset]], bounds))
   throwIfError(response.errorCode)
   const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)
   throwIfError(errorCode)

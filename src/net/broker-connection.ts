@@ -114,7 +114,7 @@ export class BrokerConnection implements BrokerLink {
   }
 
   send(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean {
-    if (!this.#isLoggingIn && this.#session?.isDue) this.#logIn(this.#session)
+    if (!this.#isLoggingIn && this.#session?.isDue()) this.#logIn(this.#session)
     return !this.#isLoggingIn && this.#write(apiKey, apiVersion, writeBody)
   }
 

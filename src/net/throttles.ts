@@ -27,6 +27,9 @@ export interface ThrottlesOptions {
 export class Throttles {
   readonly #options: ThrottlesOptions
   readonly #muted = new Deadlines<Connection>()
+  /** The request that has caused the pause of each muted connection. */
+  readonly #causes = new Map<Connection, { readonly caller: Caller; readonly apiKey: number }>()
+  #quotasVersion = 0
   /** The requests that began in this tick, and the time that they took. */
   #begunCount = 0
   #begunMs = 0
@@ -40,8 +43,9 @@ export class Throttles {
 
   beginTick(nowMs: number): void {
     this.isActive = this.#options.quotas.isActive
-    // When the last quota goes, all pauses end.
-    if (this.#muted.size > 0) this.unmuteDue(this.isActive ? nowMs : Number.POSITIVE_INFINITY)
+    if (this.#muted.size === 0) return
+    if (this.#options.quotas.version !== this.#quotasVersion) this.#shortenPauses(nowMs)
+    this.unmuteDue(nowMs)
   }
 
   endTick(startedMs: number): void {
@@ -74,20 +78,36 @@ export class Throttles {
     if (nowMs + pauseMs <= fromMs) return
     if (!connection.isMuted) counters.add(COUNTER.throttledRequests, 1)
     counters.add(COUNTER.throttledMs, nowMs + pauseMs - fromMs)
-    this.#muted.remove(connection)
-    connection.deadlineMs = nowMs + pauseMs
-    this.#muted.add(connection)
+    this.#causes.set(connection, { caller, apiKey })
+    this.#muteUntil(connection, nowMs + pauseMs)
     onMuted(connection)
   }
 
   /** The connection has closed. */
   forget(connection: Connection): void {
     this.#muted.remove(connection)
+    this.#causes.delete(connection)
   }
 
   unmuteDue(nowMs: number): void {
     for (let each = this.#muted.popDue(nowMs); each !== undefined; each = this.#muted.popDue(nowMs)) {
+      this.#causes.delete(each)
       this.#options.onUnmuted(each)
     }
+  }
+
+  /** A quota that is raised or deleted takes effect on the pauses that have begun. */
+  #shortenPauses(nowMs: number): void {
+    const { quotas } = this.#options
+    this.#quotasVersion = quotas.version
+    for (const [connection, { caller, apiKey }] of this.#causes) {
+      this.#muteUntil(connection, Math.min(connection.deadlineMs, nowMs + quotas.throttleTimeMs(caller, apiKey)))
+    }
+  }
+
+  #muteUntil(connection: Connection, deadlineMs: number): void {
+    this.#muted.remove(connection)
+    connection.deadlineMs = deadlineMs
+    this.#muted.add(connection)
   }
 }

@@ -3,6 +3,8 @@
 // A budget is a leaky bucket. Use fills it, it drains at the quota's rate, and a client is paused for as long as it overflows. It begins
 // to drain only `delayMs` after its first use. So a fresh client may use a whole window at once, as in Kafka, but has then had that window.
 //
+// A change of the quota never lengthens a pause. A lower one shrinks the level with the bucket, so what was allowed is no debt.
+//
 // The table is bounded, because client ids are free text. A new budget replaces the one of its set that will be empty first.
 import { createHash } from 'node:crypto'
 
@@ -13,7 +15,8 @@ const KEY = 0
 const LEVEL = 1
 const DRAINS_FROM_MS = 2
 const EMPTY_AT_MS = 3
-const ENTRY_WORDS = 4
+const PER_MS = 4
+const ENTRY_WORDS = 5
 /** Before a bucket drains, an overflow pauses for this long at least, or the client would return to the same overflow at once. */
 const WAITING_PAUSE_MS = 100
 
@@ -72,11 +75,13 @@ export class Budgets {
     if (!isKnown && amount <= 0) return 0
     // The clock may have gone back.
     let drainsFromMs = Math.min(entries[at + DRAINS_FROM_MS]!, nowMs + shape.delayMs)
-    let level = isKnown ? entries[at + LEVEL]! - Math.max(0, nowMs - drainsFromMs) * perMs : 0
+    const scale = Math.min(1, perMs / entries[at + PER_MS]!)
+    let level = isKnown ? entries[at + LEVEL]! * scale - Math.max(0, nowMs - drainsFromMs) * perMs : 0
     drainsFromMs = level > 0 ? Math.max(drainsFromMs, nowMs) : nowMs + shape.delayMs
     level = Math.min(Math.max(0, level) + amount, (shape.capacityMs + shape.overflowMsMax) * perMs)
     entries[at + KEY] = key
     entries[at + LEVEL] = level
+    entries[at + PER_MS] = perMs
     entries[at + DRAINS_FROM_MS] = drainsFromMs
     entries[at + EMPTY_AT_MS] = drainsFromMs + level / perMs
     const overflowMs = level / perMs - shape.capacityMs

@@ -75,6 +75,10 @@ export class ClientQuotas implements Quotas {
     return this.#metadata().quotas.size > 0
   }
 
+  get version(): number {
+    return this.#metadata().quotasVersion
+  }
+
   charge(caller: Caller, key: ClientQuotaKey, amount: number): number {
     const budget = this.#budgetOf(caller, key)
     return budget === undefined ? 0 : this.#budgets.add(budget, amount, this.#clock.wallMs())

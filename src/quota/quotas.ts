@@ -7,6 +7,8 @@ export type ClientQuotaKey = Exclude<QuotaKey, 'connection_creation_rate'>
 export interface Quotas {
   /** It is false while the cluster has no quota. The other members may then be skipped. */
   readonly isActive: boolean
+  /** It rises with every change of a quota. */
+  readonly version: number
   /** Counts bytes, milliseconds of a thread, or partitions. Returns the pause that this quota demands now. */
   charge(caller: Caller, key: ClientQuotaKey, amount: number): number
   /** The most that the caller may use at once; Infinity without a quota. */
@@ -17,6 +19,7 @@ export interface Quotas {
 
 export const noQuotas: Quotas = {
   isActive: false,
+  version: 0,
   charge: () => 0,
   burstOf: () => Number.POSITIVE_INFINITY,
   throttleTimeMs: () => 0,

@@ -123,3 +123,26 @@ test('30,000 invented client ids do not erase a debt, and neither does a clock t
   time.ms += 15_000
   expect(quotas.charge(alice, Produce, 0)).toBe(0)
 })
+
+test.each([Produce, Fetch, Request, Mutation])(
+  'a lower %s makes no debt of what was allowed, and applies at once',
+  (key) => {
+    const { quotas, set } = node()
+    set({ user: 'alice' }, key, 1e7)
+    expect(quotas.charge(alice, key, 0.9 * quotas.burstOf(alice, key))).toBe(0)
+    set({ user: 'alice' }, key, 1000)
+    expect(quotas.charge(alice, key, 0)).toBe(0)
+    expect(quotas.charge(alice, key, 0.2 * quotas.burstOf(alice, key))).toBeGreaterThan(900)
+  },
+)
+
+test('a pause stays as long under a lower quota, and shrinks under a higher one', () => {
+  const { quotas, set } = node()
+  set({ user: 'alice' }, Produce, 8000)
+  expect(quotas.charge(alice, Produce, 240_000)).toBe(20_000)
+  const pauses = [1000, 2000, 4000].map((rate) => {
+    set({ user: 'alice' }, Produce, rate)
+    return quotas.charge(alice, Produce, 0)
+  })
+  expect(pauses).toEqual([20_000, 5000, 0])
+})

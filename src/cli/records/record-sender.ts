@@ -1,6 +1,7 @@
 // Chooses the partition of each record, and has it written there. Partitions are written independently: one that waits for a leader
 // holds up the others only when the memory for unwritten records is full.
 import { randomInt } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
 import { initProducerId } from '../../client/apis.ts'
 import { RefusedError, throwIfError } from '../../client/client.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
@@ -48,6 +49,8 @@ export class RecordSender {
     this.#leaders = leaders
     this.#producer = producer
     this.#failing = failing
+    // Every partition may wait for a retry at once.
+    setMaxListeners(0, failing.signal)
     this.#turn = randomInt(leaders.partitionCount)
   }
 

@@ -45,6 +45,7 @@ export class Failures {
   /** Throws the error if it is not retriable, or if the failures have lasted too long. */
   add(error: unknown): void {
     if (!isTransient(error)) throw error
+    if (error instanceof ConnectionError && error.wasThrottled) this.clear()
     this.#firstMs ??= performance.now()
     const lastedMs = performance.now() - this.#firstMs
     if (lastedMs > this.#timeoutMs) {

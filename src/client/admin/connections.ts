@@ -4,6 +4,7 @@ import { formatAddress } from '../../config/listeners.ts'
 import type { Client, ClientOptions } from '../client.ts'
 import { type Address, AuthenticationError, ConnectionError } from '../connection.ts'
 import { PLAINTEXT } from '../security.ts'
+import { startTimeout, type Throttle } from '../throttle.ts'
 import { connectTo, type SecuredAddress } from './connect.ts'
 
 /** Brokers describe their state in milliseconds. A view reports one that takes longer than this as unreachable, and continues without it. */
@@ -39,7 +40,12 @@ export class Connections {
     lane = '',
   ): Promise<Response> {
     const { client, ending } = this.#take(address, lane)
-    return within(timeoutMs, address, ending, client.then(send))
+    let throttle: Throttle | undefined
+    const response = client.then((broker) => {
+      throttle = broker.throttle
+      return send(broker)
+    })
+    return within(timeoutMs, address, ending, response, () => throttle)
   }
 
   /** Closes the lane's connections. Their requests reject with `reason`. */
@@ -94,7 +100,9 @@ export async function connectToAny(
 /** Makes one error of several, with a line for each. A rejected login stays one. */
 export function joinedFailure(errors: readonly Error[], prefix = ''): ConnectionError {
   const Failure = errors.some((error) => error instanceof AuthenticationError) ? AuthenticationError : ConnectionError
-  return new Failure(errors.map(({ message }) => prefix + message).join('\nmillrace: '))
+  const failure = new Failure(errors.map(({ message }) => prefix + message).join('\nmillrace: '))
+  failure.wasThrottled = errors.some((error) => error instanceof ConnectionError && error.wasThrottled)
+  return failure
 }
 
 /** Aborts `ending` at the timeout. Every request in flight on its connection then fails with that reason. */
@@ -103,15 +111,16 @@ async function within<Response>(
   address: Address,
   ending: AbortController,
   response: Promise<Response>,
+  throttle: () => Throttle | undefined = () => undefined,
 ): Promise<Response> {
   const giveUp = () =>
     ending.abort(new ConnectionError(`no response from ${formatAddress(address)} in ${timeoutMs} ms`))
-  const timer = Number.isFinite(timeoutMs) ? setTimeout(giveUp, timeoutMs) : undefined
+  const cancelTimeout = Number.isFinite(timeoutMs) ? startTimeout(timeoutMs, throttle, giveUp) : undefined
   try {
     return await response
   } catch (error) {
     throw ending.signal.aborted && error instanceof ConnectionError ? ending.signal.reason : error
   } finally {
-    clearTimeout(timer)
+    cancelTimeout?.()
   }
 }

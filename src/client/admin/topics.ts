@@ -5,6 +5,7 @@ import { ZERO_UUID } from '../../model/uuid.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import { createPartitions, createTopics, deleteTopics, metadata } from '../apis.ts'
 import type { Client } from '../client.ts'
+import { mutateWithinQuota } from '../within-quota.ts'
 import type { NamedValue } from './configs.ts'
 import { errorLines } from './errors.ts'
 
@@ -38,10 +39,9 @@ export async function topicsOf(client: Client, names: readonly string[] | null):
 export async function createTopic(client: Client, name: string, options: NewTopic, validateOnly = false) {
   const { partitions = BROKER_DEFAULT, replicationFactor = BROKER_DEFAULT, config = [] } = options
   const wanted = { name, numPartitions: partitions, replicationFactor, assignments: [], configs: [...config] }
-  const { topics } = await client.request(createTopics, {
-    topics: [wanted],
-    timeoutMs: TIMEOUT_MS,
-    validateOnly,
+  const topics = await mutateWithinQuota([name], async () => {
+    const response = await client.request(createTopics, { topics: [wanted], timeoutMs: TIMEOUT_MS, validateOnly })
+    return { ...response, results: response.topics }
   })
   const { topicId, errorCode, errorMessage, numPartitions, replicationFactor: made } = topics[0]!
   if (errorCode !== 0) return { value: null, errors: errorLines(name, errorCode, errorMessage), errorCode }
@@ -53,7 +53,9 @@ export async function createTopic(client: Client, name: string, options: NewTopi
 
 export async function addPartitions(client: Client, name: string, count: number, validateOnly: boolean) {
   const topics = [{ name, count, assignments: null }]
-  const { results } = await client.request(createPartitions, { topics, timeoutMs: TIMEOUT_MS, validateOnly })
+  const results = await mutateWithinQuota([name], () =>
+    client.request(createPartitions, { topics, timeoutMs: TIMEOUT_MS, validateOnly }),
+  )
   const { errorCode, errorMessage } = results[0]!
   if (errorCode !== 0) return { value: null, errors: errorLines(name, errorCode, errorMessage) }
   return { value: { topic: name, partitions: count }, errors: [] }
@@ -73,20 +75,19 @@ async function expectedDeletions(client: Client, names: readonly string[]) {
     ...metadataRequest(names),
     includeTopicAuthorizedOperations: true,
   })
-  const responses = topics.map(({ name, errorCode, topicAuthorizedOperations }) => {
+  return topics.map(({ name, errorCode, topicAuthorizedOperations }) => {
     const isAllowed = (topicAuthorizedOperations & (1 << Operation.Delete)) !== 0
     return { name, errorCode: errorCode || (isAllowed ? 0 : ErrorCode.TopicAuthorizationFailed), errorMessage: null }
   })
-  return { responses }
 }
 
 export async function deleteTopicsNamed(client: Client, names: readonly string[], isDryRun = false) {
-  const request = {
-    topics: names.map((name) => ({ name, topicId: ZERO_UUID })),
-    topicNames: [...names],
-    timeoutMs: TIMEOUT_MS,
+  const send = async (left: readonly string[]) => {
+    const topics = left.map((name) => ({ name, topicId: ZERO_UUID }))
+    const response = await client.request(deleteTopics, { topics, topicNames: [...left], timeoutMs: TIMEOUT_MS })
+    return { ...response, results: response.responses }
   }
-  const { responses } = await (isDryRun ? expectedDeletions(client, names) : client.request(deleteTopics, request))
+  const responses = await (isDryRun ? expectedDeletions(client, names) : mutateWithinQuota(names, send))
   const deleted = responses.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
   return {
     value: { deleted },

@@ -2,11 +2,12 @@
 //
 // A broker lists aborted transactions only for read_committed, which stops at the last stable offset. Beyond that offset the state
 // comes from a marker in the same response, or else from the partition's producers (KIP-664).
-import { fetch } from '../../client/apis.ts'
+
 import { type Client, throwIfError } from '../../client/client.ts'
 import { Aborts, isAbortMarker } from '../../client/fetched-batches.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
 import { batchesIn } from '../../client/records.ts'
+import { fetchWithinQuota } from '../../client/within-quota.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { describeProducersApi } from '../../wire/generated/61-describe-producers.ts'
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
@@ -57,7 +58,7 @@ export async function fetchBatches(source: Source, offset: number, maxBytes: num
 async function fetchOnce({ topic, partition, leader }: Source, offset: number, maxBytes: number, isolation: number) {
   const request = fetchRequest(topic, [[partition, offset]], { maxBytes })
   request.isolationLevel = isolation
-  const { bytes, response } = await leader.request(fetch, request)
+  const { bytes, response } = await fetchWithinQuota(leader, request)
   throwIfError(response.errorCode)
   const found = response.responses.at(0).partitions.at(0)
   const { errorCode, recordsOffset, recordsLength, highWatermark, abortedTransactions: aborted } = found

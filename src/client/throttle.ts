@@ -1,0 +1,39 @@
+// The pauses that a broker's quotas impose on one connection (KIP-219). A timeout begins only when the last pause has ended.
+//
+// Requests are not held back. The broker reads none during a pause, and so it can end the pause early when its quota is raised.
+import { realClock } from '../lib/real-env.ts'
+
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+export class Throttle {
+  /** The end of the last pause, by the monotonic clock. */
+  untilMs = Number.NEGATIVE_INFINITY
+  #announcedMs = Number.NEGATIVE_INFINITY
+
+  /** Takes the decoded response of any API. Those with records have their fields beside the bytes. */
+  heed(decoded: unknown, sentMs: number): void {
+    const { response = decoded } = Object(decoded)
+    const { throttleTimeMs } = Object(response)
+    const nowMs = realClock.nowMs()
+    // The broker has read a request that was sent during the pause, so that is over.
+    if (sentMs > this.#announcedMs) this.untilMs = Math.min(this.untilMs, nowMs)
+    if (!(throttleTimeMs > 0)) return
+    this.#announcedMs = nowMs
+    this.untilMs = Math.max(this.untilMs, nowMs + throttleTimeMs)
+  }
+}
+
+/** Returns the function that cancels the timeout. `throttle` returns nothing while the connection is being opened. */
+export function startTimeout(
+  timeoutMs: number,
+  throttle: () => Throttle | undefined,
+  onTimeout: () => void,
+): () => void {
+  const onDue = () => {
+    const leftMs = (throttle()?.untilMs ?? Number.NEGATIVE_INFINITY) + timeoutMs - realClock.nowMs()
+    if (leftMs > 0) timer = setTimeout(onDue, Math.min(leftMs, TIMER_MS_MAX))
+    else onTimeout()
+  }
+  let timer = setTimeout(onDue, timeoutMs)
+  return () => clearTimeout(timer)
+}
