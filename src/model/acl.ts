@@ -90,6 +90,9 @@ function matchesPattern({ patternType, resourceName }: Acl, filter: AclFilter): 
   return patternType === PatternType.Prefixed ? name.startsWith(resourceName) : [name, WILDCARD].includes(resourceName)
 }
 
+/** As in Kafka, one request may create or match this many ACLs. */
+export const ACLS_PER_REQUEST_MAX = 10_000
+
 export function operationName(operation: number): string {
   return operation === ALL_OPERATIONS ? 'All' : nameIn(Operation, operation)
 }

@@ -1,7 +1,7 @@
 // Plans quotas and ACLs.
 import { allAcls } from '../../client/admin/acls.ts'
 import type { Client } from '../../client/client.ts'
-import { type Acl, formatAcl } from '../../model/acl.ts'
+import { ACLS_PER_REQUEST_MAX, type Acl, formatAcl, Permission, ResourceType } from '../../model/acl.ts'
 import { entityKey, formatEntity, type QuotaEntity } from '../../model/quota.ts'
 import { addAcls, keyOfAcl, removeAcls } from '../security/acl.ts'
 import { alterQuotas, describeQuotas } from '../security/quota.ts'
@@ -47,11 +47,27 @@ export async function planAcls(client: Client, wanted: readonly Acl[], prunes: b
       changes: changes('add', added),
       send: async (client, dryRun) => (await addAcls(client, added, dryRun)).errors ?? [],
     },
-    {
-      changes: changes('delete', removed),
-      send: async (client, dryRun) => (await removeAcls(client, removed, { dryRun })).errors ?? [],
-    },
+    ...inRequests(removed).map(
+      (acls): Step => ({
+        changes: changes('delete', acls),
+        send: async (client, dryRun) => (await removeAcls(client, acls, { dryRun })).errors ?? [],
+      }),
+    ),
   ]
+}
+
+/**
+ * Divides removals that exceed one request. Those that allow go before those that deny, so that nobody gains a right in between. The
+ * cluster's go together in the last request, because the user's own right may be among them.
+ */
+function inRequests(acls: readonly Acl[]): (readonly Acl[])[] {
+  if (acls.length <= ACLS_PER_REQUEST_MAX) return [acls]
+  const rankOf = ({ resourceType, permissionType }: Acl) =>
+    2 * Number(resourceType === ResourceType.Cluster) + Number(permissionType === Permission.Deny)
+  const left = acls.toSorted((a, b) => rankOf(a) - rankOf(b))
+  const requests: Acl[][] = []
+  while (left.length > 0) requests.unshift(left.splice(-ACLS_PER_REQUEST_MAX))
+  return requests
 }
 
 /** Each ACL is returned once. */

@@ -8,6 +8,9 @@ import { configStep } from './config-step.ts'
 import type { Change, Plan, Prunable, Step } from './plan.ts'
 import type { WantedTopic } from './wanted.ts'
 
+/** The configs of a topic take kilobytes, and a response must fit into the broker's memory. */
+const DESCRIBED_AT_ONCE = 500
+
 export async function planTopics(
   client: Client,
   wanted: readonly WantedTopic[],
@@ -48,12 +51,12 @@ export async function planTopics(
 }
 
 async function configsOfTopics(client: Client, topics: readonly WantedTopic[]) {
-  const resources = topics.map(({ name }) => ({ resourceType: TOPIC, resourceName: name, configurationKeys: null }))
-  const { results } = await client.request(describeConfigs, {
-    resources,
-    includeSynonyms: true,
-    includeDocumentation: false,
-  })
+  const left = topics.map(({ name }) => ({ resourceType: TOPIC, resourceName: name, configurationKeys: null }))
+  const results = []
+  while (left.length > 0) {
+    const request = { resources: left.splice(0, DESCRIBED_AT_ONCE), includeSynonyms: true, includeDocumentation: false }
+    results.push(...(await client.request(describeConfigs, request)).results)
+  }
   return new Map(results.map((result) => [result.resourceName, result]))
 }
 

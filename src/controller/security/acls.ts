@@ -1,6 +1,10 @@
 // Decides CreateAcls and DeleteAcls. Pure.
+
+import type { AclsImage } from '../../metadata/acls.ts'
 import {
+  ACLS_PER_REQUEST_MAX,
   type Acl,
+  type AclFilter,
   ALL_OPERATIONS,
   CLUSTER_NAME,
   formatAcl,
@@ -13,13 +17,11 @@ import {
 } from '../../model/acl.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Uuid } from '../../model/uuid.ts'
-import type { MetadataRecord } from '../../wire/generated/metadata-records.ts'
+import type { AccessControlEntryRecord, MetadataRecord } from '../../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, ResultOf } from '../commands.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
-/** As in Kafka, one request may create or match this many ACLs. */
-const ACLS_PER_COMMAND_MAX = 10_000
-/** Each filter is compared with every ACL, and the thread has other work too. */
+/** Each filter with a wildcard is compared with every ACL, and the thread has other work too. */
 const COMPARISONS_MAX = 50_000_000
 
 /** An ACL that exists already succeeds without a record. */
@@ -27,8 +29,8 @@ export function createAcls(
   { image }: ControllerState,
   { acls }: CommandOf<'create-acls'>,
 ): Outcome<ResultOf<'create-acls'>> {
-  if (acls.length > ACLS_PER_COMMAND_MAX) {
-    const error = invalid(`Cannot create more than ${ACLS_PER_COMMAND_MAX} acls in a single operation.`)
+  if (acls.length > ACLS_PER_REQUEST_MAX) {
+    const error = invalid(`Cannot create more than ${ACLS_PER_REQUEST_MAX} acls in a single operation.`)
     return { records: [], result: acls.map(() => error) }
   }
   const records: MetadataRecord[] = []
@@ -57,21 +59,42 @@ export function deleteAcls(
     records: [],
     result: filters.map(() => ({ error: invalid(message), acls: [] })),
   })
-  if (filters.length * acls.count > COMPARISONS_MAX) return rejected('Too many filters in a single delete operation.')
+  const keys = filters.map(keyOfFilter)
+  if (keys.filter((key) => key === null).length * acls.count > COMPARISONS_MAX)
+    return rejected('Too many filters in a single delete operation.')
+  const byKey = candidatesByKey(acls, filters)
   const ids = new Set<Uuid>()
   const result = []
   let matchCount = 0
-  for (const filter of filters) {
+  for (const [i, filter] of filters.entries()) {
     const error = isValidFilter(filter) ? null : invalid('Unknown patternFilter or entryFilter.')
-    const matching = error === null ? [...acls.all()].filter((acl) => matchesFilter(acl, filter)) : []
+    const candidates = keys[i] === null ? [...acls.all()] : (byKey.get(keys[i]!) ?? [])
+    const matching = error === null ? candidates.filter((acl) => matchesFilter(acl, filter)) : []
     matchCount += matching.length
-    if (matchCount > ACLS_PER_COMMAND_MAX) {
-      return rejected(`Cannot remove more than ${ACLS_PER_COMMAND_MAX} acls in a single delete operation.`)
+    if (matchCount > ACLS_PER_REQUEST_MAX) {
+      return rejected(`Cannot remove more than ${ACLS_PER_REQUEST_MAX} acls in a single delete operation.`)
     }
     for (const { id } of matching) ids.add(id)
     result.push({ error, acls: matching })
   }
   return { records: Array.from(ids, (id) => ({ type: 'RemoveAccessControlEntryRecord', id })), result }
+}
+
+/** Returns null unless the filter names the resource, the principal and the host. Few ACLs share those three. */
+function keyOfFilter({ patternTypeFilter, resourceNameFilter, principalFilter, hostFilter }: AclFilter): string | null {
+  const parts = [resourceNameFilter, principalFilter, hostFilter]
+  return patternTypeFilter === PatternType.Match || parts.includes(null) ? null : JSON.stringify(parts)
+}
+
+function candidatesByKey(acls: AclsImage, filters: readonly AclFilter[]): Map<string, AccessControlEntryRecord[]> {
+  const names = new Set(filters.map(({ resourceNameFilter }) => resourceNameFilter))
+  const byKey = new Map<string, AccessControlEntryRecord[]>()
+  for (const acl of acls.all()) {
+    if (!names.has(acl.resourceName)) continue
+    const key = JSON.stringify([acl.resourceName, acl.principal, acl.host])
+    byKey.set(key, [...(byKey.get(key) ?? []), acl])
+  }
+  return byKey
 }
 
 function entryOf({ principal, host, operation, permissionType }: Acl): string {

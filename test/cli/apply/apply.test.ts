@@ -38,3 +38,28 @@ test('a user who may create the topics but not the ACLs changes nothing', async 
     'TOPIC_AUTHORIZATION_FAILED',
   )
 })
+
+test("more ACLs than one request takes are pruned: denies late, and the user's own right last", async () => {
+  const apply = (acls: string, flags: string) => {
+    writeFileSync(file, `acls: [${acls}]`)
+    return millrace(`apply ${file} --yes ${flags}`)
+  }
+  const hundred = (prefix: string) => Array.from({ length: 100 }, (_, i) => `${prefix}${i}`).join(', ')
+  await apply(
+    `{principal: [${hundred('User:u')}], operation: Read, topic: [${hundred('t')}]}`,
+    `--prune acls ${admin()}`,
+  )
+  await millrace(`acl add -p User:dave -o Alter --cluster ${admin()}`)
+  await millrace(`acl add --deny -p User:eve -o Read -t a ${admin()}`)
+  const lines = await apply(
+    '{principal: User:dave, operation: Describe, cluster: true}',
+    `--prune acls --command-config ${root}/dave.properties`,
+  )
+  expect([lines[0], ...lines.slice(-4)]).toEqual([
+    'exit 0',
+    '- acl Deny User:eve from * to Read Topic a',
+    '- acl Allow User:dave from * to Alter Cluster kafka-cluster',
+    '10003 changes',
+    'applied 10003 changes',
+  ])
+})
