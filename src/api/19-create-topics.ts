@@ -10,18 +10,24 @@ import { ZERO_UUID } from '../model/uuid.ts'
 import {
   type CreatableTopic,
   type CreatableTopicResult,
+  type CreateTopicsRequest,
   createTopicsCodec,
 } from '../wire/generated/19-create-topics.ts'
 import { type BrokerConfig, effectiveConfigs } from './broker-config.ts'
-import { type ControlContext, defineControlApi } from './define-api.ts'
+import { type ControlContext, defineControlApi, type ForwardingContext } from './define-api.ts'
 import { errorFields, noTimeLeft } from './errors.ts'
 import { withinMutationQuota } from './mutation-quota.ts'
 import { divide, hasClusterWide, isTopicAllowed, silently, topicDenied } from './permissions.ts'
+import { authorizeReserved } from './reserved-configs.ts'
 import { topicConfigEntries } from './topic-config-entries.ts'
 
 const STRICT_QUOTA_VERSION = 6
 
-export const createTopics = defineControlApi(createTopicsCodec, async (request, context) => {
+export const createTopics = defineControlApi(createTopicsCodec, create, { rejectForwarding: rejectReserved })
+
+async function create(request: CreateTopicsRequest, context: ControlContext) {
+  const rejection = rejectReserved(request, context)
+  if (rejection !== null) return rejection
   const { validateOnly, timeoutMs } = request
   const mayCreateAll = hasClusterWide(context, Operation.Create)
   const { allowed, denied } = divide(
@@ -33,6 +39,7 @@ export const createTopics = defineControlApi(createTopicsCodec, async (request, 
     timeoutMs > 0
       ? await withinMutationQuota(context, {
           topics,
+          validateOnly,
           strictFrom: STRICT_QUOTA_VERSION,
           partitionsOf: (topic) => partitionsOf(topic, context),
           submit: (topics) => context.submit('create-topics', { topics, validateOnly }),
@@ -41,7 +48,16 @@ export const createTopics = defineControlApi(createTopicsCodec, async (request, 
   const results = [...created, ...denied.map(({ name }) => ({ name, error: topicDenied }))]
   const brokerConfigs = effectiveConfigs(context)
   return { topics: results.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
-})
+}
+
+/** A request is forwarded whole or not at all, so one reserved config rejects all its topics. */
+function rejectReserved({ topics }: CreateTopicsRequest, context: ForwardingContext) {
+  for (const { configs } of topics) {
+    const error = authorizeReserved(configs, context)
+    if (error !== null) return { topics: topics.map(({ name }) => result({ name, error }, false, new Map(), context)) }
+  }
+  return null
+}
 
 function partitionsOf({ partitionCount, assignments }: NewTopic, { brokerConfigs }: ControlContext): number {
   if (partitionCount > 0) return partitionCount
@@ -63,7 +79,7 @@ function result(
   topic: CreatedTopic,
   validateOnly: boolean,
   brokerConfigs: ReadonlyMap<string, BrokerConfig>,
-  context: ControlContext,
+  context: ForwardingContext,
 ): CreatableTopicResult {
   const { name, error } = topic
   const withoutDetails = { topicConfigErrorCode: ErrorCode.None, numPartitions: -1, replicationFactor: -1, configs: [] }

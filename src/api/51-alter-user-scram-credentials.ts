@@ -4,6 +4,7 @@ import type { CredentialChange } from '../controller/commands.ts'
 import { Operation } from '../model/acl.ts'
 import { scramMechanism } from '../model/scram.ts'
 import { keysOf } from '../sasl/scram.ts'
+import { shown } from '../security/audit-log.ts'
 import {
   alterUserScramCredentialsCodec,
   type ScramCredentialUpsertion,
@@ -15,9 +16,14 @@ const NO_KEYS = { storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) }
 
 export const alterUserScramCredentials = defineControlApi(
   alterUserScramCredentialsCodec,
-  async ({ deletions, upsertions }, { submit }) => {
+  async ({ deletions, upsertions }, { submit, newUuid, audit, caller }) => {
+    if (upsertions.length > 0) await submit('ensure-decoy-key', { key: newUuid() })
     const removals = deletions.map((each): CredentialChange => ({ type: 'RemoveUserScramCredentialRecord', ...each }))
     const results = await submit('alter-scram-credentials', { changes: [...removals, ...upsertions.map(credentialOf)] })
+    for (const { user, endedTokens } of results) {
+      const message = `delegation tokens have ended with their user ${shown(user)}`
+      audit.tokensChanged(caller, endedTokens, { api: alterUserScramCredentialsCodec.name }, message)
+    }
     return { results: results.map(({ user, error }) => ({ user, ...errorFields(error) })) }
   },
   {

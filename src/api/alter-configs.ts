@@ -15,7 +15,8 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { groupSettingsOf } from './broker-config.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { authorizeConfigs } from './permissions.ts'
+import { authorizeConfigs, isTopicAllowed, silently } from './permissions.ts'
+import { authorizeReserved } from './reserved-configs.ts'
 
 /** Kafka's numbers for operations. */
 const OPERATIONS: readonly ConfigChange['operation'][] = ['set', 'delete', 'append', 'subtract']
@@ -59,7 +60,7 @@ export async function alterConfigs(
     const error = byKey.has(key)
       ? invalid('Each resource must appear at most once.')
       : validateResource(resource, context)
-    errors.set(key, error ?? validateStores(resource, { isWhole, validateOnly }, context))
+    errors.set(key, error ?? (await validateStores(resource, { isWhole, validateOnly }, context)))
     byKey.set(key, resource)
   }
   const submit = async (
@@ -92,21 +93,29 @@ export async function alterConfigs(
  * would stop this broker, or that it could not use, is rejected here, together with the rest of its request. Returns null if there
  * is none.
  */
-export function rejectProtective(
+export async function rejectProtective(
   { resources, validateOnly }: { resources: readonly NamedConfigs[]; validateOnly: boolean },
   isWhole: boolean,
   context: ForwardingContext,
-): { responses: AlteredResourceResult[] } | null {
+): Promise<{ responses: AlteredResourceResult[] } | null> {
+  const rejected = (error: ApiError) => {
+    const fields = errorFields({ ...error, message: `Nothing was altered: ${error.message}` })
+    return { responses: resources.map(({ resourceType, resourceName }) => ({ ...fields, resourceType, resourceName })) }
+  }
+  for (const { resourceType, resourceName, configs } of resources) {
+    if (resourceType !== RESOURCE_TOPIC || !isTopicAllowed(silently(context), Operation.AlterConfigs, resourceName))
+      continue
+    const error = authorizeReserved(configs.filter(isSet), context, context.image.configs.ofTopic(resourceName))
+    if (error !== null) return rejected(error)
+  }
   const seen = new Set<string>()
   for (const resource of resources.filter(({ resourceType }) => resourceType === RESOURCE_BROKER)) {
     // A duplicate would have the stores read once more, and its changes would be judged without those before it.
     const error = seen.has(resource.resourceName)
       ? invalid('Each resource must appear at most once.')
-      : (validateProtective(resource, context) ?? validateStores(resource, { isWhole, validateOnly }, context))
+      : (validateProtective(resource, context) ?? (await validateStores(resource, { isWhole, validateOnly }, context)))
     seen.add(resource.resourceName)
-    if (error === null) continue
-    const fields = errorFields({ ...error, message: `Nothing was altered: ${error.message}` })
-    return { responses: resources.map(({ resourceType, resourceName }) => ({ ...fields, resourceType, resourceName })) }
+    if (error !== null) return rejected(error)
   }
   return null
 }
@@ -130,11 +139,11 @@ function validateProtective({ resourceName, configs }: NamedConfigs, context: Fo
  * Has this node read the stores that a request names for it, as they would be afterwards. It also reads those in use again, so
  * that setting the same path takes effect at once.
  */
-function validateStores(
+async function validateStores(
   { resourceType, resourceName, configs }: NamedConfigs,
   { isWhole, validateOnly }: { isWhole: boolean; validateOnly: boolean },
   context: ForwardingContext,
-): ApiError | null {
+): Promise<ApiError | null> {
   if (resourceType !== RESOURCE_BROKER) return null
   const { image, nodeId, certificates } = context
   const before = [...(image.configs.of(RESOURCE_BROKER, resourceName) ?? [])]
@@ -150,9 +159,9 @@ function validateStores(
     const isForOne = /^(0|[1-9]\d*)$/.test(resourceName) || !changed.some((name) => after.has(name))
     return isForOne ? null : invalid('The stores of a listener can only be set for one broker, by its id')
   }
-  const reason = certificates.validate(after, changed)
+  const reason = await certificates.validate(after, changed)
   if (reason !== null) return invalid(reason)
-  if (!validateOnly) certificates.reload()
+  if (!validateOnly) await certificates.reload()
   return null
 }
 
@@ -189,7 +198,7 @@ function validateResource(
   if (denial !== null) return denial
   switch (resourceType) {
     case RESOURCE_TOPIC:
-      return null
+      return authorizeReserved(given, context, context.image.configs.ofTopic(resourceName))
     case RESOURCE_BROKER:
       return validateBrokerId(resourceName, context) ?? validateDynamic(given)
     case RESOURCE_CLIENT_METRICS:

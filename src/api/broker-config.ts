@@ -50,7 +50,7 @@ export interface StoreCheck {
    * Reads the stores of the listeners that `changedKeys` name, as they would be with these stored configs of this node. Returns why
    * they must not be used, or null. It opens the files that a request names, so the caller must be authorized first.
    */
-  validate(stored: ReadonlyMap<string, string>, changedKeys: readonly string[]): string | null
+  validate(stored: ReadonlyMap<string, string>, changedKeys: readonly string[]): Promise<string | null>
   /** Reads the files of all stores again. */
-  reload(): void
+  reload(): Promise<void>
 }

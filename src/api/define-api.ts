@@ -22,6 +22,7 @@ import type { QuorumDescription } from '../raft/machine/quorum-description.ts'
 import type { ChangeVotersRequest, QuorumRequest, QuorumResponse } from '../raft/machine/quorum-messages.ts'
 import type { Cluster, ServedQuorumApi } from '../raft/messages/quorum-api.ts'
 import type { Login } from '../sasl/server/login.ts'
+import type { AuditLog } from '../security/audit-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { TokenSecrets } from '../security/delegation-tokens.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
@@ -152,6 +153,7 @@ export interface ControlContext extends RequestContext {
   wallMs(): number
   /** It is false without authorizer.class.name, and `authorizer` allows everything then. */
   readonly hasAuthorizer: boolean
+  readonly audit: Pick<AuditLog, 'denied' | 'tokensChanged'>
   readonly quotas: Quotas
   /** It is null without delegation.token.secret.key. */
   readonly tokens: { readonly secrets: TokenSecrets; readonly lifetimeMsMax: number; readonly renewalMs: number } | null
@@ -248,7 +250,10 @@ export interface ShardApi<Request, Response> extends HandledApi<Request, Respons
 export interface ControlApi<Request, Response> extends HandledApi<Request, Response, ControlContext> {
   readonly runsOn: 'control'
   /** Runs on a broker before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it pass. */
-  rejectForwarding?(request: Request, context: ForwardingContext): Unthrottled<Response> | null
+  rejectForwarding?(
+    request: Request,
+    context: ForwardingContext,
+  ): Unthrottled<Response> | null | Promise<Unthrottled<Response> | null>
 }
 
 /** An entry of the table. Only the API itself knows its message types. */

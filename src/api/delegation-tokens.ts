@@ -4,33 +4,36 @@
 import { Operation, ResourceType } from '../model/acl.ts'
 import { ANONYMOUS } from '../model/caller.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { createDelegationTokenCodec } from '../wire/generated/38-create-delegation-token.ts'
+import { shown, tokenItem } from '../security/audit-log.ts'
+import {
+  type CreateDelegationTokenRequest,
+  createDelegationTokenCodec,
+} from '../wire/generated/38-create-delegation-token.ts'
 import { renewDelegationTokenCodec } from '../wire/generated/39-renew-delegation-token.ts'
 import { expireDelegationTokenCodec } from '../wire/generated/40-expire-delegation-token.ts'
 import { describeDelegationTokenCodec } from '../wire/generated/41-describe-delegation-token.ts'
 import type { DelegationTokenRecord } from '../wire/generated/metadata-records.ts'
-import { type ControlContext, defineControlApi } from './define-api.ts'
+import { type ControlContext, defineControlApi, type ForwardingContext } from './define-api.ts'
 import { silently } from './permissions.ts'
 
 const NO_TIMESTAMP = -1
-/** Any user may create tokens, and every thread of every node keeps them. */
-const TOKENS_MAX = 20_000
-const TOKEN_CHARACTERS_MAX = 8192
 
 interface Principal {
   readonly principalType: string
   readonly principalName: string
 }
 
-export const createDelegationToken = defineControlApi(createDelegationTokenCodec, async (request, context) => {
-  const { caller, authorizer, tokens, image } = context
-  const requester = caller.principal
-  const owner = request.ownerPrincipalName ? `${request.ownerPrincipalType}:${request.ownerPrincipalName}` : requester
+export const createDelegationToken = defineControlApi(createDelegationTokenCodec, create, {
+  // An envelope does not tell the controller how its client has logged in.
+  rejectForwarding: (request, context) =>
+    isDeleted(context) ? notCreated(request, context, ErrorCode.DelegationTokenRequestNotAllowed) : null,
+})
+
+async function create(request: CreateDelegationTokenRequest, context: ControlContext) {
+  const { caller, authorizer, tokens } = context
+  const { owner, requester } = ownershipOf(request, context)
   const renewers = request.renewers.map(join)
-  const failed = (errorCode: ErrorCode) => {
-    const times = { issueTimestampMs: NO_TIMESTAMP, expiryTimestampMs: NO_TIMESTAMP, maxTimestampMs: NO_TIMESTAMP }
-    return { errorCode, ...principalsOf({ owner, requester }), ...times, tokenId: '', hmac: new Uint8Array(0) }
-  }
+  const failed = (errorCode: ErrorCode) => notCreated(request, context, errorCode)
   if (!isProven(context)) return failed(ErrorCode.DelegationTokenRequestNotAllowed)
   if (owner !== requester && !authorizer.allows(caller, Operation.CreateTokens, ResourceType.User, owner)) {
     return failed(ErrorCode.DelegationTokenAuthorizationFailed)
@@ -39,9 +42,6 @@ export const createDelegationToken = defineControlApi(createDelegationTokenCodec
     return failed(ErrorCode.InvalidPrincipalType)
   }
   if (tokens === null) return failed(ErrorCode.DelegationTokenAuthDisabled)
-  if (image.security.tokens.size >= TOKENS_MAX || [owner, ...renewers].join().length > TOKEN_CHARACTERS_MAX) {
-    return failed(ErrorCode.PolicyViolation)
-  }
   const issueTimestamp = context.wallMs()
   const lifetimeMs = Math.min(
     tokens.lifetimeMsMax,
@@ -51,23 +51,30 @@ export const createDelegationToken = defineControlApi(createDelegationTokenCodec
   const expirationTimestamp = Math.min(maxTimestamp, issueTimestamp + tokens.renewalMs)
   const tokenId = context.newUuid()
   const token = { owner, requester, renewers, issueTimestamp, maxTimestamp, expirationTimestamp, tokenId }
-  await context.submit('create-token', { token: { type: 'DelegationTokenRecord', ...token } })
+  const errorCode = await context.submit('create-token', { token: { type: 'DelegationTokenRecord', ...token } })
+  if (errorCode !== ErrorCode.None) return failed(errorCode)
   const times = {
     issueTimestampMs: issueTimestamp,
     expiryTimestampMs: expirationTimestamp,
     maxTimestampMs: maxTimestamp,
   }
   return { errorCode: ErrorCode.None, ...principalsOf(token), ...times, tokenId, hmac: tokens.secrets.hmacOf(tokenId) }
-})
+}
 
 export const renewDelegationToken = defineControlApi(renewDelegationTokenCodec, ({ hmac, renewPeriodMs }, context) => {
   const longestMs = context.tokens?.renewalMs ?? 0
-  return changeExpiry(hmac, renewPeriodMs > 0 ? Math.min(renewPeriodMs, longestMs) : longestMs, context)
+  return changeExpiry(
+    renewDelegationTokenCodec.name,
+    hmac,
+    renewPeriodMs > 0 ? Math.min(renewPeriodMs, longestMs) : longestMs,
+    context,
+  )
 })
 
 export const expireDelegationToken = defineControlApi(
   expireDelegationTokenCodec,
-  ({ hmac, expiryTimePeriodMs }, context) => changeExpiry(hmac, expiryTimePeriodMs, context),
+  ({ hmac, expiryTimePeriodMs }, context) =>
+    changeExpiry(expireDelegationTokenCodec.name, hmac, expiryTimePeriodMs, context),
 )
 
 export const describeDelegationToken = defineControlApi(describeDelegationTokenCodec, ({ owners }, context) => {
@@ -91,22 +98,43 @@ export const describeDelegationToken = defineControlApi(describeDelegationTokenC
   return { errorCode: ErrorCode.None, tokens: described }
 })
 
-async function changeExpiry(hmac: Uint8Array, periodMs: number, context: ControlContext) {
-  const { tokens, image, caller } = context
+async function changeExpiry(api: string, hmac: Uint8Array, periodMs: number, context: ControlContext) {
+  const { tokens, image, caller, audit } = context
   if (!isProven(context))
     return { errorCode: ErrorCode.DelegationTokenRequestNotAllowed, expiryTimestampMs: NO_TIMESTAMP }
   if (tokens === null) return { errorCode: ErrorCode.DelegationTokenAuthDisabled, expiryTimestampMs: NO_TIMESTAMP }
   const tokenId = tokens.secrets.find(image.security.tokens.values(), hmac)
-  return context.submit('change-token-expiry', {
-    tokenId,
-    principal: caller.principal,
-    periodMs,
-    wallMs: context.wallMs(),
-  })
+  const token = image.security.tokens.get(tokenId ?? '')
+  const { principal } = caller
+  const result = await context.submit('change-token-expiry', { tokenId, principal, periodMs, wallMs: context.wallMs() })
+  const { errorCode, expiryTimestampMs } = result
+  if (errorCode === ErrorCode.DelegationTokenOwnerMismatch)
+    audit.denied(caller, { api }, `denied: ${shown(principal)} neither owns nor renews ${tokenItem(token!)}`)
+  if (errorCode === ErrorCode.None)
+    audit.tokensChanged(caller, [token!], { api, expiryTimestampMs, errors: [] }, `${shown(principal)} has sent ${api}`)
+  return result
 }
 
-function isProven({ caller }: ControlContext): boolean {
-  return caller.principal !== ANONYMOUS && caller.isByToken !== true
+function ownershipOf(
+  { ownerPrincipalType, ownerPrincipalName }: CreateDelegationTokenRequest,
+  { caller }: ForwardingContext,
+) {
+  const requester = caller.principal
+  return { owner: ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : requester, requester }
+}
+
+function notCreated(request: CreateDelegationTokenRequest, context: ForwardingContext, errorCode: ErrorCode) {
+  const times = { issueTimestampMs: NO_TIMESTAMP, expiryTimestampMs: NO_TIMESTAMP, maxTimestampMs: NO_TIMESTAMP }
+  return { errorCode, ...principalsOf(ownershipOf(request, context)), ...times, tokenId: '', hmac: new Uint8Array(0) }
+}
+
+function isProven(context: ControlContext): boolean {
+  return context.caller.principal !== ANONYMOUS && context.caller.isByToken !== true && !isDeleted(context)
+}
+
+/** The connections of a deleted user stay open, and must not get a new way in. */
+function isDeleted({ caller, image }: ForwardingContext): boolean {
+  return caller.isByScram === true && !image.security.users.has(split(caller.principal).principalName)
 }
 
 function mayDescribe(token: DelegationTokenRecord, context: ControlContext): boolean {

@@ -260,6 +260,7 @@ class LocalBroker implements EngineBroker {
     // A partition counts as a stray only once this node has all committed metadata.
     await this.#unlessFailed(this.#membership.join(plane, directories))
     const { image, deletedTopics } = plane
+    await this.#security.certificates.follow(image)
     const strays = new Strays({ env: this.#env, directories, image, deletedTopics, log: this.#log })
     this.#strays = strays
     await strays.settle()
@@ -457,7 +458,7 @@ class LocalBroker implements EngineBroker {
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane
-    this.#security.follow(plane, metadata.clusterId)
+    await this.#security.follow(plane)
     plane.failed.then((error) => this.#fail(error))
     await this.#controllers?.serve(plane, this.#controlRequests(plane, directories))
     return plane

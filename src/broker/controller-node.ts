@@ -128,7 +128,7 @@ class ControllerNode implements RunningNode {
       onProblem,
     })
     this.#plane = plane
-    security.follow(plane, directories.metadata.clusterId)
+    await security.follow(plane)
     plane.forgetDeletions()
     plane.failed.then((error) => this.#fail(error))
     const noProducers = () => Promise.reject(new Error('a controller has no producers'))

@@ -245,13 +245,19 @@ export interface Commands {
   }
   'alter-scram-credentials': {
     command: { readonly changes: readonly CredentialChange[] }
-    result: readonly { readonly user: string; readonly error: ApiError | null }[]
+    result: readonly {
+      readonly user: string
+      readonly error: ApiError | null
+      readonly endedTokens: readonly DelegationTokenRecord[]
+    }[]
   }
+  /** A cluster that has a key keeps it. */
+  'ensure-decoy-key': { command: { readonly key: string }; result: null }
   'alter-client-quotas': {
     command: AlterClientQuotasRequest
     result: readonly { readonly entity: QuotaEntity; readonly error: ApiError | null }[]
   }
-  'create-token': { command: { readonly token: DelegationTokenRecord }; result: null }
+  'create-token': { command: { readonly token: DelegationTokenRecord }; result: ErrorCode }
   'change-token-expiry': {
     command: {
       /** It is null if no token has the request's HMAC. */
@@ -263,7 +269,7 @@ export interface Commands {
     }
     result: { readonly errorCode: ErrorCode; readonly expiryTimestampMs: number }
   }
-  'remove-expired-tokens': { command: { readonly wallMs: number }; result: null }
+  'remove-expired-tokens': { command: { readonly wallMs: number }; result: readonly DelegationTokenRecord[] }
 }
 
 export interface FeatureUpdate {

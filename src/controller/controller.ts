@@ -34,7 +34,7 @@ import { registerBroker, registerController, unregisterBroker } from './registra
 import { createAcls, deleteAcls } from './security/acls.ts'
 import { alterClientQuotas } from './security/client-quotas.ts'
 import { changeTokenExpiry, createToken, removeExpiredTokens } from './security/delegation-tokens.ts'
-import { alterScramCredentials } from './security/scram-credentials.ts'
+import { alterScramCredentials, ensureDecoyKey } from './security/scram-credentials.ts'
 import {
   type ControllerSettings,
   type ControllerState,
@@ -78,6 +78,7 @@ const handlers: {
   'create-acls': createAcls,
   'delete-acls': deleteAcls,
   'alter-scram-credentials': alterScramCredentials,
+  'ensure-decoy-key': ensureDecoyKey,
   'alter-client-quotas': alterClientQuotas,
   'create-token': createToken,
   'change-token-expiry': changeTokenExpiry,

@@ -42,8 +42,11 @@ export class SecurityImage {
   readonly quotas = new Map<string, EntityQuotas>()
   /** It rises with every change of a quota. */
   quotasVersion = 0
+  /** It caches `iterationsOf`. */
+  private readonly iterations = new Map<number, readonly number[]>()
 
   apply(record: SecurityRecord): void {
+    if ('mechanism' in record) this.iterations.delete(record.mechanism)
     switch (record.type) {
       case 'AccessControlEntryRecord':
         this.acls.add(record)
@@ -67,6 +70,18 @@ export class SecurityImage {
       case 'ClientQuotaRecord':
         this.setQuota(record)
     }
+  }
+
+  /** Returns the iteration counts that users of the mechanism have, each once and in order. */
+  iterationsOf(mechanism: number): readonly number[] {
+    if (!this.iterations.has(mechanism)) {
+      const all = [...this.users.values()].flatMap((credentials) => credentials.get(mechanism)?.iterations ?? [])
+      this.iterations.set(
+        mechanism,
+        [...new Set(all)].sort((a, b) => a - b),
+      )
+    }
+    return this.iterations.get(mechanism)!
   }
 
   /** Yields the records that rebuild this state. */

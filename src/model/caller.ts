@@ -8,6 +8,8 @@ export interface Caller {
   readonly principal: string
   /** A delegation token has authenticated the principal. */
   readonly isByToken?: boolean
+  /** The password of a SCRAM user has authenticated it. Only the node that the client is connected to knows that. */
+  readonly isByScram?: boolean
   /** Empty if the client names none. */
   readonly clientId: string
   /** As Kafka shows it: "/127.0.0.1". */

@@ -4,6 +4,7 @@
 import type { Settings } from '../config/settings.ts'
 import type { Caller } from '../model/caller.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
+import type { DelegationTokenRecord } from '../wire/generated/metadata-records.ts'
 
 /** Clients choose the names. */
 const SHOWN_CHARACTERS_MAX = 256
@@ -32,6 +33,23 @@ export class AuditLog {
   allowed(who: Who, fields: Fields, message: string): void {
     if (this.logsChanges) this.#log.write('info', () => ({ ...fieldsOf(who), ...fields }), message)
   }
+
+  /** One line names all the tokens, however many they are. `who` is null for the node's own sweep. */
+  tokensChanged(who: Who | null, tokens: readonly DelegationTokenRecord[], fields: Fields, message: string): void {
+    if (!this.logsChanges || tokens.length === 0) return
+    const all = () => ({
+      component: 'audit',
+      ...(who && fieldsOf(who)),
+      ...fields,
+      items: tokens.map(tokenItem),
+      itemCount: tokens.length,
+    })
+    this.#log.write('info', all, message)
+  }
+}
+
+export function tokenItem({ tokenId, owner }: DelegationTokenRecord): string {
+  return shown(`token ${tokenId} of ${owner.replace(/^User:/, '')}`)
 }
 
 export type Who = Pick<Caller, 'principal' | 'clientHost' | 'listenerName'> & Partial<Caller>

@@ -18,6 +18,7 @@ export class Session {
   /** It is null on a listener without SASL. */
   login: Login | null = null
   #isByToken = false
+  #isByScram = false
   /** As Kafka shows it: "/127.0.0.1". */
   readonly clientHost: string
   readonly listenerName: string
@@ -29,9 +30,10 @@ export class Session {
     this.listenerName = listenerName
   }
 
-  become({ principal, isByToken }: LoginResult): void {
+  become({ principal, isByToken, mechanism }: LoginResult): void {
     this.principal = principal
     this.#isByToken = isByToken
+    this.#isByScram = !isByToken && mechanism.startsWith('SCRAM')
     this.#cached = null
   }
 
@@ -48,6 +50,7 @@ export class Session {
       clientHost: this.clientHost,
       listenerName: this.listenerName,
       ...(this.#isByToken && { isByToken: true }),
+      ...(this.#isByScram && { isByScram: true }),
     }
     if (length <= CACHED_ID_BYTES_MAX) {
       const clientId = new DataView(new ArrayBuffer(length))

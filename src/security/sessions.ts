@@ -1,7 +1,8 @@
 // Opens the session of each connection, as its listener's security demands, and gives its login the secrets to check. Each thread has one.
 import type { ListenerSecurity } from '../config/security/security-settings.ts'
 import type { Clock, Random } from '../lib/env.ts'
-import type { SecurityImage } from '../metadata/security.ts'
+import { decoyKeyOf } from '../metadata/decoy-key.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import { type Credentials, type Identity, type JwtVerdict, LoginError } from '../sasl/server/exchange.ts'
 import { httpLogin } from '../sasl/server/http-login.ts'
@@ -20,10 +21,11 @@ export interface KnownIdentity {
 export interface SessionsOptions {
   readonly listeners: Readonly<Record<string, ListenerSecurity>>
   /** Resolves to the users and tokens that may log in now. */
-  readonly metadata: () => Promise<SecurityImage>
+  readonly metadata: () => Promise<MetadataImage>
   readonly tokens: TokenSecrets | null
   readonly verifyJwt: (listenerName: string, token: string) => Promise<JwtVerdict>
-  readonly clusterId: () => string
+  /** It stands in while the metadata has no decoy key. */
+  readonly ownDecoyKey: string
   readonly audit: AuditLog
   readonly counters: Counters
   readonly clock: Clock
@@ -91,14 +93,15 @@ export class Sessions {
   }
 
   #credentialsOf(listenerName: string): Credentials {
-    const { metadata, tokens, verifyJwt, clusterId } = this.#options
+    const { metadata, tokens, verifyJwt, ownDecoyKey } = this.#options
     return {
-      get decoyKey() {
-        return clusterId()
+      async decoysOf({ type }) {
+        const image = await metadata()
+        return { key: decoyKeyOf(image) ?? ownDecoyKey, iterations: image.security.iterationsOf(type) }
       },
-      scramKeysOf: async (user, { type }) => (await metadata()).users.get(user)?.get(type),
+      scramKeysOf: async (user, { type }) => (await metadata()).security.users.get(user)?.get(type),
       async tokenOf(tokenId, mechanism) {
-        const token = (await metadata()).tokens.get(tokenId)
+        const token = (await metadata()).security.tokens.get(tokenId)
         if (token === undefined || tokens === null) return undefined
         const identity = { principal: token.owner, expiresAtMs: token.expirationTimestamp, isByToken: true }
         return { ...(await tokens.scramKeysOf(token, mechanism)), identity }

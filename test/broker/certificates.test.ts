@@ -1,4 +1,6 @@
 // Certificates are renewed while a node runs, and a store that must not be used leaves the one before it.
+
+import { sign, X509Certificate } from 'node:crypto'
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
@@ -7,7 +9,8 @@ import { loadSettings } from '../../src/config/settings.ts'
 import { RESOURCE_BROKER } from '../../src/metadata/configs.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { createLog } from '../../src/observe/log.ts'
-import { createAuthority } from '../../src/tls/issue.ts'
+import { decode, encode, partsOf, sequence, Tag, universal } from '../../src/tls/asn1.ts'
+import { createAuthority, type Issued, issueCertificate } from '../../src/tls/issue.ts'
 import { TestAuthority } from '../kit/certificates.ts'
 import { type NodeSettings, propertiesOf } from '../kit/settings.ts'
 
@@ -107,6 +110,7 @@ test.each([
 
 test('settings allow another subject and fewer hosts, and a certificate from the future is taken when its time comes', async () => {
   const { first, lines, poll, served, time } = running({ 'ssl.allow.dn.changes': true, 'ssl.allow.san.changes': true })
+  time.wallMs -= 2 * HOUR_MS
   const next = authority.issue('other', { hosts: [], notBefore: time.wallMs + HOUR_MS })
   writeFileSync(first.keystore, next.key + next.cert)
   await poll()
@@ -137,21 +141,102 @@ test('a missing store stops the start; an expired certificate is logged, and its
 test('stored settings of this node override its file while they exist, and their files are watched too', async () => {
   const { first, certificates, poll, served } = running()
   const [second, third] = [authority.issue('node'), authority.issue('node')]
-  for (const others of ['2', '']) certificates.follow(imageWith(others, { [LOCATION]: second.keystore }))
+  for (const others of ['2', '']) await certificates.follow(imageWith(others, { [LOCATION]: second.keystore }))
   expect(served()).toBe(first.cert)
-  certificates.follow(imageWith('1', { [LOCATION]: second.keystore }))
+  await certificates.follow(imageWith('1', { [LOCATION]: second.keystore }))
   expect(served()).toBe(second.cert)
   await poll()
   writeFileSync(second.keystore, third.key + third.cert)
   await poll()
   expect(served()).toBe(third.cert)
-  certificates.follow(
+  await certificates.follow(
     imageWith('1', {
       'listener.name.ssl.ssl.keystore.key': second.key,
       'listener.name.ssl.ssl.keystore.certificate.chain': second.cert,
     }),
   )
   expect(served()).toBe(second.cert)
-  certificates.follow(imageWith('1', {}))
+  await certificates.follow(imageWith('1', {}))
   expect(served()).toBe(first.cert)
+})
+
+const AMONG_PEERS = {
+  'process.roles': 'broker',
+  'controller.quorum.bootstrap.servers': '127.0.0.1:9',
+  'controller.listener.names': 'C',
+  'listener.security.protocol.map': 'SSL:SSL,C:PLAINTEXT',
+  'inter.broker.listener.name': 'SSL',
+  'ssl.client.auth': 'required',
+}
+const nextAuthority = createAuthority('next', 1)
+const ofNextAuthority = issueCertificate(nextAuthority, {
+  subject: 'node',
+  hosts: ['localhost', '127.0.0.1', '::1'],
+  days: 1,
+})
+
+/** Issues a node's certificate that has code signing in place of this use. */
+function without(use: 'serverAuth' | 'clientAuth'): Issued {
+  const { key, cert } = authority.issue('node')
+  const hex = new X509Certificate(cert).raw.toString('hex')
+  const changed = hex.replace(`2b060105050703${use === 'serverAuth' ? '01' : '02'}`, '2b06010505070303')
+  const [body, algorithm] = partsOf(decode(Buffer.from(changed, 'hex')))
+  const signature = universal(Tag.BitString, Uint8Array.of(0, ...sign('sha256', encode(body!), authority.issuer.key)))
+  return { key, cert: `${new X509Certificate(encode(sequence(body!, algorithm!, signature)))}` }
+}
+
+test.each([
+  ['every client would refuse .* purpose', without('serverAuth')],
+  ['every listener that asks for certificates would refuse .* purpose', without('clientAuth')],
+  ['a client with this truststore would refuse .*unable to', ofNextAuthority],
+  ["does not match certificate's altnames", authority.issue('node', { hosts: ['localhost'] })],
+])('a certificate is taken neither from a file nor from a request if "%s"', async (words, { key, cert }) => {
+  const { first, certificates, lines, poll, served } = running({ ...AMONG_PEERS, 'ssl.allow.san.changes': true })
+  expect(await certificates.validate(new Map([[LOCATION, authority.write(key + cert)]]), [LOCATION])).toMatch(
+    new RegExp(words),
+  )
+  writeFileSync(first.keystore, key + cert)
+  await poll()
+  expect([served(), lines]).toEqual([first.cert, [expect.stringMatching(words)]])
+})
+
+test.each([
+  ['nobody asks the node for a certificate', { ...AMONG_PEERS, 'ssl.client.auth': 'none' }, without('clientAuth')],
+  ['the node has no peers', { 'ssl.client.auth': 'required' }, ofNextAuthority],
+  [
+    'the truststore is only about others',
+    { ...AMONG_PEERS, 'ssl.truststore.location': authority.write(nextAuthority.cert) },
+    authority.issue('node'),
+  ],
+])('no trial stands in the way if %s', async (_, settings, { key, cert }) => {
+  const { first, poll, served } = running(settings)
+  writeFileSync(first.keystore, key + cert)
+  await poll()
+  expect(served()).toBe(cert)
+})
+
+test('an authority changes only by way of a truststore with both, but stored settings of both stores apply after a start', async () => {
+  const truststore = authority.write(authority.issuer.cert)
+  const { first, certificates, lines, poll, served } = running({
+    ...AMONG_PEERS,
+    'ssl.truststore.location': truststore,
+  })
+  writeFileSync(first.keystore, ofNextAuthority.key + ofNextAuthority.cert)
+  writeFileSync(truststore, nextAuthority.cert)
+  await poll()
+  expect([served(), lines]).toEqual([
+    first.cert,
+    [expect.stringContaining('would refuse nodes that are not renewed yet')],
+  ])
+  for (const ca of [authority.issuer.cert + nextAuthority.cert, nextAuthority.cert]) {
+    writeFileSync(truststore, ca)
+    await poll()
+    expect(certificates.current.toBrokers).toMatchObject({ cert: ofNextAuthority.cert, ca })
+  }
+
+  const restarted = running(AMONG_PEERS)
+  await restarted.certificates.follow(
+    imageWith('1', { [LOCATION]: first.keystore, 'listener.name.ssl.ssl.truststore.location': truststore }),
+  )
+  expect(restarted.served()).toBe(ofNextAuthority.cert)
 })

@@ -151,19 +151,23 @@ test.each([['acls', [acl(1)], 'the metadata has ACLs']])(
 
 test('a broker forwards no setting that would stop it', async () => {
   const context = await controlContext({ brokerConfigs: describeSettings(settingsOf('max.connections.per.ip=0')) })
-  const errorOf = (resourceName: string, name: string, configOperation = 0) => {
+  const errorOf = async (resourceName: string, name: string, configOperation = 0) => {
     const resources = [
       { resourceType: RESOURCE_BROKER, resourceName, configs: [{ name, value: '0', configOperation }] },
     ]
-    return rejectProtective({ resources, validateOnly: false }, false, context)?.responses[0]?.errorMessage ?? null
+    return (
+      (await rejectProtective({ resources, validateOnly: false }, false, context))?.responses[0]?.errorMessage ?? null
+    )
   }
-  expect(errorOf('', 'max.connections')).toMatch(/^Nothing was altered: max.connections decides who may connect/)
-  expect(errorOf('1', 'listener.name.ssl.ssl.client.auth')).toMatch('secures a listener')
-  expect(errorOf('2', 'listener.name.ssl.ssl.keystore.location')).toMatch('must be sent to the broker that it is for')
+  expect(await errorOf('', 'max.connections')).toMatch(/^Nothing was altered: max.connections decides who may connect/)
+  expect(await errorOf('1', 'listener.name.ssl.ssl.client.auth')).toMatch('secures a listener')
+  expect(await errorOf('2', 'listener.name.ssl.ssl.keystore.location')).toMatch(
+    'must be sent to the broker that it is for',
+  )
   const forwarded = [
     errorOf('2', 'max.connections'),
     errorOf('1', 'max.connections', 1),
     errorOf('', 'max.connections.per.ip'),
   ]
-  expect(forwarded).toEqual([null, null, null])
+  expect(await Promise.all(forwarded)).toEqual([null, null, null])
 })

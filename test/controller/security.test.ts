@@ -1,7 +1,10 @@
 // The controller's rules for ACLs, SCRAM credentials and quotas, and how their records travel in copies and snapshots.
 import { expect, test } from 'vitest'
+import { withoutSecrets } from '../../src/cli/offline/hidden-secrets.ts'
+import { exactFilter } from '../../src/client/admin/acls.ts'
 import type { CommandOf, CommandType } from '../../src/controller/commands.ts'
 import { Controller } from '../../src/controller/controller.ts'
+import { decoyKeyOf } from '../../src/metadata/decoy-key.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { imageRecords } from '../../src/metadata/image-records.ts'
 import { loadSnapshot } from '../../src/metadata/snapshot-difference.ts'
@@ -41,6 +44,17 @@ const credential = (name: string, change = {}) => {
     serverKey,
     iterations: 4096,
     ...change,
+  } as const
+}
+const token = (tokenId: string, expirationTimestamp: number) => {
+  const times = { issueTimestamp: 0, maxTimestamp: 900, expirationTimestamp }
+  return {
+    type: 'DelegationTokenRecord',
+    owner: 'User:a',
+    requester: 'User:a',
+    renewers: [] as string[],
+    ...times,
+    tokenId,
   } as const
 }
 const quota = (names: [string, string | null][], key: string, value: number | null) => ({
@@ -153,17 +167,6 @@ test('a quota must be positive, of its entity, and whole where it counts bytes',
 
 test('a snapshot has only what holds, and brings an outdated image to the same state in one batch', () => {
   const { image, create, run } = controller()
-  const token = (tokenId: string, expirationTimestamp: number) => {
-    const times = { issueTimestamp: 0, maxTimestamp: 900, expirationTimestamp }
-    return {
-      type: 'DelegationTokenRecord',
-      owner: 'User:a',
-      requester: 'User:a',
-      renewers: [] as string[],
-      ...times,
-      tokenId,
-    } as const
-  }
   create(aclOf('alice', Operation.Read, Topic, 'old'))
   run('alter-scram-credentials', { changes: [credential('old'), credential('changed')] })
   run('alter-client-quotas', { entries: [quota([['user', 'old']], 'request_percentage', 5)], validateOnly: false })
@@ -192,4 +195,50 @@ test('a snapshot has only what holds, and brings an outdated image to the same s
 
   const batches = [...loadSnapshot(outdated, { offset: image.offset, epoch: 1, records, outline: records })]
   expect([batches.length, [...imageRecords(outdated)]]).toEqual([1, records])
+})
+
+test('one request removes 10,000 ACLs by their exact filters, also of one resource', () => {
+  const { image, create, run } = controller()
+  const acls = Array.from({ length: 10_000 }, (_, i) => aclOf(`user-${i}`, Operation.Read, Topic, 'orders'))
+  const kept = aclOf('user-0', Operation.Write, Topic, 'orders')
+  create(...acls)
+  create(kept)
+  run('delete-acls', { filters: acls.map(exactFilter) })
+  expect([...image.security.acls.all()]).toMatchObject([kept])
+})
+
+test.each([
+  [2000, []],
+  [65, ['User:'.padEnd(8000, 'x')]],
+])('an owner with %i tokens gets no more, and others still do', (count, renewers) => {
+  const { run } = controller()
+  const create = (id: number, owner: string) =>
+    run('create-token', { token: { ...token(`${id}`, 100), owner, renewers } }).result
+  const results = Array.from({ length: count + 1 }, (_, id) => create(id, 'User:a'))
+  expect([results.indexOf(ErrorCode.PolicyViolation), create(-1, 'User:b')]).toEqual([count, ErrorCode.None])
+})
+
+test("a user's last credential takes along the tokens that the user owns or has created", () => {
+  const { image, run } = controller()
+  for (const mechanism of [1, 2]) run('alter-scram-credentials', { changes: [credential('a', { mechanism })] })
+  for (const id of ['aa', 'ab', 'ba', 'bb'])
+    run('create-token', { token: { ...token(id, 100), owner: `User:${id[0]}`, requester: `User:${id[1]}` } })
+  const left = [1, 2].map((mechanism) => {
+    run('alter-scram-credentials', { changes: [{ type: 'RemoveUserScramCredentialRecord', name: 'a', mechanism }] })
+    return [...image.security.tokens.keys()].join()
+  })
+  expect(left).toEqual(['aa,ab,ba,bb', 'bb'])
+})
+
+test('the decoy key never changes and is hidden in dumps, and decoys follow the iterations of users', () => {
+  const { image, run } = controller()
+  for (const key of ['first', 'second']) run('ensure-decoy-key', { key })
+  expect([decoyKeyOf(image), [...imageRecords(image)].map(withoutSecrets)]).toMatchObject([
+    'first',
+    [{ value: '(hidden)' }],
+  ])
+  for (const iterations of [4096, 8192]) {
+    run('alter-scram-credentials', { changes: ['a', 'b'].map((name) => credential(name, { iterations })) })
+    expect([image.security.iterationsOf(1), image.security.iterationsOf(2)]).toEqual([[iterations], []])
+  }
 })

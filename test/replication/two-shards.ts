@@ -112,6 +112,7 @@ export class TwoShards {
         settings,
         listenerNames: ['PLAINTEXT'],
         tls: { listeners: {}, toBrokers: null, toControllers: null, http: null },
+        ownDecoyKey: 'secret',
         shared,
         image: this.#image.copy(),
         recoveryPoints: [],

@@ -36,7 +36,7 @@ function server(reauthMs = 0) {
       failureDelayMs: 100,
     },
     credentials: {
-      decoyKey: 'cluster',
+      decoysOf: async () => ({ key: 'secret', iterations: [] }),
       scramKeysOf: async (user, { type }) => (['alice', 'a=b,c'].includes(user) ? stored[type - 1] : undefined),
       tokenOf: async (id, { type }) => ({
         ...stored[type - 1]!,

@@ -298,6 +298,9 @@ test('a delegation token logs in as its owner, cannot prolong itself, and ends w
   expect(await logIn(await open(ports.sasl), login)).toMatchObject({ errorCode: SaslAuthenticationFailed })
   await alice.call(expireDelegationTokenApi, { hmac, expiryTimePeriodMs: -1 })
   expect((await renew(alice)).errorCode).toBe(ErrorCode.DelegationTokenNotFound)
+  for (const verb of ['Create', 'Renew', 'Expire'])
+    await logged(new RegExp(`"User:alice".*"api":"${verb}DelegationToken".*"token ${tokenId} of alice"`))
+  await logged(new RegExp(`User:bob neither owns nor renews token ${tokenId}`))
 })
 
 describe('quotas', () => {
@@ -312,8 +315,9 @@ describe('quotas', () => {
     const muted = all.map(metadataOf)
     for (let i = 0; i < 30; i++) await produce(admin, 'orders', i % 6, batch('z'))
     expect(await Promise.race([...muted, 'still muted'])).toBe('still muted')
-    await setQuota('producer_byte_rate', null)
+    await setQuota('producer_byte_rate', 1e6)
     await Promise.all(muted)
+    await setQuota('producer_byte_rate', null)
   })
 
   test('a fetch over its quota is empty, and its session goes on as if nothing had been sent', async () => {

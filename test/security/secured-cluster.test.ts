@@ -2,14 +2,19 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { controllerApis } from '../../src/api/table.ts'
 import { LOGIN_MODULES } from '../../src/config/security/classes.ts'
+import { RESOURCE_TOPIC } from '../../src/metadata/configs.ts'
 import { Operation, ResourceType } from '../../src/model/acl.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { metadataApi } from '../../src/wire/generated/03-metadata.ts'
+import { saslHandshakeApi } from '../../src/wire/generated/17-sasl-handshake.ts'
 import { createTopicsApi } from '../../src/wire/generated/19-create-topics.ts'
+import { saslAuthenticateApi } from '../../src/wire/generated/36-sasl-authenticate.ts'
 import { createDelegationTokenApi } from '../../src/wire/generated/38-create-delegation-token.ts'
+import { incrementalAlterConfigsApi } from '../../src/wire/generated/44-incremental-alter-configs.ts'
+import { alterUserScramCredentialsApi } from '../../src/wire/generated/51-alter-user-scram-credentials.ts'
 import { batchOf } from '../kit/batches.ts'
 import { AUTHORIZER_SETTINGS, TestAuthority } from '../kit/certificates.ts'
-import { Client, ConnectionEnded, fetchAll, produce, readAll } from '../kit/client.ts'
+import { Client, ConnectionEnded, createTopic, fetchAll, produce, readAll } from '../kit/client.ts'
 import { Cluster } from '../kit/cluster.ts'
 import { findCoordinators } from '../kit/group-client.ts'
 import { aclOf, createAcls, logIn, setScramPassword } from '../kit/security.ts'
@@ -61,6 +66,24 @@ const partition = async (client: Client) =>
   (await client.call(metadataApi, { topics: [{ name: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }] } as never))
     .topics[0]!.partitions[0]!
 
+const createToken = (client: Client) =>
+  client.call(createDelegationTokenApi, {
+    ownerPrincipalType: null,
+    ownerPrincipalName: null,
+    renewers: [],
+    maxLifetimeMs: -1,
+  })
+
+async function saltOfNobody(port: number, extension = ''): Promise<string> {
+  const client = await open(port)
+  await client.call(saslHandshakeApi, { mechanism })
+  const { authBytes } = await client.call(saslAuthenticateApi, {
+    authBytes: Buffer.from(`n,,n=nobody,r=abc${extension}`),
+  })
+  client.close()
+  return /,s=([^,]+)/.exec(Buffer.from(authBytes).toString())![1]!
+}
+
 beforeAll(async () => {
   await cluster.startAll()
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 3, assignments: [], configs: [] }]
@@ -107,18 +130,53 @@ test('a forwarded request is judged by its client, and still knows that a token 
     client.call(createTopicsApi, { topics, timeoutMs: 10_000, validateOnly: false }),
   )
   expect(created.topics[0]!.errorCode).toBe(ErrorCode.TopicAuthorizationFailed)
-  const create = (client: Client) =>
-    client.call(createDelegationTokenApi, {
-      ownerPrincipalType: null,
-      ownerPrincipalName: null,
-      renewers: [],
-      maxLifetimeMs: -1,
-    })
-  const { tokenId, hmac } = await as('alice', cluster.portOf(2), create)
+  const { tokenId, hmac } = await as('alice', cluster.portOf(2), createToken)
   const login = { password: Buffer.from(hmac).toString('base64'), isDelegationToken: true }
-  expect((await as(tokenId, cluster.portOf(3), create, login)).errorCode).toBe(
+  expect((await as(tokenId, cluster.portOf(3), createToken, login)).errorCode).toBe(
     ErrorCode.DelegationTokenRequestNotAllowed,
   )
+})
+
+test('an unknown user has one salt on all nodes and listeners, and another as a token', async () => {
+  const ports = cluster.ids.flatMap((id) => [cluster.portOf(id), cluster.controllerPortOf(id)])
+  const salts = new Set(await Promise.all(ports.map((port) => saltOfNobody(port))))
+  expect(salts.size).toBe(1)
+  expect(salts).not.toContain(await saltOfNobody(ports[0]!, ',tokenauth=true'))
+})
+
+test("a deleted user's tokens end, the audit log names them, and an open connection gets no new one", async () => {
+  const port = cluster.portOf(1)
+  const tokenId = await as('admin', port, async (admin) => {
+    await setScramPassword(admin, 'dave', 'dave')
+    const dave = await open(port)
+    await logIn(dave, { mechanism, username: 'dave', password: 'dave' })
+    const { tokenId } = await createToken(dave)
+    await admin.call(alterUserScramCredentialsApi, { deletions: [{ name: 'dave', mechanism: 1 }], upsertions: [] })
+    expect((await createToken(dave)).errorCode).toBe(ErrorCode.DelegationTokenRequestNotAllowed)
+    dave.close()
+    return tokenId
+  })
+  const line = new RegExp(`"User:admin".*"token ${tokenId} of dave".*have ended with their user dave`)
+  await until(() => cluster.ids.some((id) => line.test(cluster.processOf(id).log)))
+})
+
+test('rights on a topic allow neither the configs of a restore, nor tiering without a store', async () => {
+  const port = cluster.portOf(2)
+  const acls = [Operation.Create, Operation.AlterConfigs].map((operation) =>
+    aclOf('alice', operation, ResourceType.Topic, 'hers'),
+  )
+  await as('admin', port, (client) => createAcls(client, acls))
+  const create = (configs = {}) => as('alice', port, (client) => createTopic(client, 'hers', 1, configs))
+  const denied = { errorCode: ErrorCode.ClusterAuthorizationFailed }
+  expect(await create({ 'millrace.tier.folder': 'orders-AAAAAAAAAAAAAAAAAAAAQQ' })).toMatchObject(denied)
+  expect(await create({ 'millrace.tier.first.epoch': 5 })).toMatchObject(denied)
+  expect(await create({ 'remote.storage.enable': 'TRUE' })).toMatchObject(denied)
+  expect(await create({ 'remote.storage.enable': 'false' })).toMatchObject({ errorCode: ErrorCode.None })
+  const configs = [{ name: 'remote.storage.enable', value: 'true', configOperation: 0 }]
+  const request = { resources: [{ resourceType: RESOURCE_TOPIC, resourceName: 'hers', configs }], validateOnly: false }
+  expect(await as('alice', port, (client) => client.call(incrementalAlterConfigsApi, request))).toMatchObject({
+    responses: [denied],
+  })
 })
 
 test('replicas re-authenticate as they go, and the cluster survives a killed leader and a restart of all nodes', async () => {
@@ -143,11 +201,13 @@ test('replicas re-authenticate as they go, and the cluster survives a killed lea
       ?.length ?? 0
   const before = followerLogins()
   await until(async () => (await write()) > 0 && followerLogins() >= before + 2)
+  const salt = await saltOfNobody(cluster.portOf(leader))
   await cluster.kill(leader)
   await write()
   for (const id of cluster.running) await cluster.kill(id)
   await Promise.all(cluster.ids.map((id) => cluster.start(id)))
   await write()
+  expect(await saltOfNobody(cluster.portOf(leader))).toBe(salt)
   expect((await atLeader((client) => readAll(client, 'orders', 0))).result).toEqual(
     expect.arrayContaining(acknowledged),
   )

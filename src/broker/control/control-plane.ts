@@ -20,10 +20,11 @@ import type { Env } from '../../lib/env.ts'
 import { nextTurn } from '../../lib/timers.ts'
 import { type MetadataBatch, MetadataImage } from '../../metadata/image.ts'
 import type { JudgedSettings } from '../../metadata/protections.ts'
-import { isSecurityRecord, SecurityImage } from '../../metadata/security.ts'
+import { isSecurityRecord } from '../../metadata/security.ts'
 import { loadSnapshot, type MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
+import { randomUuid } from '../../model/uuid.ts'
 import { Alarm } from '../../raft/alarm-driver.ts'
 import type { ClusterPlace } from '../../raft/cluster-place.ts'
 import type { ConnectToNode } from '../../raft/connections-driver.ts'
@@ -101,7 +102,7 @@ export class ControlPlane {
   /** The bootstrap records, for a cluster whose metadata log is still empty. */
   #firstRecords: readonly AnyMetadataRecord[] = []
   /** The users of the local log, committed or not, or of the bootstrap records. */
-  #localUsers: SecurityImage | null = null
+  #localUsers: MetadataImage | null = null
   /** Null on a node that is no controller. */
   #producerIds: ProducerIdMark | null = null
   #isRescued = false
@@ -174,9 +175,9 @@ export class ControlPlane {
    * The users that may log in. Controllers must log in to each other before they have a quorum, and so before their images are current.
    * Until then they go by what is on their own disks.
    */
-  get loginMetadata(): SecurityImage {
+  get loginMetadata(): MetadataImage {
     if (this.isCurrent && this.image.features.size > 0) this.#localUsers = null
-    return this.#localUsers ?? this.image.security
+    return this.#localUsers ?? this.image
   }
 
   get quorum(): QuorumDriver {
@@ -232,8 +233,7 @@ export class ControlPlane {
     const hasBegun = cluster === null ? outline.features.size > 0 : recovered.snapshot !== null
     if (!hasBegun) this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c)
     if (cluster?.isVoter === false) return
-    if (cluster !== null)
-      this.#localUsers = outline.features.size > 0 ? outline.security : securityOf(this.#firstRecords)
+    if (cluster !== null) this.#localUsers = outline.features.size > 0 ? outline : securityOf(this.#firstRecords)
     this.#producerIds = await ProducerIdMark.open(env.disk, logDirectory, recovered.log.endOffset)
     this.#isRescued = await hasRescueNote(env.disk, logDirectory)
   }
@@ -310,6 +310,8 @@ export class ControlPlane {
     await this.#execute(term, 'bootstrap', { records: this.#firstRecords, producerIdMark, isRescued })
     this.#isRescued = false
     if (isRescued) await removeRescueNote(env.disk, logDirectory)
+    if (this.image.security.users.size > 0)
+      await this.submit('ensure-decoy-key', { key: randomUuid((count) => env.random.bytes(count)) })
   }
 
   #controllerSettings(): ControllerSettings {
@@ -384,8 +386,8 @@ export class ControlPlane {
   }
 }
 
-function securityOf(records: readonly AnyMetadataRecord[]): SecurityImage {
-  const image = new SecurityImage()
-  for (const record of records.filter(isSecurityRecord)) image.apply(record)
+function securityOf(records: readonly AnyMetadataRecord[]): MetadataImage {
+  const image = new MetadataImage()
+  for (const record of records.filter(isSecurityRecord)) image.security.apply(record)
   return image
 }

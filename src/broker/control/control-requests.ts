@@ -116,7 +116,7 @@ export class ControlRequests {
     const decoded = api.readRequest(reader, apiVersion)
     const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
     const context = { ...shared, apiVersion, caller, authorizer: shared.gate.authorizerOf(apiKey) }
-    const rejection = isForController ? (api.rejectForwarding?.(decoded, context) ?? null) : null
+    const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
     if (isForController && rejection === null) {
       const responseBody = await forwarding.forward(request)
       // The state of the quorum is not in the metadata.

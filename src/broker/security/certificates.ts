@@ -2,6 +2,8 @@
 // the one before it in use, and open connections are never touched.
 //
 // Owner: the control thread. The files are polled, since a watch misses a swapped symbolic link and network file systems.
+
+import { isDeepStrictEqual } from 'node:util'
 import type { StoreCheck } from '../../api/broker-config.ts'
 import type { TlsSettings } from '../../config/security/security-settings.ts'
 import { listenerOfStoreSetting, withStoredStores } from '../../config/security/stored-stores.ts'
@@ -15,6 +17,7 @@ import type { Log } from '../../observe/log.ts'
 import { loadTlsOptions } from '../../tls/options.ts'
 import { validateDates, validateRenewal, validityOf } from '../../tls/renewal.ts'
 import { describeStore } from '../../tls/stores.ts'
+import { peerRefusalOf, type Sides } from './peer-refusal.ts'
 
 /** Plain data with private keys. Options that have not changed stay the same object. */
 export interface NodeTls {
@@ -23,9 +26,6 @@ export interface NodeTls {
   readonly toControllers: TlsOptions | null
   readonly http: TlsOptions | null
 }
-
-/** A node may use the stores of a listener on both sides: to accept connections, and to connect to other nodes. */
-type Sides<Value> = { readonly [Side in 'server' | 'client']: Value | null }
 
 interface Stores {
   /** The name of the listener, or `HTTP_PORT`. */
@@ -36,6 +36,8 @@ interface Stores {
   stamp: string | null
   /** The last refusal that was logged. */
   refusal: string | null
+  /** The last options that passed their trials. So what a request has validated takes effect before its response. */
+  tried?: Sides<TlsOptions>
 }
 
 type StoredSettings = ReadonlyMap<string, string>
@@ -52,6 +54,8 @@ export class Certificates implements StoreCheck {
   readonly #stores: readonly Stores[]
   readonly #listeners: ((tls: NodeTls) => void)[] = []
   #stored: StoredSettings = new Map()
+  /** Renewals take turns, so that an older one never overtakes a newer. */
+  #renewing = Promise.resolve()
   #isClosed = false
 
   /** Loads all stores, or throws. An expired certificate is only logged, so that a restart is no worse than running on. */
@@ -76,23 +80,27 @@ export class Certificates implements StoreCheck {
   }
 
   /** Applies this node's stored settings. It is cheap while they stay the same. */
-  follow({ configs }: MetadataImage): void {
-    if (this.#stores.length === 0) return
+  follow({ configs }: MetadataImage): Promise<void> {
+    if (this.#stores.length === 0) return this.#renewing
     const all = configs.of(RESOURCE_BROKER, `${this.#settings['node.id']}`) ?? new Map<string, string>()
     const stored = new Map([...all].filter(([key]) => listenerOfStoreSetting(key) !== null))
-    if (stored.size === this.#stored.size && [...stored].every(([key, value]) => this.#stored.get(key) === value))
-      return
+    const changedKeys = [...stored.keys(), ...this.#stored.keys()].filter(
+      (key) => stored.get(key) !== this.#stored.get(key),
+    )
+    const changed = changedKeys.map(listenerOfStoreSetting)
     this.#stored = stored
-    this.reload()
+    // After a start, these settings replace stores that the other nodes may have left long ago.
+    for (const stores of this.#stores) if (changed.includes(stores.name.toLowerCase())) this.#renewInTurn(stores, false)
+    return this.#renewing
   }
 
-  validate(stored: StoredSettings, changedKeys: readonly string[]): string | null {
+  async validate(stored: StoredSettings, changedKeys: readonly string[]): Promise<string | null> {
     for (const listener of new Set(changedKeys.map(listenerOfStoreSetting))) {
       const stores = this.#stores.filter(({ name }) => name.toLowerCase() === listener)
       const isSet = changedKeys.some((key) => stored.has(key) && listenerOfStoreSetting(key) === listener)
       if (stores.length === 0 && isSet) return `this node has no listener ${listener} with TLS`
       try {
-        for (const each of stores) this.#judge(each, stored, load(each.name, each.settings, stored))
+        for (const each of stores) await this.#judge(each, stored, load(each.name, each.settings, stored), true)
       } catch (error) {
         return (error as Error).message
       }
@@ -100,8 +108,8 @@ export class Certificates implements StoreCheck {
     return null
   }
 
-  reload(): void {
-    for (const stores of this.#stores) this.#renew(stores)
+  async reload(): Promise<void> {
+    for (const stores of this.#stores) await this.#renewInTurn(stores, true)
   }
 
   /** Returns when the certificate of each listener expires. That of the HTTP port is under `http`. */
@@ -122,19 +130,24 @@ export class Certificates implements StoreCheck {
         const stamp = await stampOf(stores, this.#stored)
         if (this.#isClosed || stamp === stores.stamp) continue
         stores.stamp = stamp
-        this.#renew(stores)
+        await this.#renewInTurn(stores, true)
       }
     }
   }
 
-  #renew(stores: Stores): void {
+  #renewInTurn(stores: Stores, isAheadOfPeers: boolean): Promise<void> {
+    this.#renewing = this.#renewing.then(() => this.#renew(stores, isAheadOfPeers))
+    return this.#renewing
+  }
+
+  async #renew(stores: Stores, isAheadOfPeers: boolean): Promise<void> {
     const { name, settings } = stores
     let options: Sides<TlsOptions>
     try {
       options = load(name, settings, this.#stored)
       // A certificate from a clock that is ahead becomes valid without a change of its file.
       if (chainOf(options) !== '' && validityOf(chainOf(options)).fromMs > this.#clock.wallMs()) stores.stamp = null
-      this.#judge(stores, this.#stored, options)
+      await this.#judge(stores, this.#stored, options, isAheadOfPeers)
     } catch (error) {
       const { message } = error as Error
       if (message !== stores.refusal)
@@ -143,19 +156,32 @@ export class Certificates implements StoreCheck {
       return
     }
     stores.refusal = null
-    if (JSON.stringify(options) === JSON.stringify(stores.options)) return
+    if (this.#isClosed || isDeepStrictEqual(options, stores.options)) return
     stores.options = options
     this.current = this.#assemble()
     this.#log.info({ listener: name }, `the certificates of ${name} are renewed for new connections`)
     for (const listener of this.#listeners) listener(this.current)
   }
 
-  /** Throws if the options must not replace those in use. */
-  #judge({ name, settings, options }: Stores, stored: StoredSettings, renewed: Sides<TlsOptions>): void {
+  /** Rejects if the options must not replace those in use. */
+  async #judge(
+    stores: Stores,
+    stored: StoredSettings,
+    renewed: Sides<TlsOptions>,
+    isAheadOfPeers: boolean,
+  ): Promise<void> {
+    const { name, settings, options } = stores
     const [before, after] = [chainOf(options), chainOf(renewed)]
-    if (after === before || after === '') return
-    const problem = validateRenewal(before || after, after, this.#clock.wallMs(), this.#settings)
+    const isNew = after !== before && after !== ''
+    const problem = isNew ? validateRenewal(before || after, after, this.#clock.wallMs(), this.#settings) : null
     if (problem !== null) throw new Error(`${describeKeystore(name, settings, stored)} ${problem}`)
+    if (isDeepStrictEqual(renewed, options) || isDeepStrictEqual(renewed, stores.tried)) return
+    const refusal = await peerRefusalOf(
+      { listener: name, before: options, after: renewed, isAheadOfPeers },
+      this.#settings,
+    )
+    if (refusal !== null) throw new Error(refusal)
+    stores.tried = renewed
   }
 
   #assemble(): NodeTls {

@@ -9,6 +9,7 @@ import type { Env } from '../../lib/env.ts'
 import { clearInterval, setInterval } from '../../lib/timers.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { SecurityImage } from '../../metadata/security.ts'
+import { randomUuid } from '../../model/uuid.ts'
 import type { Counters } from '../../observe/counters.ts'
 import type { LimitedLog } from '../../observe/limited-log.ts'
 import type { Log } from '../../observe/log.ts'
@@ -35,17 +36,18 @@ interface Plane extends Pick<ControlContext, 'submit'> {
   readonly image: MetadataImage
   readonly isCurrent: boolean
   readonly isActive: boolean
-  readonly loginMetadata: SecurityImage
+  readonly loginMetadata: MetadataImage
 }
 
 export class NodeSecurity {
   readonly options: NodeSecurityOptions
   readonly certificates: Certificates
   readonly thread: ThreadSecurity
+  /** All threads of the node use it until the metadata has the cluster's. */
+  readonly ownDecoyKey: string
   /** By listener name. */
   readonly #validators = new Map<string, JwtValidator>()
   #plane: Plane | null = null
-  #clusterId = ''
   #onPlane: (plane: Plane) => void = () => undefined
   #toControllers: ClientSecurity
   #sweeping: NodeJS.Timeout | undefined
@@ -54,6 +56,7 @@ export class NodeSecurity {
   constructor(options: NodeSecurityOptions) {
     this.options = options
     const { settings, env, log, clientLog } = options
+    this.ownDecoyKey = randomUuid(env.random.bytes)
     this.certificates = new Certificates(settings, env.clock, log)
     this.#toControllers = controllerSecurity(settings, this.certificates)
     this.certificates.onRenewed(() => {
@@ -75,7 +78,7 @@ export class NodeSecurity {
       isCurrent: () => this.#plane?.isCurrent === true,
       loginMetadata: async () => (await started).loginMetadata,
       verifyJwt: this.verifyJwt,
-      clusterId: () => this.#clusterId,
+      ownDecoyKey: this.ownDecoyKey,
     })
   }
 
@@ -87,18 +90,19 @@ export class NodeSecurity {
     this.#validators.get(listenerName)!.verify(token)
 
   /** The control plane has started. */
-  follow(plane: Plane, clusterId: string): void {
+  async follow(plane: Plane): Promise<void> {
     const { settings, env } = this.options
     this.#plane = plane
-    this.#clusterId = clusterId
     this.#onPlane(plane)
-    this.certificates.follow(plane.image)
+    await this.certificates.follow(plane.image)
     // A provider that is down is logged now, and does not stop the node.
     for (const validator of this.#validators.values()) validator.refresh()
     if (this.thread.tokens === null) return
-    const sweep = () => {
+    const sweep = async () => {
+      if (!plane.isActive) return
       // If the term ends first, the next controller sweeps.
-      if (plane.isActive) plane.submit('remove-expired-tokens', { wallMs: env.clock.wallMs() }).catch(() => undefined)
+      const removed = await plane.submit('remove-expired-tokens', { wallMs: env.clock.wallMs() }).catch(() => [])
+      this.thread.audit.tokensChanged(null, removed, {}, 'expired delegation tokens are removed')
     }
     this.#sweeping = setInterval(
       sweep,

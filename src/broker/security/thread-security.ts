@@ -15,7 +15,7 @@ import { Sessions, type SessionsOptions } from '../../security/sessions.ts'
 import { StandardAuthorizer } from '../../security/standard-authorizer.ts'
 import { apis } from '../../wire/generated/apis.ts'
 
-export interface ThreadSecurityOptions extends Pick<SessionsOptions, 'verifyJwt' | 'clusterId'> {
+export interface ThreadSecurityOptions extends Pick<SessionsOptions, 'verifyJwt' | 'ownDecoyKey'> {
   readonly settings: Settings
   readonly env: Pick<Env, 'clock' | 'random'>
   readonly log: Log
@@ -40,7 +40,7 @@ export interface ThreadSecurity {
 }
 
 export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
-  const { settings, env, log, counters, budgets, metadata, isCurrent, loginMetadata, verifyJwt, clusterId } = options
+  const { settings, env, log, counters, budgets, metadata, isCurrent, loginMetadata, verifyJwt, ownDecoyKey } = options
   const { clock, random } = env
   const { listeners, authorizer } = settings.security
   // Where nobody has a name and everybody may do everything, there is nothing to audit.
@@ -56,7 +56,7 @@ export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
     metadata: loginMetadata,
     tokens,
     verifyJwt,
-    clusterId,
+    ownDecoyKey,
     audit,
     counters,
     clock,

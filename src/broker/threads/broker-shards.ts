@@ -322,6 +322,7 @@ export class BrokerShards {
         settings,
         listenerNames,
         tls: security.certificates.current,
+        ownDecoyKey: security.ownDecoyKey,
         shared,
         image,
         recoveryPoints,

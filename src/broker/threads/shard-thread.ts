@@ -79,9 +79,9 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     metadata: () => shard.image.security,
     // The listeners open only when the metadata has caught up.
     isCurrent: () => true,
-    loginMetadata: async () => shard.image.security,
+    loginMetadata: async () => shard.image,
     verifyJwt: control.call.verifyJwt,
-    clusterId: () => data.clusterId,
+    ownDecoyKey: data.ownDecoyKey,
   })
   const { toBrokers } = settings.security
   const outboundTls =

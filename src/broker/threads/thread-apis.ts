@@ -46,6 +46,7 @@ export interface ShardData {
   /** The index of a listener is its number. */
   listenerNames: readonly string[]
   tls: NodeTls
+  ownDecoyKey: string
   shared: SharedMemory
   image: ImageCopy
   logStarts: readonly PartitionOffset[]

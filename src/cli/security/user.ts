@@ -58,7 +58,11 @@ export function addUserCommands(parent: Command, terminal: Terminal): void {
       ITERATIONS_MIN,
     )
     .action((name: string, options: AddOptions) => reportingErrors(terminal, () => runAdd(name, options, terminal)))
-  changing(user.command('delete').description('Delete users. Their ACLs, quotas and open connections stay.'))
+  changing(
+    user
+      .command('delete')
+      .description('Delete users and their delegation tokens. Their ACLs, quotas and open connections stay.'),
+  )
     .argument('<names...>')
     .action((names: string[], options: RemoteOptions) =>
       runRemote(options, terminal, (client) => deleteUsers(client, names, options)),

@@ -6,9 +6,21 @@ import type { ControllerState, Outcome } from '../state.ts'
 
 const REMOVALS_PER_SWEEP_MAX = 10_000
 const NO_TIMESTAMP = -1
+/** Any user may create tokens, and every thread of every node keeps them. So one owner gets only a part of the room. */
+const TOKENS_MAX = 20_000
+const OWNER_TOKENS_MAX = 2000
+const TOKEN_CHARACTERS_MAX = 8192
+const OWNER_CHARACTERS_MAX = 512 << 10
 
-export function createToken(_state: ControllerState, { token }: CommandOf<'create-token'>): Outcome<null> {
-  return { records: [token], result: null }
+export function createToken({ image }: ControllerState, { token }: CommandOf<'create-token'>): Outcome<ErrorCode> {
+  const { tokens } = image.security
+  const owned = [...tokens.values(), token].filter(({ owner }) => owner === token.owner)
+  const fits =
+    tokens.size < TOKENS_MAX &&
+    owned.length <= OWNER_TOKENS_MAX &&
+    charactersOf(token) <= TOKEN_CHARACTERS_MAX &&
+    owned.reduce((sum, each) => sum + charactersOf(each), 0) <= OWNER_CHARACTERS_MAX
+  return fits ? { records: [token], result: ErrorCode.None } : { records: [], result: ErrorCode.PolicyViolation }
 }
 
 /** Renews or expires a token. Only its owner and its renewers may. */
@@ -24,7 +36,7 @@ export function changeTokenExpiry(
   if (token === undefined) return failed(ErrorCode.DelegationTokenNotFound)
   if (token.owner !== principal && !token.renewers.includes(principal))
     return failed(ErrorCode.DelegationTokenOwnerMismatch)
-  if (periodMs < 0) return done({ type: 'RemoveDelegationTokenRecord', tokenId: token.tokenId }, wallMs)
+  if (periodMs < 0) return done(removalOf(token), wallMs)
   if (hasExpired(token, wallMs)) return failed(ErrorCode.DelegationTokenExpired)
   const expirationTimestamp = Math.min(token.maxTimestamp, wallMs + periodMs)
   return done({ ...token, expirationTimestamp }, expirationTimestamp)
@@ -33,10 +45,18 @@ export function changeTokenExpiry(
 export function removeExpiredTokens(
   { image }: ControllerState,
   { wallMs }: CommandOf<'remove-expired-tokens'>,
-): Outcome<null> {
+): Outcome<ResultOf<'remove-expired-tokens'>> {
   const expired = [...image.security.tokens.values()].filter((token) => hasExpired(token, wallMs))
   const removed = expired.slice(0, REMOVALS_PER_SWEEP_MAX)
-  return { records: removed.map(({ tokenId }) => ({ type: 'RemoveDelegationTokenRecord', tokenId })), result: null }
+  return { records: removed.map(removalOf), result: removed }
+}
+
+export function removalOf({ tokenId }: DelegationTokenRecord): MetadataRecord {
+  return { type: 'RemoveDelegationTokenRecord', tokenId }
+}
+
+function charactersOf({ owner, renewers }: DelegationTokenRecord): number {
+  return renewers.reduce((sum, { length }) => sum + 1 + length, owner.length)
 }
 
 function hasExpired({ maxTimestamp, expirationTimestamp }: DelegationTokenRecord, wallMs: number): boolean {

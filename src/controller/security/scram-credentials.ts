@@ -1,8 +1,12 @@
 // Decides AlterUserScramCredentials (KIP-554). Pure: the handler has derived the keys.
+
+import { decoyKeyOf, decoyKeyRecord } from '../../metadata/decoy-key.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ITERATIONS_MAX, ITERATIONS_MIN, scramMechanism } from '../../model/scram.ts'
+import type { DelegationTokenRecord } from '../../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, CredentialChange, ResultOf } from '../commands.ts'
 import type { ControllerState, Outcome } from '../state.ts'
+import { removalOf } from './delegation-tokens.ts'
 
 /** A request may change one credential of each user. */
 export function alterScramCredentials(
@@ -18,10 +22,27 @@ export function alterScramCredentials(
     const earlier = errors.get(change.name)
     errors.set(change.name, earlier === undefined ? validate(state, change) : (earlier ?? twice))
   }
+  const valid = changes.filter(({ name }) => errors.get(name) === null)
+  const ended = tokensOfDeleted(state, valid)
   return {
-    records: changes.filter(({ name }) => errors.get(name) === null),
-    result: Array.from(errors, ([user, error]) => ({ user, error })),
+    records: [...valid, ...[...ended.values()].flat().map(removalOf)],
+    result: Array.from(errors, ([user, error]) => ({ user, error, endedTokens: ended.get(`User:${user}`) ?? [] })),
   }
+}
+
+export function ensureDecoyKey({ image }: ControllerState, { key }: CommandOf<'ensure-decoy-key'>): Outcome<null> {
+  return { records: decoyKeyOf(image) === undefined ? [decoyKeyRecord(key)] : [], result: null }
+}
+
+/** A user's last credential takes along the tokens that the user owns or has created for others. They are returned by principal. */
+function tokensOfDeleted({ image }: ControllerState, changes: readonly CredentialChange[]) {
+  const { users, tokens } = image.security
+  const deleted = changes.filter(
+    ({ type, name }) => type === 'RemoveUserScramCredentialRecord' && users.get(name)!.size === 1,
+  )
+  const ended = new Map<string, DelegationTokenRecord[]>(deleted.map(({ name }) => [`User:${name}`, []]))
+  for (const token of tokens.values()) (ended.get(token.owner) ?? ended.get(token.requester))?.push(token)
+  return ended
 }
 
 function validate({ image }: ControllerState, change: CredentialChange): ApiError | null {

@@ -20,8 +20,8 @@ export interface Credentials {
   scramKeysOf(user: string, mechanism: ScramMechanism): Promise<ScramKeys | undefined>
   tokenOf(tokenId: string, mechanism: ScramMechanism): Promise<(ScramKeys & { identity: Identity }) | undefined>
   verifyJwt(token: string): Promise<JwtVerdict>
-  /** Salts for unknown users are derived from it. It is the same on every node, and a client learns it only after a login. */
-  readonly decoyKey: string
+  /** An unknown user gets a salt from this secret key, and one of the iteration counts that real users have. */
+  decoysOf(mechanism: ScramMechanism): Promise<{ readonly key: string; readonly iterations: readonly number[] }>
 }
 
 export interface ExchangeContext {

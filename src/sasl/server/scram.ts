@@ -32,8 +32,10 @@ export async function* scramExchange(first: Uint8Array, context: ExchangeContext
   requireOwnAuthorizationId(authorizationId, user)
   const isByToken = extensions.toLowerCase().split(',').includes('tokenauth=true')
   const account = await (isByToken ? credentials.tokenOf(user, mechanism) : userOf(credentials, user, mechanism))
+  // A known user takes as long as an unknown one.
+  const decoy = await decoyOf(credentials, user, mechanism, isByToken)
 
-  const { salt, iterations, storedKey, serverKey } = account ?? decoyOf(credentials, user, mechanism)
+  const { salt, iterations, storedKey, serverKey } = account ?? decoy
   const nonce = `${clientNonce}${printable(context.randomBytes(RANDOM_BYTES))}`
   const challenge = `r=${nonce},s=${Buffer.from(salt).toString('base64')},i=${iterations}`
   const [, withoutProof, binding, finalNonce, proof] = parse(CLIENT_FINAL, yield Buffer.from(challenge))
@@ -65,7 +67,7 @@ export async function checkScramPassword(
 ): Promise<Identity | null> {
   const mechanism = scramMechanism(settings.name)!
   const account = (await userOf(credentials, user, mechanism)) ?? (await credentials.tokenOf(user, mechanism))
-  const { salt, iterations, storedKey } = account ?? decoyOf(credentials, user, mechanism)
+  const { salt, iterations, storedKey } = account ?? (await decoyOf(credentials, user, mechanism))
   const given = keysOf(mechanism, await saltPassword(mechanism, password, salt, iterations)).storedKey
   return given.length === storedKey.length && timingSafeEqual(given, storedKey) ? (account?.identity ?? null) : null
 }
@@ -81,8 +83,17 @@ async function userOf(credentials: Credentials, user: string, mechanism: ScramMe
   return keys && { ...keys, identity: { principal: `User:${user}`, expiresAtMs: null, isByToken: false } }
 }
 
-function decoyOf({ decoyKey }: Credentials, user: string, mechanism: ScramMechanism): ScramKeys {
-  const noise = hmacOf(mechanism, Buffer.from(decoyKey), user)
+/** A name has another salt as a token's id. Otherwise the two would be equal exactly if the user is unknown. */
+async function decoyOf(
+  credentials: Credentials,
+  name: string,
+  mechanism: ScramMechanism,
+  isToken = false,
+): Promise<ScramKeys> {
+  const { key, iterations: counts } = await credentials.decoysOf(mechanism)
+  const noise = hmacOf(mechanism, Buffer.from(key), `${isToken ? 'token' : 'user'} ${name}`)
   const salt = Buffer.from(printable(noise.subarray(0, RANDOM_BYTES)))
-  return { salt, iterations: ITERATIONS_MIN, storedKey: noise, serverKey: noise }
+  const iterations =
+    isToken || counts.length === 0 ? ITERATIONS_MIN : counts[noise.readUInt32BE(RANDOM_BYTES) % counts.length]!
+  return { salt, iterations, storedKey: noise, serverKey: noise }
 }
