@@ -3,7 +3,7 @@ export type Cell = string | number
 
 export function table(titles: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const lines = [titles, ...rows]
-  const widths = titles.map((_, column) => Math.max(...lines.map((line) => shown(line[column]!).length)))
+  const widths = titles.map((_, column) => lines.reduce((most, line) => Math.max(most, shown(line[column]!).length), 0))
   return lines
     .map((line) =>
       line
