@@ -292,7 +292,7 @@ class LocalBroker implements EngineBroker {
     plane.forgetDeletions()
     if (this.#engine === null) await this.#listeners.open(this.#shards.all[0]!)
     await this.#unlessFailed(this.#membership.serve())
-    await this.#registry?.open(this.listeners, plane.image)
+    await this.#registry?.open(this.listeners, plane.image, this.#directories!.metadata.clusterId)
     this.#http = await this.#openHttp(plane, directories)
     const route = () => ownRoute(this.#settings, this.listeners, this.#security.certificates.current)
     this.#tier.duties?.open(directories.onlineIds[0]!, this.#engine === null ? route : null)

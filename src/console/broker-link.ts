@@ -15,7 +15,7 @@ export const CLIENT = { clientId: 'millrace-console', timeoutMs: 10_000 }
 export interface Link {
   readonly client: Client
   readonly cluster: Cluster
-  /** Only a view has it, on a node with a schema registry. */
+  /** Only a node with a schema registry has it. */
   readonly registry?: RegistryLink | undefined
 }
 

@@ -130,9 +130,7 @@ export class ConsolePages implements ConsoleApi {
     if (name === 'load' && session === null) return json(200, loadOf(this.#node))
     const endpoint = Object.hasOwn(ENDPOINTS, name) ? ENDPOINTS[name] : undefined
     if (endpoint === undefined) return errorResponse(404, 'there is no such endpoint')
-    const registry = hasRegistry
-      ? new RegistryLink(this.#askRegistry, session && authorizationOf(session.credentials))
-      : undefined
+    const registry = this.#registryOf(session)
     return this.#as(session, async (workspace) =>
       json(200, await endpoint({ ...(await workspace.link.view()), registry }, query, workspace, this.#node)),
     )
@@ -147,10 +145,15 @@ export class ConsolePages implements ConsoleApi {
     if (change === undefined) return errorResponse(404, 'there is no such endpoint')
     const values = new Body(body)
     return this.#as(session, async ({ link, catalogue }) => {
-      const { value, errors } = await change(await link.change(), values)
+      const { value, errors } = await change({ ...(await link.change()), registry: this.#registryOf(session) }, values)
       catalogue.forget()
       return errors.length > 0 ? responseToLines(errors) : json(200, value)
     })
+  }
+
+  #registryOf(session: Session | null): RegistryLink | undefined {
+    if (!this.#node.hasRegistry) return undefined
+    return new RegistryLink(this.#askRegistry, session && authorizationOf(session.credentials))
   }
 
   async #as(

@@ -28,6 +28,13 @@ export class RegistryLink {
     throw new ConnectionError(result.message)
   }
 
+  has(path: string): Promise<boolean> {
+    return this.get(path).then(
+      () => true,
+      (error) => (error instanceof BadRequest ? false : Promise.reject(error)),
+    )
+  }
+
   codecs(): Promise<RecordCodecs> {
     const getSchema = async (path: string) =>
       this.#failure ?? this.get<object>(path).catch(({ message }: Error) => message)

@@ -10,4 +10,6 @@ export interface ShownBytes {
   readonly hex?: string
   /** The schema that the bytes name. Without a problem, `text` and `bytes` are those of the decoded JSON. */
   readonly schema?: { readonly id: number | string; readonly problem?: string }
+  /** The length in the log, if the bytes were decoded. */
+  readonly storedBytes?: number
 }

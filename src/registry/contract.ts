@@ -17,6 +17,9 @@ export interface RegistryLinks {
 
 export interface RegistryStart extends RegistryLinks {
   readonly nodeId: number
+  readonly clusterId: string
+  /** The version of millrace. */
+  readonly release: string
   readonly listener: Address
   readonly compatibility: string
   /** `millrace.http.token`, whose holder may do everything. */

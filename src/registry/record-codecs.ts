@@ -1,49 +1,43 @@
 // Decodes and encodes keys and values by their schemas, for the command and the console. It is a client of any registry.
 import type { FetchedRecord } from '../client/records.ts'
-import {
-  type RecordPart,
-  SCHEMA_ID_HEADERS,
-  type SchemaId,
-  schemaIdAt,
-  schemaIdBytes,
-  withSchemaId,
-} from '../wire/schema-id.ts'
-import { DEPTH_MAX, invalid, type Schema, SchemaError, type SchemaSource } from './format/schema.ts'
-import { withinTimeLimit } from './format/time-limit.ts'
-import { loadFormat, parseSchema } from './formats.ts'
+import { type RecordPart, type SchemaId, schemaIdOf, withSchemaId } from '../wire/schema-id.ts'
+import { invalid, SchemaError } from './format/schema.ts'
+import { withinSteps } from './format/steps.ts'
+import { Imports, LEAST_WEIGHT, type Parsed } from './imports.ts'
+import { qualified } from './state/contexts.ts'
+import type { Version } from './state/records.ts'
 
 /** Resolves to the response to a GET, or to the reason why there is no such schema for this user. Rejects if the registry fails. */
-export type GetSchema = (path: string) => Promise<(Partial<SchemaSource> & { readonly id?: number }) | string>
+export type GetSchema = (path: string) => Promise<Partial<Version> | string>
 
 export type Decoded = { readonly id: SchemaId } & ({ readonly json: string } | { readonly problem: string })
 
-const KEPT_CHARACTERS_MAX = 1 << 20
-/** An entry counts as this much besides its text. */
-const ENTRY_CHARACTERS = 200
+const KEPT_WEIGHT_MAX = 2_000_000
+/** A record may take this many more steps for each of its bytes. */
+const STEPS_PER_BYTE = 50
 
 export class RecordCodecs {
   readonly #get: GetSchema
   /** By path. A string says why the schema cannot be had. */
-  readonly #kept = new Map<string, Schema | string>()
-  #characters = 0
+  readonly #kept = new Map<string, Parsed | string>()
+  #weight = 0
 
   constructor(get: GetSchema) {
     this.#get = get
   }
 
-  /** Resolves to null if this part of the record has no schema id. */
-  async decode(record: FetchedRecord, part: RecordPart): Promise<Decoded | null> {
-    const bytes = record[part]
-    if (bytes === null) return null
-    const header = record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value
-    const whole = header ? Buffer.concat([header, bytes]) : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    const id = schemaIdAt(whole, 0, (header ?? bytes).length)
-    // A small 64-bit integer looks like the id 0.
-    if (id === null || (typeof id === 'number' && id <= 0)) return null
-    const schema = await this.#schemaAt(`/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}`, 0)
-    if (typeof schema === 'string') return { id, problem: schema }
+  /** Resolves to null if this part of the record has no schema id. The topic tells the registry in which context the id is. */
+  async decode(topic: string, record: FetchedRecord, part: RecordPart): Promise<Decoded | null> {
+    const found = schemaIdOf(record, part)
+    if (found === null) return null
+    const { id, payload } = found
+    const parsed = await this.#schemaAt(
+      `/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}?subject=${topic}-${part}`,
+      0,
+    )
+    if (typeof parsed === 'string') return { id, problem: parsed }
     try {
-      return { id, json: schema.decode(whole.subarray(schemaIdBytes(id))) }
+      return { id, json: withinSteps(() => parsed.schema.decode(payload), STEPS_PER_BYTE * payload.length) }
     } catch (error) {
       return { id, problem: (error as Error).message }
     }
@@ -53,39 +47,59 @@ export class RecordCodecs {
   async encoder(path: string, message?: string): Promise<(json: string) => Buffer> {
     const source = await this.#get(path)
     if (typeof source === 'string') invalid(source)
-    const schema = await this.#parse(source, 0)
-    return (json) => withSchemaId(source.id!, schema.encode(json, message))
+    const rule = transformOf(source, 'domainRules') ?? transformOf(source, 'encodingRules')
+    if (rule !== undefined)
+      invalid(`its rule ${rule.name} (${rule.type}) changes each record, which only a serializer can do`)
+    const { schema } = await this.#parse(source, 0)
+    return (json) =>
+      withSchemaId(
+        source.id!,
+        withinSteps(() => schema.encode(json, message), STEPS_PER_BYTE * json.length),
+      )
   }
 
-  async #schemaAt(path: string, depth: number): Promise<Schema | string> {
+  async #schemaAt(path: string, depth: number): Promise<Parsed | string> {
     const kept = this.#kept.get(path)
     if (kept !== undefined) return kept
-    const source = await this.#get(path)
-    const asText = (error: unknown) => (error instanceof SchemaError ? error.message : Promise.reject(error))
-    const schema = typeof source === 'string' ? source : await this.#parse(source, depth).catch(asText)
-    if (this.#characters > KEPT_CHARACTERS_MAX) {
+    if (depth === 0 && this.#weight > KEPT_WEIGHT_MAX) {
       this.#kept.clear()
-      this.#characters = 0
+      this.#weight = 0
     }
-    this.#characters += ENTRY_CHARACTERS + (typeof schema === 'string' ? 0 : schema.text.length)
-    this.#kept.set(path, schema)
-    return schema
+    const parsed = await this.#load(path, depth).catch((error) =>
+      depth === 0 && error instanceof SchemaError ? error.message : Promise.reject(error),
+    )
+    this.#weight += typeof parsed === 'string' ? LEAST_WEIGHT : parsed.weight
+    this.#kept.set(path, parsed)
+    return parsed
+  }
+
+  async #load(path: string, depth: number): Promise<Parsed | string> {
+    const source = await this.#get(path)
+    if (typeof source === 'string') return source
+    const rule = depth === 0 ? transformOf(source, 'encodingRules') : undefined
+    return rule === undefined
+      ? this.#parse(source, depth)
+      : `its rule ${rule.name} (${rule.type}) has encoded the bytes`
   }
 
   async #parse(
-    { schema = '', schemaType = 'AVRO', references = [] }: Partial<SchemaSource>,
+    { subject, schema = '', schemaType = 'AVRO', references = [] }: Partial<Version>,
     depth: number,
-  ): Promise<Schema> {
-    if (depth > DEPTH_MAX) invalid(`its references are nested deeper than ${DEPTH_MAX} levels`)
-    const imports: Schema[] = []
-    for (const { subject, version } of references) {
-      const imported = await this.#schemaAt(
-        `/subjects/${encodeURIComponent(subject)}/versions/${version}?deleted=true`,
-        depth + 1,
-      )
-      imports.push(typeof imported === 'string' ? invalid(imported) : imported)
+  ): Promise<Parsed> {
+    const imports = new Imports(depth)
+    for (const each of references) {
+      const name = encodeURIComponent(each.subject.startsWith(':.') ? each.subject : qualified(each.subject, subject))
+      const imported = await this.#schemaAt(`/subjects/${name}/versions/${each.version}?deleted=true`, depth + 1)
+      imports.add(typeof imported === 'string' ? invalid(imported) : imported)
     }
-    loadFormat(schemaType, 'stored')
-    return withinTimeLimit(() => parseSchema({ schema, schemaType, references }, imports, 'stored'))
+    return imports.parse({ schema, schemaType, references }, 'stored')
   }
+}
+
+/** Returns a rule that changes a record while it is written, as encryption does. */
+function transformOf({ ruleSet }: Partial<Version>, list: string): { name: string; type: string } | undefined {
+  const rules = (ruleSet as Record<string, unknown> | undefined)?.[list]
+  return Array.isArray(rules)
+    ? rules.find((rule) => rule && !rule.disabled && rule.kind !== 'CONDITION' && rule.mode !== 'READ')
+    : undefined
 }

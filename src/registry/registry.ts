@@ -9,6 +9,7 @@ import { ROUTES } from './rest/routes.ts'
 import type { Service } from './rest/server.ts'
 import { SchemasTopic } from './schemas-topic.ts'
 import { Code, RegistryError, refuse } from './state/errors.ts'
+import { subjectToRead } from './state/lookups.ts'
 import { live } from './state/state.ts'
 import { Subjects } from './state/subjects.ts'
 import { Store } from './store.ts'
@@ -18,17 +19,23 @@ const VALIDATION_PATIENCE_MS = 1000
 
 const TABLE = Object.entries(ROUTES).map(([route, handle]) => {
   const [method, path = ''] = route.split(' ')
-  return { method, pattern: new RegExp(`^${path.replace(/\/:(\w+)/g, '(?:/(?<$1>[^/]+))')}/?$`), handle }
+  return {
+    method,
+    pattern: new RegExp(`^(?:/contexts/(?<context>[^/]+))?${path.replace(/\/:(\w+)/g, '(?:/(?<$1>[^/]+))')}/?$`),
+    handle,
+  }
 })
 
 export class Registry implements Service {
   readonly access: Access
   readonly topic: SchemasTopic
+  readonly #node: RegistryStart
   readonly #store: Store
   readonly #subjects: Subjects
   readonly #log: RegistryHost['log']
 
   constructor(start: RegistryStart, host: Pick<ThreadCalls<RegistryHost>, 'call' | 'notify'>) {
+    this.#node = start
     this.#log = host.notify.log
     this.access = new Access(start, host.call)
     this.topic = new SchemasTopic(start.nodeId, start.broker, host.call.newTopic)
@@ -48,10 +55,12 @@ export class Registry implements Service {
     const result = await handle({
       request,
       rights,
+      node: this.#node,
       store: this.#store,
       state: this.#store.state,
       subjects: this.#subjects,
     })
+    if (result === null) return { status: 204, body: '' }
     return { status: 200, body: typeof result === 'string' ? result : JSON.stringify(result) }
   }
 
@@ -68,7 +77,7 @@ export class Registry implements Service {
   async areRegistered(subject: string, ids: readonly SchemaId[]): Promise<boolean | null> {
     const store = this.#store
     const areKnown = () => {
-      const versions = live(store.state.bySubject.of(subject))
+      const versions = live(store.state.bySubject.of(subjectToRead(store.state, subject)))
       return ids.every((wanted) => versions.some(({ id, guid }) => id === wanted || guid === wanted))
     }
     return (store.isLoaded && areKnown()) || store.readToEnd(VALIDATION_PATIENCE_MS).then(areKnown, () => null)

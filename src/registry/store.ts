@@ -54,10 +54,9 @@ export class Store {
     return retrying(realClock.nowMs() + patienceMs, 'cannot be read', () => this.#sharedRead())
   }
 
-  /** `decide` may be called several times. */
+  /** The caller has read to the end since its request came. `decide` may be called several times. */
   async write<Result>(decide: () => Decision<Result>): Promise<Result> {
     const deadlineMs = realClock.nowMs() + PATIENCE_MS
-    await this.readToEnd()
     // Most registrations are of known schemas, and do not wait behind writes.
     let [end, decision] = [this.#position, decide()]
     if (decision.records.length === 0) return decision.result
@@ -106,7 +105,7 @@ export class Store {
       if (skipped.length > 0)
         this.#log(
           'warn',
-          `${skipped.length} records of ${TOPIC} from offset ${skipped[0]!.offset} on are skipped: they are broken, or in a context`,
+          `${skipped.length} records of ${TOPIC} from offset ${skipped[0]!.offset} on are skipped: they are broken`,
         )
       this.#position = nextOffset
     }

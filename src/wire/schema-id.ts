@@ -16,6 +16,21 @@ export function schemaIdAt(bytes: Buffer, at: number, length: number): SchemaId 
   return bytes[at] === 1 && length >= GUID_BYTES ? guidText(bytes.toString('hex', at + 1, at + GUID_BYTES)) : null
 }
 
+type WithHeaders = Readonly<Record<RecordPart, Uint8Array | null>> & {
+  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[]
+}
+
+/** Returns the id of a key or a value with the bytes behind it, or null if it has none. */
+export function schemaIdOf(record: WithHeaders, part: RecordPart): { id: SchemaId; payload: Buffer } | null {
+  const bytes = record[part]
+  if (bytes === null) return null
+  const header = record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value
+  const whole = header ? Buffer.concat([header, bytes]) : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  const id = schemaIdAt(whole, 0, (header ?? bytes).length)
+  // A small 64-bit integer looks like the id 0.
+  return id === null || (typeof id === 'number' && id <= 0) ? null : { id, payload: whole.subarray(schemaIdBytes(id)) }
+}
+
 /** Returns false only if no record of the uncompressed batch has one. */
 export function hasSchemaId(batch: Buffer): boolean {
   const cursor = new RecordCursor()
@@ -30,7 +45,7 @@ export function hasSchemaId(batch: Buffer): boolean {
   return batch.includes('_schema_id')
 }
 
-export function schemaIdBytes(id: SchemaId): number {
+function schemaIdBytes(id: SchemaId): number {
   return typeof id === 'number' ? ID_BYTES : GUID_BYTES
 }
 

@@ -1,6 +1,8 @@
 import { Ajv } from 'ajv'
 import { expect, test } from 'vitest'
+import { once } from '../../src/registry/format/libraries.ts'
 import { Document } from '../../src/registry/json-schema/compile.ts'
+import { matches } from '../../src/registry/json-schema/pattern.ts'
 import { accepts } from '../../src/registry/json-schema/validate.ts'
 import { Random } from '../kit/random.ts'
 import { jsonValue, pairOf, parse, rulesOf } from './generated.ts'
@@ -9,6 +11,7 @@ const SEEDS = Number(process.env.SCHEMA_SEEDS ?? 1000)
 const [text, integer, number] = ['string', 'integer', 'number'].map((type) => ({ type }))
 const open = (properties: object, more = {}) => ({ type: 'object', properties, ...more })
 const closed = (properties: object, more = {}) => open(properties, { additionalProperties: false, ...more })
+const composed = (properties: object) => ({ allOf: [open(properties)], unevaluatedProperties: false })
 const event = (kind: string) => open({ kind: { const: kind } }, { required: ['kind'] })
 
 test('a schema keeps the order of its keys and the digits of its numbers', () => {
@@ -17,7 +20,7 @@ test('a schema keeps the order of its keys and the digits of its numbers', () =>
   expect(schema.normalized()).toBe('{"maximum":9223372036854775807,"properties":{"1":{},"2":{}},"title":"a b"}')
 })
 
-test('each draft has its meta-schema', () => {
+test('keywords are checked by their draft', () => {
   expect(() => parse('JSON', open({ a: { type: 'text' } }))).toThrow('#/properties/a/type must be')
   expect(() => parse('JSON', { $schema: 'https://json-schema.org/draft/2020-12/schema', items: [text] })).toThrow(
     '#/items',
@@ -36,7 +39,14 @@ test.each([
   [{ enum: [1, 2] }, { enum: [1] }, '', ''],
   [{ oneOf: [{ type: 'null' }, text] }, { type: ['string', 'null'] }, '', ''],
   [{ oneOf: ['a', 'b', 'c'].map(event) }, { oneOf: ['a', 'b'].map(event) }, '', ''],
-  [{ oneOf: [open({ a: text }), open({ b: text })] }, open({ a: text }), '$ ONE_OF_AMBIGUOUS', ''],
+  [{ oneOf: [open({ a: text }), open({ b: text })] }, open({ a: text }), '', ''],
+  [{ oneOf: [event('a')] }, { oneOf: ['a', 'b'].map(event) }, '$ SUM_TYPE_NARROWED', '$ SUM_TYPE_NARROWED'],
+  [closed({ a: { default: 1 } }, { required: ['a'] }), closed({}), '', ''],
+  [closed({}), open({}), '$.* CONSTRAINT_NARROWED', ''],
+  [{ contains: number }, { contains: integer }, '', ''],
+  [composed({ a: number }), composed({ a: integer }), '', ''],
+  [composed({}), composed({ a: integer }), '$ UNDECIDED', '$ UNDECIDED'],
+  [{ enum: [1, 1], examples: 'a', definitions: { unused: 1 } }, { enum: [] }, '', ''],
   [closed({ next: { $ref: '#' }, a: text }), closed({ next: { $ref: '#' } }), '', ''],
 ])('%j reading %j', (reader, writer, strictly, leniently) => {
   expect([false, true].map((isLenient) => rulesOf('JSON', reader, writer, isLenient))).toEqual([strictly, leniently])
@@ -58,6 +68,12 @@ function withExplicitMinimum(_: string, value: { contains?: unknown; minItems?: 
   return value?.contains === undefined ? value : { ...value, minItems: Math.max(1, value.minItems ?? 0) }
 }
 
+function withOverlaps(_: string, value: { oneOf?: unknown; allOf?: unknown[] } | null) {
+  return value?.oneOf === undefined
+    ? value
+    : { ...value, oneOf: undefined, allOf: [...(value.allOf ?? []), { anyOf: value.oneOf }] }
+}
+
 test('generated data of an accepted writer is valid for its reader, by another validator', () => {
   const random = new Random(1)
   const values = Array.from({ length: 400 }, () => jsonValue(random))
@@ -66,14 +82,16 @@ test('generated data of an accepted writer is valid for its reader, by another v
     const pair = pairOf('JSON', seed)
     expect(rulesOf('JSON', pair[0], pair[0]), `seed ${seed}`).toBe('')
     if (rulesOf('JSON', ...pair) !== '') continue
-    const [reads, writes] = pair.map((each) =>
+    const compiled = (each: string) =>
       new Ajv({ strict: false, meta: false, validateSchema: false, allErrors: true }).compile(
         JSON.parse(each, withExplicitMinimum),
-      ),
-    )
+      )
+    const [reads, writes] = pair.map(compiled)
+    // A value may match several branches of the reader's oneOf.
+    const overlapping = once(() => compiled(JSON.stringify(JSON.parse(pair[0], withOverlaps))))
     const written = values.filter((value) => writes!(value))
     expect(
-      written.filter((value) => !reads!(value)),
+      written.filter((value) => !reads!(value) && !overlapping()(value)),
       `seed ${seed}: ${pair}`,
     ).toEqual([])
     const { rules } = new Document(JSON.parse(pair[1]), new Map(), true)
@@ -86,4 +104,25 @@ test('generated data of an accepted writer is valid for its reader, by another v
   }
   expect(accepted).toBeGreaterThan(SEEDS / 4)
   expect(read).toBeGreaterThan(accepted * 50)
+})
+
+test("generated patterns match what JavaScript's own engine matches", () => {
+  const random = new Random(1)
+  const some = (max: number, make: () => string) => Array.from({ length: random.below(max + 1) }, make).join('')
+  const count = () => random.oneOf(['', '', '', '*', '+?', '?', '{2}', '{1,}', '{0,2}'])
+  const patternOf = (depth: number): string =>
+    some(4, () => {
+      const choice = random.below(depth === 0 ? 3 : 5)
+      if (choice === 0) return random.oneOf(['^', '$', '\\b', '\\B', '|'])
+      if (choice < 3)
+        return random.oneOf(['a', 'b', '.', '[^a\\]]', '\\w', '\\p{L}', '\\u00e9', '\\x20', '\\(']) + count()
+      if (choice === 3) return `(${random.oneOf(['', '?:'])}${patternOf(depth - 1)})${count()}`
+      return `(?${random.oneOf(['=', '!', '<=', '<!'])}${patternOf(depth - 1)})`
+    })
+  for (let i = 0; i < 5 * SEEDS; i++) {
+    const [pattern, text] = [patternOf(2), some(6, () => random.oneOf([...'aab é(\n']))]
+    expect(matches(pattern, text), `${pattern} on ${text}`).toBe(new RegExp(pattern, 'u').test(text))
+  }
+  expect([matches('^.$', '🫖'), matches('^\\_[\\w-.]{1,99999}{$', '_a-b{')]).toEqual([true, true])
+  expect(() => matches('(a)\\1', 'aa')).toThrow('backreference')
 })

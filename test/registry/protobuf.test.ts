@@ -33,7 +33,7 @@ test.runIf(hasProtoc).each(['order.proto', 'legacy.proto'])(
     const expected = fromBinary(FileDescriptorProtoSchema, Buffer.from(toBinary(FileDescriptorProtoSchema, theirs)))
     for (const schema of [sample(name), parse('PROTOBUF', sample(name).text), given])
       expect(descriptorOf(schema)).toEqual(expected)
-    expect(given.expanded()).toBe(sample(name).expanded())
+    expect(given.identity(false)).toBe(sample(name).identity(false))
   },
 )
 
@@ -68,9 +68,10 @@ test.each([
   [of('\nint32 a = 1'), "line 2: expected ';'"],
   [of('Missing a = 1;'), 'M.a has the unknown type Missing'],
   [of('int32 a = 1; int32 b = 1;'), 'M.b has the number 1'],
-  [of('reserved 1; int32 a = 1;'), 'reserved'],
+  [of('int32 a = 1; int32 a = 2;'), 'defined twice'],
   [of('required int32 a = 1;'), 'only proto2'],
-  ['import "other.proto";', 'the import other.proto is unknown'],
+  [`${of('other.T a = 1;')} import "other.proto";`, 'name its file in "references"'],
+  ['/* '.repeat(300_000), 'is not closed'],
   ['message M {', 'found the end'],
   ['message M {'.repeat(5000), 'nested deeper'],
   ['nonsense', 'neither a .proto file'],
@@ -95,6 +96,41 @@ test.each([
   [of('map<string, int64> b = 1;'), of('map<string, int32> a = 1; optional int32 c = 2; map<bool, N> d = 3;'), ''],
   [of('int32 a = 1;'), of('repeated int32 a = 1;'), 'M.a FIELD_NUMERIC_LABEL_CHANGED'],
 ])('%s reading %s: %s', (reader, writer, rules) => expect(rulesOf('PROTOBUF', reader, writer)).toBe(rules))
+
+test.each([
+  `${of('int32 a = 1 [(checks.least) = [1, 2]];')} import "checks.proto";`,
+  `${of('.pg-prod.2nd.N a = 1;')} package pg-prod.2nd;`,
+  of('google.protobuf.Timestamp a = 1; confluent.type.Variant b = 2;'),
+  of('reserved 1, "b"; int32 a = 1 [default = "3"]; enum X { NONE = 0; } enum Y { NONE = 1; }'),
+])("%s is taken as Confluent's registry takes it, and has records", (text) => {
+  const schema = parse('PROTOBUF', text)
+  expect(parse('PROTOBUF', schema.text).identity(false)).toBe(schema.identity(false))
+  expect(schema.decode(Buffer.from(schema.encode('{}')))).toMatch(/^{/)
+  expect(descriptorOf(schema).dependency).toEqual(
+    text.includes('google') ? ['google/protobuf/timestamp.proto', 'confluent/type/variant.proto'] : [],
+  )
+})
+
+test('an imported message may move to another package, and its fields still count', () => {
+  const using = (name: string, type: string) =>
+    parse('PROTOBUF', `import "m.proto"; message O { optional ${name}.M m = 1; }`, {
+      'm.proto': parse('PROTOBUF', `${of(`${type} a = 1;`)} package ${name};`),
+    })
+  expect(
+    ['int64', 'string'].map((type) => using('b', type).problemsReading(using('a', 'int32'), false).length),
+  ).toEqual([0, 1])
+})
+
+test('a position behind a map is decoded only if one message fits, and is not written if Java would mistake it', () => {
+  const schema = parse(
+    'PROTOBUF',
+    of('map<string, string> m = 1; message A { int32 a = 1; int32 x = 3; } message B { int32 b = 2; int32 y = 3; }'),
+  )
+  const second = (tag: number) => JSON.parse(schema.decode(Buffer.of(4, 0, 2, tag << 3, 7)))
+  expect([second(1).a, second(2).b]).toEqual([7, 7])
+  expect(() => second(3)).toThrow('may stand for M.A or M.B')
+  expect(() => schema.encode('{}', 'M.A')).toThrow('Java would read M.A as M.B')
+})
 
 test('a change in an imported message counts', () => {
   const using = (type: string) =>

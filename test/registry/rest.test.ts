@@ -55,7 +55,8 @@ test.each<[number, string, object?]>([
   [40409, 'GET /mode/known'],
   [40901, 'POST /subjects/known/versions', { schema: '{}', schemaType: 'JSON' }],
   [413, 'POST /subjects/s/versions', { schema: ' '.repeat(5 << 20) }],
-  [422, 'PUT /config/s', { defaultRuleSet: {} }],
+  [422, 'PUT /config/s', { validateFields: true }],
+  [422, 'POST /subjects/s/versions', { schema: '"int"', schemaTagsToAdd: [{}] }],
   [42201, 'POST /subjects/s/versions', { schema: record([{ name: 'a', type: 'int', default: '' }]) }],
   [42201, 'POST /subjects/s/versions', { schema: '"int"', references: [null] }],
   [42201, 'POST /subjects/s/versions', { schema: `{"$ref":"${broker.schemaRegistryUrl}/"}`, schemaType: 'JSON' }],
@@ -63,7 +64,7 @@ test.each<[number, string, object?]>([
   [42203, 'PUT /config', { compatibility: 'SIDEWAYS' }],
   [42204, 'PUT /mode', { mode: 'OFF' }],
   [42205, 'POST /subjects/s/versions', { schema: '"int"', id: 77 }],
-  [42208, 'POST /subjects/:.context:s/versions', { schema: '"int"' }],
+  [42208, 'POST /subjects/:.context:/versions', { schema: '"int"' }],
   [42209, 'POST /subjects/s/versions', { schema: `"int"${' '.repeat(1 << 20)}` }],
 ])('%i for %s', async (code, line, body = undefined) => expect(await rest.codeOf(line, body)).toBe(code))
 
@@ -180,8 +181,8 @@ test('READONLY still returns a known version, and IMPORT takes ids without a che
 test('a check that would not end is ended, and a schema of a megabyte is stored', async () => {
   const register = (schema: object) => rest.register('slow', JSON.stringify(schema), { schemaType: 'JSON' })
   await register({ const: `${'a'.repeat(60)}!` })
-  for (const schema of [{ pattern: '^(a+)+$' }, { $ref: '#' }])
-    expect((await register(schema)).message).toContain('too complex')
+  expect((await register({ pattern: '^(a+)+$' })).message).toContain('VALUES_NARROWED')
+  expect((await register({ $ref: '#' })).message).toContain('too complex')
   expect((await register({ title: '"'.repeat(500_000) })).version).toBe(2)
 })
 

@@ -160,3 +160,16 @@ test('a registry that is open to the network is a warning, or refused where secu
     `forbids ${overrides}`,
   )
 })
+
+test('neither an alias nor a context gets round an ACL', async () => {
+  await node.call('PUT /config/:.team:orders-key', { alias: ':.:salaries-value' })
+  expect((await alice.register(':.team:orders-value', '"int"')).version).toBe(1)
+  for (const line of [
+    'GET /subjects/:.team:orders-key/versions/1',
+    'POST /subjects/:.team:orders-key/versions',
+    'POST /contexts/.team/subjects/salaries-value/versions',
+    'PUT /contexts/.team/config',
+    'DELETE /contexts/.team',
+  ])
+    expect(await alice.codeOf(line), line).toBe(40301)
+})

@@ -29,6 +29,7 @@ function replay(records: readonly StoredRecord[] = []) {
       .sort()
       .map((each) => state.bySubject.of(each)),
     state.configs,
+    state.contexts,
     state.highestId,
   ]
   return { state, log, skipped, commit, register, outline }
@@ -60,10 +61,10 @@ test("another registry's records load with their ids, also where today's checks 
   const broken = [
     { key: '{', value: '{}' },
     stored({ keytype: 'SCHEMA', subject: 'x', version: 1 }, {}),
-    schemaOf(':.other:s', 1, 40, '"int"'),
+    stored({ keytype: 'CONTEXT' }, {}),
   ]
   const { state, skipped, register } = replay([
-    ...[{ key: '{"keytype":"NOOP","magic":0}', value: null }, stored({ keytype: 'CONTEXT' }, {}), ...broken],
+    ...[{ key: '{"keytype":"NOOP","magic":0}', value: null }, stored({ keytype: 'UNKNOWN' }, {}), ...broken],
     ...[schemaOf('s', 3, 40, lax), schemaOf('garbage', 1, 41, '{'), schemaOf('cleared', 1, 42, '"int"')],
     stored({ keytype: 'DELETE_SUBJECT', subject: 'cleared', magic: 0 }, { version: 1 }),
     stored({ keytype: 'CLEAR_SUBJECT', subject: 'cleared', magic: 0 }, {}),
@@ -80,7 +81,7 @@ test('any compaction leaves the same state, also of keys in another spelling, an
     const { state, log, commit, register, outline } = replay([schemaOf('a', 1, 7, numbered(0))])
     const given = new Map([[7, numbered(0)]])
     for (let step = 0; step < 60; step++) {
-      const [subject, action] = [random.oneOf(['a', 'b']), random.below(7)]
+      const [subject, action] = [random.oneOf(['a', ':.team:a']), random.below(7)]
       try {
         if (action === 0) commit(deleteSubject(state, subject, random.chance(2)))
         else if (action === 1) commit(setConfig(state, subject, { compatibility: 'FULL' }))

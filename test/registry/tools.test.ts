@@ -5,19 +5,30 @@ import { produceRecords } from '../../src/client/records.ts'
 import { withSchemaId } from '../../src/wire/schema-id.ts'
 import { millrace } from '../cli/millrace.ts'
 import { withClient } from '../kit/admin.ts'
-import { send } from '../kit/http.ts'
+import { bearer, send } from '../kit/http.ts'
 import { freePort } from '../kit/ports.ts'
 import { millracePackage, numbered, Rest, record } from './rest.ts'
 
 const httpPort = await freePort()
+const TOKEN = 'the-token-of-this-node'
 const settings = {
+  'millrace.http.token': TOKEN,
   'millrace.http.listener': `127.0.0.1:${httpPort}`,
   'millrace.schema.registry.listener': `127.0.0.1:${await freePort()}`,
 }
-const broker = await millracePackage.Broker.start({ memory: true, settings, topics: ['mixed'] })
+const broker = await millracePackage.Broker.start({ memory: true, settings, topics: ['mixed', 'typed', 'cards'] })
 const rest = new Rest(broker.schemaRegistryUrl)
 const run = (line: string, ...input: (string | Buffer)[]) => millrace(line, broker.bootstrap, { input })
-const get = async (path: string) => JSON.parse((await send(httpPort, `/console/api/${path}`)).text)
+const get = async (path: string) =>
+  JSON.parse((await send(httpPort, `/console/api/${path}`, { headers: bearer(TOKEN) })).text)
+const post = async (path: string, body: object) =>
+  (
+    await send(httpPort, `/console/api/${path}`, {
+      method: 'POST',
+      headers: { ...bearer(TOKEN), 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    })
+  ).text
 afterAll(() => broker.close())
 
 test('schemas are registered, checked, listed, shown and deleted', async () => {
@@ -101,7 +112,12 @@ test('ids in prefixes and in headers are decoded and searched, and other records
     [1, 0],
     [],
   ])
-  expect((await get('message?topic=mixed&offset=0')).value).toEqual({ bytes: 9, text: '{"f1":42}', schema: { id } })
+  expect((await get('message?topic=mixed&offset=0')).value).toEqual({
+    bytes: 9,
+    storedBytes: 6,
+    text: '{"f1":42}',
+    schema: { id },
+  })
   expect(Buffer.from(JSON.parse((await get('export?topic=mixed&records=0:0')).text).value)).toEqual(records[0]!.value)
 })
 
@@ -113,4 +129,24 @@ test('the console shows what a version has changed', async () => {
     { change: 'removed', text: '      "name": "f1",' },
     { change: 'added', text: '      "name": "f2",' },
   ])
+})
+
+test('the console encodes by the schemas of a topic, and writes no plain text to it', async () => {
+  await rest.register('typed-key', '"long"')
+  await rest.register('typed-value', numbered(1))
+  expect(await post('produce', { topic: 'typed', value: 'tea' })).toContain('the schema of typed-value: it is not JSON')
+  expect(await post('replay', { topic: 'mixed', records: '0:2', to: 'typed' })).toContain('typed has a schema')
+  await post('produce', { topic: 'typed', key: '7', value: '{"f1": 1}' })
+  expect(await get('message?topic=typed&offset=0')).toMatchObject({
+    key: { text: '7', storedBytes: 6 },
+    value: { text: '{"f1":1}', storedBytes: 6 },
+  })
+})
+
+test('nothing is written in the clear under a rule that encrypts', async () => {
+  await rest.register('cards-value', '"string"', {
+    ruleSet: { domainRules: [{ name: 'hide', kind: 'TRANSFORM', type: 'ENCRYPT' }] },
+  })
+  expect(await post('produce', { topic: 'cards', value: '"4111"' })).toContain('hide (ENCRYPT)')
+  expect(await run('produce cards --schema', '"4111"\n')).toEqual(['exit 1', expect.stringContaining('hide (ENCRYPT)')])
 })

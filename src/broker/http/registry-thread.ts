@@ -10,6 +10,7 @@ import { threadFlags } from '../../lib/thread-flags.ts'
 import { setTimeout } from '../../lib/timers.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../model/acl.ts'
+import { version } from '../../observe/process-metrics.ts'
 import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../registry/contract.ts'
 import { schemasTopic } from '../internal-topics.ts'
 import type { BoundListener } from '../listeners.ts'
@@ -30,7 +31,11 @@ export class RegistryThread {
   url: string | null = null
   readonly #security: NodeSecurity
   #thread: { readonly worker: Worker; readonly calls: ThreadCalls<RegistryApi, RegistryHost> }
-  #node: { readonly listeners: readonly BoundListener[]; readonly image: MetadataImage } | null = null
+  #node: {
+    readonly listeners: readonly BoundListener[]
+    readonly image: MetadataImage
+    readonly clusterId: string
+  } | null = null
   #port: number
   #isServing = false
   #isClosed = false
@@ -43,8 +48,8 @@ export class RegistryThread {
   }
 
   /** The broker serves clients now. */
-  open(listeners: readonly BoundListener[], image: MetadataImage): Promise<void> {
-    this.#node = { listeners, image }
+  open(listeners: readonly BoundListener[], image: MetadataImage, clusterId: string): Promise<void> {
+    this.#node = { listeners, image, clusterId }
     return this.#start()
   }
 
@@ -90,6 +95,8 @@ export class RegistryThread {
     const given: RegistryStart = {
       ...this.#links(),
       nodeId: settings['node.id'],
+      clusterId: this.#node!.clusterId,
+      release: version,
       listener: { host, port: this.#port },
       compatibility: settings['millrace.schema.registry.compatibility'],
       token: settings['millrace.http.token'],

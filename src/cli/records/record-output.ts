@@ -72,7 +72,7 @@ export class RecordOutput {
     if (this.#leftCount === 0) this.#onEnd()
     const write = (some: readonly FetchedRecord[]) =>
       this.#write(Buffer.concat(some.map((record) => this.#lineOf(topic, partition, record))))
-    if (await (this.#decoding === null ? write(wanted) : writeDecoded(wanted, this.#decoding, write)))
+    if (await (this.#decoding === null ? write(wanted) : writeDecoded(topic, wanted, this.#decoding, write)))
       return wanted.length
     this.#onEnd()
     return 0
@@ -97,13 +97,14 @@ export class RecordOutput {
 
 /** A small record can decode to megabytes, so only a few are held at a time. */
 async function writeDecoded(
+  topic: string,
   records: readonly FetchedRecord[],
   { decode, fail }: Decoding,
   write: (records: readonly FetchedRecord[]) => Promise<boolean>,
 ): Promise<boolean> {
   const held: FetchedRecord[] = []
   try {
-    for await (const record of decode(records))
+    for await (const record of decode(topic, records))
       if (held.push(record) === DECODED_MAX && !(await write(held.splice(0)))) return false
     return await write(held)
   } catch (error) {

@@ -9,7 +9,7 @@ import { RegistryClient, type RegistryOptions, safeLines, splitVersion } from '.
 
 const NOTICES_MAX = 10
 
-export type Decode = (records: readonly FetchedRecord[]) => AsyncIterable<FetchedRecord>
+export type Decode = (topic: string, records: readonly FetchedRecord[]) => AsyncIterable<FetchedRecord>
 export type Encode = (record: GivenRecord) => GivenRecord
 
 export interface EncodingOptions extends RegistryOptions {
@@ -30,8 +30,8 @@ export async function decoderOf(
     failure ?? getSchema(path).catch(({ message }: Error) => (failure = message))
   const codecs = await codecsOf(isDemanded ? getSchema : tolerant)
   const noticed = new Set<string>()
-  const partOf = async (record: FetchedRecord, part: RecordPart) => {
-    const decoded = await codecs.decode(record, part)
+  const partOf = async (topic: string, record: FetchedRecord, part: RecordPart) => {
+    const decoded = await codecs.decode(topic, record, part)
     if (decoded !== null && 'json' in decoded) return Buffer.from(decoded.json)
     if (decoded !== null && noticed.size < NOTICES_MAX && !noticed.has(decoded.problem)) {
       noticed.add(decoded.problem)
@@ -41,9 +41,9 @@ export async function decoderOf(
     }
     return record[part]
   }
-  return async function* (records) {
+  return async function* (topic, records) {
     for (const record of records)
-      yield { ...record, key: await partOf(record, 'key'), value: await partOf(record, 'value') }
+      yield { ...record, key: await partOf(topic, record, 'key'), value: await partOf(topic, record, 'value') }
   }
 }
 

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { indentedJson } from '../../model/json-indent.ts'
 import type { Reference } from '../../registry/format/schema.ts'
+import { ANY_CONTEXT, qualified } from '../../registry/state/contexts.ts'
 import type { Version } from '../../registry/state/records.ts'
 import { parseOffset } from '../arguments.ts'
 import { printResult, type Result, remote, reportingErrors } from '../remote.ts'
@@ -19,6 +20,7 @@ import { readSchemaFile } from './schema-file.ts'
 
 /** The subject, or the version, is soft-deleted already. */
 const SOFT_DELETED = [40404, 40406]
+const VERSIONS_PER_PAGE = 50_000
 
 interface Options extends RegistryOptions {
   readonly deleted?: boolean
@@ -74,17 +76,10 @@ export function addSchemaCommands(parent: Command, terminal: Terminal): void {
 }
 
 async function list({ registry, words: [wanted], options: { deleted = false } }: Call): Promise<Result> {
-  const filter = wanted === undefined ? 'latestOnly=true' : `subjectPrefix=${encodeURIComponent(wanted)}`
-  const listed = await registry.request<Version[]>('GET', `/schemas?${filter}&deleted=${deleted}`)
-  const json = listed
-    .filter(({ subject }) => subject === (wanted ?? subject))
-    .map(({ subject, version, id, schemaType = 'AVRO', deleted = false }) => ({
-      subject,
-      version,
-      id,
-      schemaType,
-      deleted,
-    }))
+  const query = `subjectPrefix=${encodeURIComponent(wanted ?? ANY_CONTEXT)}&latestOnly=${wanted === undefined}&deleted=${deleted}`
+  const json = (await allVersions(registry, query)).filter(
+    ({ subject }) => subject === qualified(wanted ?? subject, subject),
+  )
   if (wanted !== undefined && json.length === 0)
     throw new InputError(`there is no subject ${wanted} that this user may see`)
   const rows = json.map((each) => [
@@ -94,6 +89,22 @@ async function list({ registry, words: [wanted], options: { deleted = false } }:
     each.schemaType + (each.deleted ? ' (deleted)' : ''),
   ])
   return { json, text: table(['SUBJECT', 'VERSION', 'ID', 'FORMAT'], rows) }
+}
+
+/** Another registry may give shorter pages, or the same one for every offset. So the list ends with a page that adds nothing. */
+async function allVersions(registry: RegistryClient, query: string) {
+  const found = new Map<string, Pick<Version, 'subject' | 'version' | 'id' | 'schemaType' | 'deleted'>>()
+  for (let offset = 0, before = -1; found.size > before; ) {
+    before = found.size
+    const page = await registry.request<Version[]>(
+      'GET',
+      `/schemas?${query}&brief=true&offset=${offset}&limit=${VERSIONS_PER_PAGE}`,
+    )
+    for (const { subject, version, id, schemaType = 'AVRO', deleted = false } of page)
+      found.set(`${version} ${subject}`, { subject, version, id, schemaType, deleted })
+    offset += page.length
+  }
+  return [...found.values()]
 }
 
 async function get({ registry, words: [name], options: { id }, terminal }: Call): Promise<Result> {

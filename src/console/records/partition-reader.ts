@@ -127,7 +127,11 @@ export class PartitionReader {
   }
 
   async #visitDecoded(stored: StoredRecord, codecs: RecordCodecs, visit: Visit): Promise<boolean> {
-    const decoded = { key: await codecs.decode(stored, 'key'), value: await codecs.decode(stored, 'value') }
+    const { topic } = this.#source
+    const decoded = {
+      key: await codecs.decode(topic, stored, 'key'),
+      value: await codecs.decode(topic, stored, 'value'),
+    }
     const record = { ...stored, decoded }
     if (this.#filter?.matchesDecoded(record) !== false && !visit(record)) return false
     if (performance.now() < this.#decodeUntilMs) return true

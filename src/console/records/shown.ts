@@ -32,7 +32,10 @@ export function messageFrom(record: StoredRecord, { bytesMax, headersMax }: Size
 
 function shownPart(record: StoredRecord, part: RecordPart, bytesMax: number): ShownBytes | null {
   const [shown, decoded] = [shownBytes(readable(record, part), bytesMax), record.decoded?.[part]]
-  return shown && decoded ? { ...shown, schema: 'json' in decoded ? { id: decoded.id } : decoded } : shown
+  if (!shown || !decoded) return shown
+  return 'json' in decoded
+    ? { ...shown, storedBytes: record[part]!.length, schema: { id: decoded.id } }
+    : { ...shown, schema: decoded }
 }
 
 function readable(record: StoredRecord, part: RecordPart): Uint8Array | null {

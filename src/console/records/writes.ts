@@ -9,18 +9,21 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import type { Link } from '../broker-link.ts'
 import { BadRequest, type Body } from '../query.ts'
 import { readChosen, requireCommitted } from './chosen.ts'
+import { encoded, requireSchemaIds } from './encoding.ts'
 import type { StoredRecord } from './partition-reader.ts'
 import { Leaders } from './partitions.ts'
 import type { Replayed, Written } from './responses.ts'
 import type { Source } from './stored-batches.ts'
 
 export async function produce(link: Link, body: Body): Promise<{ value: Written; errors: [] }> {
-  const [key, value] = [bytesOf(body, 'key'), bytesOf(body, 'value')]
+  const text = body.textOrNull('value')
   const isTombstone = isSet(body, 'tombstone')
-  if (isTombstone && value !== null) throw new BadRequest('a tombstone has no value')
-  if (!isTombstone && value === null) throw new BadRequest('value is missing; for none, set tombstone to yes')
+  if (isTombstone && text !== null) throw new BadRequest('a tombstone has no value')
+  if (!isTombstone && text === null) throw new BadRequest('value is missing; for none, set tombstone to yes')
   const headers = body.list('headers').map((header) => ({ key: header.text('key'), value: bytesOf(header, 'value') }))
   const leaders = await Leaders.of(link, body.text('topic'))
+  const key = await encoded(link, leaders.topic, 'key', body.textOrNull('key'))
+  const value = await encoded(link, leaders.topic, 'value', text, body.textOrNull('message') ?? undefined)
   const count = leaders.partitions.length
   const partition = body.count('partition') ?? (key === null ? randomInt(count) : partitionOfKey(key, count))
   return { value: await write(leaders.require(partition), { key, value, headers }, ''), errors: [] }
@@ -29,11 +32,12 @@ export async function produce(link: Link, body: Body): Promise<{ value: Written;
 /** The copies get the present time, because retention would delete them by their old one. */
 export async function replay(link: Link, body: Body): Promise<{ value: Replayed; errors: [] }> {
   const topic = body.text('topic')
-  const { records, rest } = await readChosen(link, topic, body.text('records'))
+  const { records, rest } = await readChosen({ ...link, registry: undefined }, topic, body.text('records'))
   if (!isSet(body, 'uncommitted')) requireCommitted(records)
   const odd = records.find(({ headers }) => headers.some(({ keyBytes }) => keyBytes !== undefined))
   if (odd !== undefined) throw new BadRequest(`offset ${odd.offset} has a header whose name is not UTF-8`)
   const leaders = await Leaders.of(link, body.textOrNull('to') ?? topic)
+  if (leaders.topic !== topic) await requireSchemaIds(link, leaders.topic, records)
   const count = leaders.partitions.length
   const partitionOf = ({ key, partition }: StoredRecord) =>
     key === null || leaders.topic === topic ? partition % count : partitionOfKey(key, count)

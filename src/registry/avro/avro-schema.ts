@@ -1,6 +1,8 @@
 // An Avro schema. Pure.
-import { parseJson } from '../format/json.ts'
-import type { Problem, Schema } from '../format/schema.ts'
+import { isDeeperThan } from '../../model/json-depth.ts'
+import { parseJson, withExactNumbers } from '../format/json.ts'
+import { DEPTH_MAX, invalid, type Origin, type Problem, type Schema } from '../format/schema.ts'
+import { step } from '../format/steps.ts'
 import { Input, varint } from '../format/varint.ts'
 import { AvroCheck } from './compatibility.ts'
 import { decodeAvro } from './decode.ts'
@@ -16,20 +18,28 @@ export class AvroSchema implements Schema {
   readonly #types: ReadonlyMap<string, Named>
   readonly #importedNames: readonly string[]
 
-  constructor(text: string, imports: ReadonlyMap<string, AvroSchema>, isStrict: boolean) {
+  constructor(text: string, imports: ReadonlyMap<string, AvroSchema>, origin: Origin) {
+    for (const schema of imports.values()) step(2 * schema.#types.size)
     const imported = new Map([...imports.values()].flatMap((schema) => [...schema.#types]))
-    const parser = new Parser(imported, isStrict)
+    const parser = new Parser(imported, origin === 'new')
     this.#root = parser.parse(text)
     this.#types = new Map([...imported, ...parser.defined])
     this.#importedNames = [...imported.keys()].filter((name) => !parser.defined.has(name))
     this.text = printAvro(this.#root, this.#importedNames, false)
+    // A type is printed where it is first used, which may be deeper than where it was defined.
+    if (isDeeperThan(this.text, DEPTH_MAX)) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
   }
 
   normalized(): string {
     return printAvro(this.#root, this.#importedNames, true)
   }
 
-  expanded(): string {
+  /** As in Java, the order of properties never counts. */
+  identity(isNormalized: boolean): string {
+    return withExactNumbers(printAvro(this.#root, [], true, isNormalized))
+  }
+
+  resolved(): string {
     return printAvro(this.#root, [], false)
   }
 

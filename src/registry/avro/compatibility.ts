@@ -1,5 +1,7 @@
 // Decides whether one Avro schema reads the data of another, as Java's `SchemaCompatibility` does. Pure.
+import { groupBy } from '../../lib/group-by.ts'
 import { PROBLEMS_MAX, type Problem } from '../format/schema.ts'
+import { counted, step } from '../format/steps.ts'
 import { type Named, nameOf, type RecordType, shortName, type Type } from './types.ts'
 
 /** A reader may have these types for a writer's. */
@@ -14,8 +16,10 @@ const PROMOTIONS: Readonly<Record<string, readonly string[]>> = {
 export class AvroCheck {
   /** A pair that is still being compared has no problems yet, which ends the recursion. */
   readonly #known = new Map<Type, Map<Type, Problem[]>>()
+  readonly #unions = new Map<readonly Type[], Map<string, { branch: Type }[]>>()
 
   problems(reader: Type, writer: Type, path: string): Problem[] {
+    step(10)
     const known = this.#known.get(reader) ?? new Map<Type, Problem[]>()
     if (!known.has(writer)) {
       this.#known.set(reader, known.set(writer, []))
@@ -25,24 +29,55 @@ export class AvroCheck {
   }
 
   #compare(reader: Type, writer: Type, path: string): Problem[] {
-    if (writer.kind === 'union') return writer.branches.flatMap((branch) => this.problems(reader, branch, path))
-    const cause = `the reader's ${nameOf(reader)} cannot read the writer's ${nameOf(writer)}`
+    if (writer.kind === 'union') return this.#ofBranches(reader, writer.branches, path)
+    const cause = () => `the reader's ${nameOf(reader)} cannot read the writer's ${nameOf(writer)}`
     if (reader.kind === 'union') {
-      if (reader.branches.some((branch) => this.problems(branch, writer, path).length === 0)) return []
-      const namesake = reader.branches.find((branch) => nameOf(branch) === nameOf(writer))
+      const branches = this.#branchesFor(reader.branches, writer)
+      if (branches.some((branch) => this.problems(branch, writer, path).length === 0)) return []
+      const namesake = branches.find((branch) => nameOf(branch) === nameOf(writer))
       if (namesake !== undefined) return this.problems(namesake, writer, path)
-      return [{ path, rule: 'MISSING_UNION_BRANCH', cause, remedy: `add ${nameOf(writer)} to the reader's union` }]
+      return [
+        { path, rule: 'MISSING_UNION_BRANCH', cause: cause(), remedy: `add ${nameOf(writer)} to the reader's union` },
+      ]
     }
     if (reader.kind !== writer.kind) {
       const wider = PROMOTIONS[writer.kind] ?? []
       const remedy = `give the reader ${[nameOf(writer), ...wider].join(' or ')}, alone or in a union`
-      return wider.includes(reader.kind) ? [] : [{ path, rule: 'TYPE_MISMATCH', cause, remedy }]
+      return wider.includes(reader.kind) ? [] : [{ path, rule: 'TYPE_MISMATCH', cause: cause(), remedy }]
     }
     if ('items' in reader && 'items' in writer) return this.problems(reader.items, writer.items, `${path}[]`)
     return 'name' in reader && 'name' in writer ? [...this.#ofNamed(reader, writer, path)] : []
   }
 
+  #ofBranches(reader: Type, written: readonly Type[], path: string): Problem[] {
+    const found: Problem[] = []
+    for (const branch of written) if (found.push(...this.problems(reader, branch, path)) >= PROBLEMS_MAX) break
+    return found
+  }
+
+  /** Returns the branches whose names let them read the writer's type, so that long unions are not compared pair by pair. */
+  #branchesFor(branches: readonly Type[], writer: Type): Type[] {
+    if (!this.#unions.has(branches)) {
+      const namesOf = (each: Type) => ('name' in each ? [each.name, shortName(each.name), ...each.aliases] : [''])
+      const named = branches.flatMap((branch) => namesOf(branch).map((name) => ({ name: counted(name), branch })))
+      this.#unions.set(
+        branches,
+        groupBy(named, ({ name }) => name),
+      )
+    }
+    const names = 'name' in writer ? [nameOf(writer), shortName(writer.name)] : ['']
+    const found = names.flatMap((name) => this.#unions.get(branches)!.get(name) ?? [])
+    step(found.length >> 2)
+    return found.map(({ branch }) => branch)
+  }
+
   *#ofNamed(reader: Named, writer: Named, path: string): Generator<Problem> {
+    for (const type of [reader, writer])
+      step(
+        (type.name.length >> 4) +
+          type.aliases.length +
+          ('fields' in type ? type.fields : 'symbols' in type ? type.symbols : []).length,
+      )
     if (shortName(reader.name) !== shortName(writer.name) && !reader.aliases.includes(writer.name)) {
       const cause = `the reader's type is named ${reader.name}, and the writer's ${writer.name}`
       yield { path, rule: 'NAME_MISMATCH', cause, remedy: `keep the name, or give the reader the alias ${writer.name}` }
@@ -60,6 +95,7 @@ export class AvroCheck {
   *#ofFields(reader: RecordType, writer: RecordType, outer: string): Generator<Problem> {
     const written = new Map(writer.fields.map((field) => [field.name, field]))
     for (const field of reader.fields) {
+      step(5 + field.aliases.length)
       const path = `${outer}.${field.name}`
       const [match, other] = [...new Set([field.name, ...field.aliases])].flatMap((name) => written.get(name) ?? [])
       if (other !== undefined) {

@@ -3,6 +3,7 @@
 // A few bytes can claim billions of items that take no room, so the limit is on the output, which every item adds to.
 import { DECODED_CHARACTERS_MAX, DEPTH_MAX, invalid } from '../format/schema.ts'
 import { Input } from '../format/varint.ts'
+import { logicalBytesOf, logicalNumberOf } from './logical.ts'
 import { nameOf, type Type } from './types.ts'
 
 const PIECES_MAX = 1 << 21
@@ -66,8 +67,11 @@ function scalar(type: Type, input: Input): string {
     case 'boolean':
       return `${input.take(1)[0] !== 0}`
     case 'int':
-    case 'long':
-      return `${input.long()}`
+    case 'long': {
+      const value = input.long()
+      const shown = logicalNumberOf(type)?.show(value)
+      return shown ? JSON.stringify(shown) : `${value}`
+    }
     case 'float': {
       const exact = input.take(4).readFloatLE()
       const short = Number(exact.toPrecision(7))
@@ -80,7 +84,9 @@ function scalar(type: Type, input: Input): string {
     default: {
       const bytes = input.take(type.kind === 'fixed' ? type.size : input.count())
       if (bytes.length > DECODED_CHARACTERS_MAX) invalid('its JSON is too long')
-      return JSON.stringify(bytes.toString(type.kind === 'string' ? 'utf8' : 'latin1'))
+      return JSON.stringify(
+        logicalBytesOf(type)?.show(bytes) ?? bytes.toString(type.kind === 'string' ? 'utf8' : 'latin1'),
+      )
     }
   }
 }

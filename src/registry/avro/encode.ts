@@ -1,7 +1,9 @@
 // Encodes JSON as Avro's binary. Bytes are strings of the characters 0 to 255, as in Avro's own JSON. Pure.
 import { digitsOf, excerpt, isObject, type JsonObject } from '../format/json.ts'
 import { DEPTH_MAX, invalid, SchemaError } from '../format/schema.ts'
+import { counted, step } from '../format/steps.ts'
 import { varint } from '../format/varint.ts'
+import { logicalBytesOf, logicalNumberOf } from './logical.ts'
 import { type Field, nameOf, type RecordType, type Type } from './types.ts'
 
 interface Place {
@@ -9,37 +11,53 @@ interface Place {
   readonly depth: number
   /** Java checks a default loosely: it may have unknown fields, and any string stands for bytes or a symbol. */
   readonly isLoose: boolean
+  /** A default has the underlying value of a logical type. */
+  readonly isDefault: boolean
 }
 
+const FAILURE_STEPS = 50
 const NOTHING = Buffer.alloc(0)
 
 /** A union's value is plain, or wrapped as `{"type": value}`. A missing field takes its default. */
 export function encodeAvro(type: Type, value: unknown): Buffer {
-  return encode(type, value, { path: nameOf(type), depth: 0, isLoose: false })
+  return encode(type, value, { path: nameOf(type), depth: 0, isLoose: false, isDefault: false })
 }
 
 export function checkDefault(field: Field): void {
-  encode(field.type, field.default, { path: field.name, depth: 0, isLoose: true })
+  encode(field.type, field.default, { path: field.name, depth: 0, isLoose: true, isDefault: true })
 }
 
 function encode(type: Type, value: unknown, place: Place): Buffer {
   if (place.depth > DEPTH_MAX) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
   const bytes = bytesOf(type, value, place)
+  step((bytes?.length ?? 0) >> 4)
   if (bytes !== null) return bytes
-  const wanted = type.kind === 'enum' ? `one of ${type.symbols.join(', ')}` : nameOf(type)
+  step(FAILURE_STEPS)
+  const wanted = place.isLoose ? nameOf(type) : counted(wantedBy(type))
   return invalid(`${place.path} ${value === undefined ? 'is missing' : `must be ${wanted}, and is ${excerpt(value)}`}`)
+}
+
+function wantedBy(type: Type): string {
+  if (type.kind === 'union') return `[${type.branches.map(wantedBy).join(', ')}]`
+  if (type.kind === 'enum') return `one of ${type.symbols.join(', ')}`
+  return (logicalBytesOf(type) ?? logicalNumberOf(type))?.wanted ?? nameOf(type)
 }
 
 /** Returns null if the value has another type. */
 function bytesOf(type: Type, value: unknown, place: Place): Buffer | null {
+  step(typeof value === 'string' ? 5 + (value.length >> 4) : 5)
+  const logical = place.isDefault ? undefined : logicalBytesOf(type)?.read(value)
+  if (logical !== undefined) return logical === null || type.kind === 'fixed' ? logical : sized(logical)
   switch (type.kind) {
     case 'null':
       return value === null ? NOTHING : null
     case 'boolean':
       return typeof value === 'boolean' ? Buffer.of(Number(value)) : null
     case 'int':
-    case 'long':
-      return integer(digitsOf(value) ?? '', type.kind === 'int' ? 32 : 64)
+    case 'long': {
+      const digits = digitsOf(value) ?? (place.isDefault ? null : logicalNumberOf(type)?.read(value))
+      return integer(`${digits ?? ''}`, type.kind === 'int' ? 32 : 64)
+    }
     case 'float':
     case 'double': {
       const digits = digitsOf(value) ?? ['NaN', 'Infinity', '-Infinity'].find((each) => each === value)
@@ -51,7 +69,7 @@ function bytesOf(type: Type, value: unknown, place: Place): Buffer | null {
     case 'map': {
       const entry = ([key, item]: [string, unknown]) =>
         Buffer.concat([sized(Buffer.from(key)), encode(type.items, item, inside(place, key))])
-      return isObject(value) ? block(Object.entries(value).map(entry)) : null
+      return isObject(value) ? block(entriesOf(value).map(entry)) : null
     }
     case 'record':
       return isObject(value) ? record(type, value, place) : null
@@ -70,22 +88,38 @@ function integer(digits: string, bits: number): Buffer | null {
 
 function textual(type: Type, text: string): Buffer | null {
   if (type.kind === 'string') return sized(Buffer.from(text))
-  if (type.kind === 'enum') return type.symbols.includes(text) ? varint(type.symbols.indexOf(text)) : null
+  if (type.kind === 'enum') {
+    step(type.symbols.length >> 6)
+    return type.symbols.includes(text) ? varint(type.symbols.indexOf(text)) : null
+  }
   const bytes = Buffer.from(text, 'latin1')
   if (bytes.toString('latin1') !== text) return null
   return type.kind !== 'fixed' ? sized(bytes) : bytes.length === type.size ? bytes : null
 }
 
 function record({ fields }: RecordType, value: JsonObject, place: Place): Buffer {
-  const unknown = Object.keys(value).find((key) => !fields.some(({ name }) => name === key))
-  if (unknown !== undefined && !place.isLoose) invalid(`${place.path} has no field ${excerpt(unknown)}`)
-  const given = (field: Field) => (Object.hasOwn(value, field.name) ? value[field.name] : field.default)
-  return Buffer.concat(fields.map((field) => encode(field.type, given(field), inside(place, field.name))))
+  step(fields.length)
+  const names = new Set(fields.map(({ name }) => name))
+  const [unknown] = entriesOf(value).find(([key]) => !names.has(key)) ?? []
+  if (unknown !== undefined && !place.isLoose) {
+    step(FAILURE_STEPS)
+    invalid(`${place.path} has no field ${excerpt(unknown)}`)
+  }
+  const encoded = fields.map(({ name, type, default: fallback }) =>
+    Object.hasOwn(value, name)
+      ? encode(type, value[name], inside(place, name))
+      : encode(type, fallback, { ...inside(place, name), isDefault: true }),
+  )
+  return Buffer.concat(encoded)
 }
 
 function union(branches: readonly Type[], value: unknown, place: Place): Buffer | null {
+  step(branches.length >> 2)
   const attempts = branches.map((_, index) => ({ index, value }))
-  const entries = isObject(value) && !place.isLoose ? Object.entries(value) : []
+  // A text stays a text if the union has a branch for that, although it may look like a time.
+  const isTime = ({ index }: { index: number }) => Number(logicalNumberOf(branches[index]!) !== undefined)
+  if (typeof value === 'string') attempts.sort((a, b) => isTime(a) - isTime(b))
+  const entries = isObject(value) && !place.isLoose ? entriesOf(value) : []
   const named = entries.length === 1 ? branches.findIndex((branch) => nameOf(branch) === entries[0]![0]) : -1
   if (named >= 0) attempts.unshift({ index: named, value: entries[0]![1] })
   let failure: SchemaError | undefined
@@ -100,6 +134,12 @@ function union(branches: readonly Type[], value: unknown, place: Place): Buffer 
   }
   if (failure !== undefined) throw failure
   return null
+}
+
+function entriesOf(value: JsonObject): [string, unknown][] {
+  const entries = Object.entries(value)
+  step(entries.length)
+  return entries
 }
 
 function inside(place: Place, key: string | number): Place {

@@ -1,6 +1,16 @@
 // Parses an Avro schema, with the rules of Apache Avro's Java library. Pure.
-import { digitsOf, excerpt, isObject, type JsonObject, parseJson } from '../format/json.ts'
+import {
+  digitsOf,
+  excerpt,
+  isObject,
+  type JsonObject,
+  parseJson,
+  printJson,
+  replaceOutsideStrings,
+  withSortedKeys,
+} from '../format/json.ts'
 import { invalid, orInvalid } from '../format/schema.ts'
+import { counted, step } from '../format/steps.ts'
 import { checkDefault } from './encode.ts'
 import { type Field, type Named, nameOf, namespaceOf, PRIMITIVES, type RecordType, type Type } from './types.ts'
 
@@ -8,13 +18,17 @@ const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u
 const OF_TYPES = ['doc', 'fields', 'items', 'name', 'namespace', 'size', 'symbols', 'values', 'type', 'aliases']
 const OF_FIELDS = ['default', 'doc', 'name', 'order', 'type', 'aliases']
 /** Java's parser allows comments. */
-const STRING_OR_COMMENT = /("[^"\\]*(?:\\.[^"\\]*)*")|\/\/.*|\/\*[\s\S]*?\*\//g
+const COMMENT = /\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/
+const NAMED: readonly unknown[] = ['record', 'error', 'enum', 'fixed']
 
 export class Parser {
   /** The types that the schema defines, by full name. */
   readonly defined = new Map<string, Named>()
   readonly #imported: ReadonlyMap<string, Named>
   readonly #isStrict: boolean
+  /** The first definition of each name with the namespace around it, since a use may come before it. */
+  readonly #declared = new Map<string, { readonly json: JsonObject; readonly outer: string }>()
+  readonly #parsed = new Map<JsonObject, Named>()
 
   constructor(imported: ReadonlyMap<string, Named>, isStrict: boolean) {
     this.#imported = imported
@@ -22,13 +36,32 @@ export class Parser {
   }
 
   parse(text: string): Type {
-    const root = this.#type(parseJson(text.replace(STRING_OR_COMMENT, '$1')), '', 'the schema')
+    const json = parseJson(replaceOutsideStrings(text, COMMENT, () => ''))
+    this.#declare(json, '')
+    const root = this.#type(json, '', 'the schema')
+    for (const type of this.#parsed.values()) {
+      const first = this.defined.get(type.name)!
+      if (type !== first && outlineOf(type) !== outlineOf(first))
+        invalid(`${type.name} is defined twice, and differently`)
+    }
     // A default may be of a record that is complete only now.
     for (const type of this.#isStrict ? this.defined.values() : []) {
       for (const field of type.kind === 'record' ? type.fields : [])
         if (field.default !== undefined) orInvalid(`a default of ${type.name} is invalid`, () => checkDefault(field))
     }
     return root
+  }
+
+  #declare(json: unknown, outer: string): void {
+    if (Array.isArray(json)) for (const branch of json) this.#declare(branch, outer)
+    if (!isObject(json)) return
+    if (json.type === 'array' || json.type === 'map')
+      this.#declare(json.type === 'map' ? json.values : json.items, outer)
+    if (!NAMED.includes(json.type) || typeof json.name !== 'string') return
+    const name = fullName(json.name, textOf(json.namespace) ?? outer)
+    if (!this.#declared.has(name)) this.#declared.set(name, { json, outer })
+    for (const field of Array.isArray(json.fields) ? json.fields : [])
+      this.#declare(field?.type, namespaceOf(counted(name)))
   }
 
   #type(json: unknown, namespace: string, where: string): Type {
@@ -44,13 +77,14 @@ export class Parser {
       const items = given[key] ?? invalid(`the ${type} in ${where} has no "${key}"`)
       return { kind: type, items: this.#type(items, namespace, where), properties }
     }
-    if (isObject(json) && ['record', 'error', 'enum', 'fixed'].includes(type))
-      return this.#named(json, namespace, where)
-    const find = (name: string) => this.defined.get(name) ?? this.#imported.get(name)
-    const found = find(fullName(type, namespace)) ?? find(type)
-    return (
-      found ?? invalid(`${where} has the unknown type ${excerpt(type)}: define it before its use, or add a reference`)
-    )
+    if (isObject(json) && NAMED.includes(type))
+      return this.defined.get((this.#parsed.get(json) ?? this.#named(json, namespace, where)).name)!
+    const names = [fullName(type, namespace), type]
+    const [found] = names.flatMap((name) => this.defined.get(name) ?? this.#imported.get(name) ?? [])
+    if (found !== undefined) return found
+    const [later] = names.flatMap((name) => this.#declared.get(name) ?? [])
+    if (later === undefined) invalid(`${where} has the unknown type ${excerpt(type)}: define it, or add a reference`)
+    return this.#named(later.json, later.outer, where)
   }
 
   #union(json: readonly unknown[], namespace: string, where: string): Type {
@@ -64,13 +98,13 @@ export class Parser {
     const written = textOf(json.name) ?? invalid(`the ${json.type} in ${where} has no "name"`)
     const name = fullName(written, textOf(json.namespace) ?? outer)
     for (const part of name.split('.')) this.#checkName(part, name)
-    if (this.defined.has(name) || PRIMITIVES.some((each) => each === name)) invalid(`${name} is defined twice`)
+    if (PRIMITIVES.some((each) => each === name)) invalid(`${name} is defined twice`)
     const aliases = aliasesOf(json, name).map((alias) => fullName(alias, namespaceOf(name)))
     const common = { name, aliases, doc: textOf(json.doc), properties: without(json, OF_TYPES) }
     if (json.type === 'fixed') {
       const size = digitsOf(json.size) ?? ''
       if (!/^\d{1,9}$/.test(size)) invalid(`${name} needs a number of bytes as its "size"`)
-      return this.#define({ ...common, kind: 'fixed', size: Number(size) })
+      return this.#define(json, { ...common, kind: 'fixed', size: Number(size) })
     }
     if (json.type === 'enum') {
       const [symbols, fallback] = [textsOf(json.symbols, `"symbols" of ${name}`), textOf(json.default)]
@@ -79,9 +113,14 @@ export class Parser {
       if (fallback !== undefined && !symbols.includes(fallback))
         invalid(`the default of ${name} is none of its symbols`)
       const properties = without(common.properties, ['default'])
-      return this.#define({ ...common, kind: 'enum', symbols, default: fallback, properties })
+      return this.#define(json, { ...common, kind: 'enum', symbols, default: fallback, properties })
     }
-    const record = this.#define<RecordType>({ ...common, kind: 'record', isError: json.type === 'error', fields: [] })
+    const record = this.#define<RecordType>(json, {
+      ...common,
+      kind: 'record',
+      isError: json.type === 'error',
+      fields: [],
+    })
     if (!Array.isArray(json.fields)) invalid(`${name} needs a list as its "fields"`)
     for (const field of json.fields) record.fields.push(this.#field(field, name))
     requireDistinct(
@@ -98,19 +137,21 @@ export class Parser {
     const order = textOf(json.order)?.toLowerCase() ?? 'ascending'
     if (!['ascending', 'descending', 'ignore'].includes(order))
       invalid(`the "order" of ${where} is not ascending, descending or ignore`)
+    const type = this.#type(json.type, namespaceOf(record), where)
     return {
       name: json.name,
-      type: this.#type(json.type, namespaceOf(record), where),
+      type,
       doc: textOf(json.doc),
-      default: json.default,
+      default: type.kind === 'float' || type.kind === 'double' ? unquoted(json.default) : json.default,
       order: order === 'ascending' ? undefined : order,
       aliases: aliasesOf(json, where),
       properties: without(json, OF_FIELDS),
     }
   }
 
-  #define<Defined extends Named>(type: Defined): Defined {
-    this.defined.set(type.name, type)
+  #define<Defined extends Named>(json: JsonObject, type: Defined): Defined {
+    this.#parsed.set(json, type)
+    if (!this.defined.has(type.name)) this.defined.set(type.name, type)
     return type
   }
 
@@ -120,8 +161,29 @@ export class Parser {
   }
 }
 
+/** Two definitions of a name must agree in this. The types inside them are compared by their own names. */
+function outlineOf(type: Named): string {
+  const use = (each: Type): unknown =>
+    each.kind === 'union'
+      ? each.branches.map(use)
+      : 'name' in each
+        ? each.name
+        : { ...each, items: 'items' in each && use(each.items) }
+  const fields =
+    'fields' in type && type.fields.map((field) => ({ ...field, doc: '', aliases: [], type: use(field.type) }))
+  const outline = printJson(withSortedKeys({ ...type, doc: '', aliases: [], fields }))
+  step(outline.length >> 1)
+  return outline
+}
+
+/** Java reads the default of a float or a double also from a string. */
+function unquoted(json: unknown): unknown {
+  const [, digits] = /^([+-]?[\d.]+(?:e[+-]?\d+)?)[fd]?$/i.exec(textOf(json)?.trim() ?? '') ?? []
+  return Number.isFinite(Number(digits)) ? parseJson(Number(digits).toExponential()) : json
+}
+
 function fullName(name: string, namespace: string): string {
-  return name.includes('.') || namespace === '' ? name.replace(/^\./, '') : `${namespace}.${name}`
+  return name.includes('.') || namespace === '' ? name.replace(/^\./, '') : counted(`${namespace}.${name}`)
 }
 
 function without(json: JsonObject, keys: readonly string[]): JsonObject {

@@ -1,5 +1,6 @@
 // An Avro schema as a graph: the use of a name is the named type itself. Pure.
 import type { JsonObject } from '../format/json.ts'
+import { counted } from '../format/steps.ts'
 
 export const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
 
@@ -35,6 +36,14 @@ export type Type =
   | (Annotated & { readonly kind: 'array' | 'map'; readonly items: Type })
   | { readonly kind: 'union'; readonly branches: readonly Type[] }
 
+/** A logical type. Both conversions return null for a value that the other side does not have. */
+export interface Logical<Underlying, Shown = unknown> {
+  /** It says in words what `read` takes. */
+  readonly wanted: string
+  show(value: Underlying): Shown
+  read(json: unknown): Underlying | null
+}
+
 export function shortName(fullName: string): string {
   return fullName.slice(fullName.lastIndexOf('.') + 1)
 }
@@ -45,5 +54,5 @@ export function namespaceOf(fullName: string): string {
 
 export function nameOf(type: Type): string {
   if (type.kind === 'union') return `[${type.branches.map(nameOf).join(', ')}]`
-  return 'name' in type ? type.name : type.kind
+  return counted('name' in type ? type.name : type.kind)
 }

@@ -2,10 +2,20 @@
 import { isDeeperThan } from '../../model/json-depth.ts'
 import { losslessJson } from './libraries.ts'
 import { DEPTH_MAX, invalid, orInvalid } from './schema.ts'
+import { step } from './steps.ts'
 
 export type JsonObject = Readonly<Record<string, unknown>>
 
-const STRING_OR_BLANKS = /("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g
+/** A string that is not closed reaches to the end, so that no part of a text is searched twice. */
+const STRING = /"[^"\\]*(?:\\[\s\S][^"\\]*)*"?/
+const NUMBER = /-?\d[\d.eE+-]*/
+
+/** Replaces the matches of a pattern that lie outside the strings of a JSON text. */
+export function replaceOutsideStrings(text: string, pattern: RegExp, replace: (match: string) => string): string {
+  return text.replace(new RegExp(`${STRING.source}|${pattern.source}`, 'g'), (match) =>
+    match[0] === '"' ? match : replace(match),
+  )
+}
 
 export function parseJson(text: string): unknown {
   if (isDeeperThan(text, DEPTH_MAX)) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)
@@ -19,7 +29,26 @@ export function printJson(value: unknown): string {
 
 /** The text is valid JSON. Unlike an object, it keeps the order of keys that look like numbers. */
 export function withoutBlanks(text: string): string {
-  return text.replace(STRING_OR_BLANKS, '$1')
+  return replaceOutsideStrings(text, /\s+/, () => '')
+}
+
+/** Spells each number with a fraction or an exponent as Java prints a double. */
+export function withJavaDoubles(text: string): string {
+  return replaceOutsideStrings(text, NUMBER, (digits) => {
+    const size = Math.abs(Number(digits))
+    if (!/[.e]/i.test(digits) || !Number.isFinite(size)) return digits
+    const [head, exponent] = size === 0 || (size >= 1e-3 && size < 1e7) ? [`${size}`] : size.toExponential().split('e')
+    return `${digits[0] === '-' ? '-' : ''}${head}${head!.includes('.') ? '' : '.0'}${exponent ? `E${Number(exponent)}` : ''}`
+  })
+}
+
+/** Spells equal numbers alike, without rounding any. */
+export function withExactNumbers(text: string): string {
+  return replaceOutsideStrings(text, NUMBER, (number) => {
+    const [, sign, whole, fraction = '', exponent = 0] = /^(-?)(\d+)(?:\.(\d+))?(?:e(.+))?/i.exec(number)!
+    const digits = /[1-9](?:\d*[1-9])?/.exec(whole + fraction)
+    return digits === null ? '0' : `${sign}0.${digits[0]}e${Number(exponent) + whole!.length - digits.index}`
+  })
 }
 
 /** Returns null if the value is not a number of `parseJson`. */
@@ -41,5 +70,6 @@ export function withSortedKeys<Value>(value: Value): Value {
 /** Quotes a value for a message. */
 export function excerpt(value: unknown): string {
   const text = printJson(value)
+  step(text.length >> 1)
   return text.length > 80 ? `${text.slice(0, 80)}…` : text
 }

@@ -6,7 +6,7 @@ export function once<Value>(make: () => Value): () => Value {
   return () => (made ??= make())
 }
 
-export function library<Module>(name: string): () => Module {
+function library<Module>(name: string): () => Module {
   return once(() => createRequire(import.meta.url)(name))
 }
 

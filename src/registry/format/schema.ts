@@ -23,6 +23,12 @@ export interface SchemaSource {
   readonly references: readonly Reference[]
 }
 
+/**
+ * Only a `new` schema is validated. A `stored` one was accepted once, perhaps by another registry, and an `offered` one may be the same.
+ * For those, only what makes them unusable is an error.
+ */
+export type Origin = 'new' | 'offered' | 'stored'
+
 /** One reason why a reader's schema does not take a writer's data. */
 export interface Problem {
   readonly path: string
@@ -35,9 +41,14 @@ export interface Problem {
 export interface Schema {
   /** The printed form, which is stored. */
   readonly text: string
-  normalized(): string
-  /** Two schemas that differ only in how they name what they refer to have the same expanded form. */
-  expanded(): string
+  /** `isAskedFor` says that the client wants it, and not only the subject's config. */
+  normalized(isAskedFor?: boolean): string
+  /** It is the same for all ways in which a registry or a serializer may print the schema. */
+  identity(isNormalized: boolean): string
+  /** Two Protobuf schemas of one identity give their messages the same positions only if this is the same too. */
+  shifts?(asksToNormalize: boolean): string
+  /** Only Avro has this form, in which the types of its references are written out. */
+  resolved?(): string
   /** Only Protobuf has this form: a FileDescriptorProto in base64. */
   serialized?(): string
   /** The writer has the same format. */
@@ -63,5 +74,14 @@ export function orInvalid<Result>(what: string, action: () => Result): Result {
     return action()
   } catch (error) {
     return invalid(`${what}: ${(error as Error).message.slice(0, 500)}`)
+  }
+}
+
+export function orError<Result>(action: () => Result): Result | SchemaError {
+  try {
+    return action()
+  } catch (error) {
+    if (error instanceof SchemaError) return error
+    throw error
   }
 }

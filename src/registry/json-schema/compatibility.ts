@@ -1,9 +1,24 @@
 // Decides whether a reader's JSON Schema takes every value that a writer's allows. Pure.
 //
 // Invariant: without the lenient policy it accepts only what it can prove, so it refuses some harmless changes, such as another pattern.
+// Two exceptions are Confluent's: a value may match several branches of a oneOf, and a default stands in for a required property.
 import { excerpt } from '../format/json.ts'
 import { PROBLEMS_MAX, type Problem } from '../format/schema.ts'
-import { ANYTHING, appliesTo, isSame, limitText, type Members, NOTHING, type Rules, typeText } from './rules.ts'
+import { step } from '../format/steps.ts'
+import { Branches, marksOf } from './branches.ts'
+import {
+  ANYTHING,
+  appliesTo,
+  HAS_DEFAULT,
+  keyOf,
+  limitText,
+  type Members,
+  NOTHING,
+  type Rules,
+  typeText,
+} from './rules.ts'
+import { Sameness } from './sameness.ts'
+import { evaluatesAllOf } from './unevaluated.ts'
 import { accepts, rulesOfMember } from './validate.ts'
 import { Written } from './written.ts'
 
@@ -15,8 +30,12 @@ type Problems = Generator<Problem>
 
 export class JsonCheck {
   readonly #isLenient: boolean
-  /** The comparisons of nested values that hold or are in progress. One that fails takes along all that may rest on it. */
-  readonly #assumed: { readonly reader: Rules; readonly written: readonly Rules[] }[] = []
+  /** The comparisons of nested values that hold or are in progress, by the reader's rules and the last of the writer's. */
+  readonly #assumed = new Map<Rules, Map<Rules | undefined, Written[]>>()
+  /** The list of each, in the order of their beginning. One that fails takes along all that may rest on it. */
+  readonly #trail: Written[][] = []
+  readonly #same = new Sameness()
+  readonly #unions = new Map<readonly Rules[], Branches>()
 
   constructor(isLenient: boolean) {
     this.#isLenient = isLenient
@@ -24,8 +43,10 @@ export class JsonCheck {
 
   problems(reader: Rules, writer: Written, path: string): Problem[] {
     const found: Problem[] = []
+    let count = 0
     for (const problem of this.#compare(reader, writer, path)) {
-      if (!found.some((each) => isSame(each, problem)) && found.push(problem) === PROBLEMS_MAX) break
+      if (!found.some((each) => this.#same.holds(each, problem))) found.push(problem)
+      if (++count === PROBLEMS_MAX) break
     }
     return found
   }
@@ -35,23 +56,34 @@ export class JsonCheck {
   }
 
   #nested(reader: Rules, writer: Written, path: string): Problem[] {
-    const isImplied = (written: readonly Rules[]) => written.every((rules) => writer.all.includes(rules))
-    if (this.#assumed.some((each) => each.reader === reader && isImplied(each.written))) return []
-    const before = this.#assumed.push({ reader, written: writer.all }) - 1
+    if (Object.keys(reader).length === 0 || writer.kinds.length === 0) return []
+    const byLast = this.#assumed.get(reader) ?? new Map<Rules | undefined, Written[]>()
+    const [assumed, all] = [byLast.get(writer.all.at(-1)) ?? [], new Set(writer.all)]
+    step((1 + assumed.length) * (1 + all.size))
+    if (assumed.some((each) => each.all.every((rules) => all.has(rules)))) return []
+    assumed.push(writer)
+    this.#assumed.set(reader, byLast.set(writer.all.at(-1), assumed))
+    const before = this.#trail.push(assumed) - 1
     const problems = this.problems(reader, writer, path)
-    if (problems.length > 0) this.#assumed.length = before
+    if (problems.length > 0) for (const each of this.#trail.splice(before)) each.pop()
     return problems
   }
 
   *#compare(whole: Rules, writer: Written, path: string): Problems {
+    step(10)
     const isKept = ([key, value]: [string, unknown]) =>
-      writer.all.some((each) => isSame(each[key as keyof Rules], value))
+      writer.all.some((each) => this.#same.holds(each[key as keyof Rules], value))
     const changed = Object.entries(whole).filter((entry) => !isKept(entry))
     if (changed.length === 0 || writer.kinds.length === 0) return
     const reader: Rules = Object.fromEntries(changed)
-    const [values, branches] = [writer.values(), writer.branches()]
+    if (reader.opaque && writer.all.some((each) => this.#isWider(whole, each))) delete reader.opaque
+    step(reader.required?.length ?? 0)
+    reader.required &&= reader.required.filter((name) => !whole.members?.named.get(name)?.[HAS_DEFAULT])
+    if (reader.allOf && reader.allOf.length > 1) reader.allOf = this.#lacking(reader.allOf, writer)
+    const values = writer.values()
+    const branches = values === null ? writer.branches() : null
     if (values !== null) {
-      const lost = values.filter((value) => !accepts(reader, value))
+      const lost = values.filter((value) => !this.#takes(reader, value))
       const cause = `the writer allows ${excerpt(lost)}, and the reader does not`
       if (lost.length > 0) yield { path, rule: 'VALUES_NARROWED', cause, remedy: 'let the reader allow them too' }
     } else if (branches !== null) for (const branch of branches) yield* this.#compare(reader, branch, path)
@@ -63,9 +95,39 @@ export class JsonCheck {
     }
   }
 
+  /** Returns those of the rules that the writer does not have as they are. */
+  #lacking(list: readonly Rules[], writer: Written): Rules[] {
+    const written = new Branches(writer.all.filter(({ allOf = [] }) => allOf.length < 2))
+    return list.filter((rules) => !written.some(marksOf(new Written([rules])), (each) => this.#same.holds(each, rules)))
+  }
+
+  #isWider({ opaque: read }: Rules, { opaque: written }: Rules): boolean {
+    if (!read?.beside || !written?.beside) return false
+    return this.#same.holds(read.dependsOn, written.dependsOn) && evaluatesAllOf(read.beside, written.beside)
+  }
+
+  #takes({ allOf = [], anyOf, oneOf, ...own }: Rules, value: unknown): boolean {
+    const takes = (rules: Rules) => this.#takes(rules, value)
+    return (
+      accepts(own, value) &&
+      allOf.every(takes) &&
+      [anyOf, oneOf].every((branches) => !branches || this.#unionOf(branches).some([keyOf(value)], takes))
+    )
+  }
+
+  #unionOf(branches: readonly Rules[]): Branches {
+    if (!this.#unions.has(branches)) this.#unions.set(branches, new Branches(branches))
+    return this.#unions.get(branches)!
+  }
+
   *#ofArrays({ items, uniqueItems, contains }: Rules, writer: Written, path: string): Problems {
     if (uniqueItems) yield narrowed(path, 'uniqueItems')
-    if (contains) yield narrowed(path, 'contains')
+    const isWidened = ({ contains: written }: Rules) =>
+      written &&
+      contains?.max === Number.POSITIVE_INFINITY &&
+      contains.min <= written.min &&
+      this.#nested(contains.rules, new Written([written.rules]), path).length === 0
+    if (contains && !writer.all.some(isWidened)) yield narrowed(path, 'contains')
     if (items === undefined) return
     const count = Math.max(items.first.length, ...writer.all.map((each) => each.items?.first.length ?? 0))
     for (let i = 0; i <= count && !writer.staysWithin({ name: 'maxItems', value: i, isExclusive: false }); i++)
@@ -95,16 +157,19 @@ export class JsonCheck {
     }
     if (members === undefined) return
     yield* this.#ofNamedMembers(members, writer, path)
-    yield* this.#ofOtherMembers(members, writer, `${path}.*`)
+    if (!this.#isLenient) yield* this.#ofOtherMembers(members, writer, `${path}.*`)
   }
 
   *#ofNamedMembers(members: Members, writer: Written, outer: string): Problems {
     const declared = new Set(writer.all.flatMap((each) => [...(each.members?.named.keys() ?? [])]))
+    step(declared.size + members.named.size)
     for (const name of new Set([...members.named.keys(), ...declared])) {
-      const [path, read, written] = [`${outer}.${name}`, rulesOfMember(members, name), writer.member(name)]
+      const read = rulesOfMember(members, name).filter((rules) => rules !== ANYTHING)
+      if (read.length === 0) continue
+      const [path, written] = [`${outer}.${name}`, writer.member(name)]
       const problems = read.flatMap((rules) => this.#nested(rules, written, path))
       if (problems.length === 0) continue
-      if (!declared.has(name) && written.all.every((rules) => isSame(rules, ANYTHING))) {
+      if (!declared.has(name) && written.all.every((rules) => Object.keys(rules).length === 0)) {
         const cause =
           "only the reader declares it, and the writer's object is open, so its data may have this name with any value"
         const remedy = `close the writer's object with "additionalProperties": false, ${OR_LENIENT}`
@@ -120,6 +185,7 @@ export class JsonCheck {
   /** Two different patterns are taken to overlap. */
   *#ofOtherMembers({ patterned, others }: Members, writer: Written, path: string): Problems {
     const written = writer.all.flatMap(({ members }) => members ?? [])
+    for (const each of written) step((1 + patterned.size) * (1 + each.patterned.size))
     const oneTakes = (reader: Rules, possibleIn: (members: Members) => Rules[]) =>
       [...written.map(possibleIn), [ANYTHING]].some((possible) =>
         possible.every((rules) => this.#nested(reader, new Written([rules]), path).length === 0),
@@ -140,29 +206,23 @@ export class JsonCheck {
     for (const each of allOf) yield* this.#compare(each, writer, path)
     for (const kind of anyOf || oneOf ? writer.kinds : []) {
       const ofKind = writer.and({ kinds: [kind] })
-      if (anyOf) yield* this.#ofUnion(anyOf, false, ofKind, path)
-      if (oneOf) yield* this.#ofUnion(oneOf, !this.#isLenient, ofKind, path)
+      for (const branches of [anyOf, oneOf]) if (branches) yield* this.#ofUnion(branches, ofKind, path)
     }
     if (not && !this.#excludes(not, writer)) yield narrowed(path, 'not')
     if (condition === undefined) return
     const { test, met, unmet } = condition
-    const given = writer.all.find((each) => isSame(each.condition?.test, test))?.condition
+    const given = writer.all.find((each) => this.#same.holds(each.condition?.test, test))?.condition
     if (!this.#excludes(test, writer)) yield* this.#compare(met, writer.and(test, given?.met ?? ANYTHING), path)
     yield* this.#compare(unmet, writer.and(given?.unmet ?? ANYTHING), path)
   }
 
-  *#ofUnion(branches: readonly Rules[], isExclusive: boolean, writer: Written, path: string): Problems {
-    const taking = branches.findIndex((branch) => this.#holds(branch, writer))
-    if (taking >= 0 && !isExclusive) return
-    const others = branches.filter((branch, i) => i !== taking && !this.#excludes(branch, writer))
-    if (taking < 0 && others.length === 1) yield* this.#compare(others[0]!, writer, path)
-    else if (taking < 0) {
+  *#ofUnion(branches: readonly Rules[], writer: Written, path: string): Problems {
+    if (this.#unionOf(branches).some(marksOf(writer), (branch) => this.#holds(branch, writer))) return
+    const others = branches.filter((branch) => !this.#excludes(branch, writer))
+    if (others.length === 1) yield* this.#compare(others[0]!, writer, path)
+    else {
       const cause = `no branch of the reader takes every ${typeText(writer.kinds)} of the writer`
       yield { path, rule: 'SUM_TYPE_NARROWED', cause, remedy: "keep a branch for each of the writer's" }
-    } else if (others.length > 0) {
-      const cause = "a value of the writer may match two branches of the reader's oneOf, which then rejects it"
-      const remedy = `tell the branches apart by a required property with a const, use anyOf, ${OR_LENIENT}`
-      yield { path, rule: 'ONE_OF_AMBIGUOUS', cause, remedy }
     }
   }
 
@@ -170,7 +230,10 @@ export class JsonCheck {
   #excludes(rules: Rules, writer: Written): boolean {
     if (isImpossible(writer.and(rules), DISTINCTION_DEPTH_MAX)) return true
     const excluded = writer.all.flatMap(({ not }) => not ?? [])
-    return excluded.some((not) => isSame(not, rules)) || excluded.some((not) => this.#holds(not, new Written([rules])))
+    return (
+      excluded.some((not) => this.#same.holds(not, rules)) ||
+      excluded.some((not) => this.#holds(not, new Written([rules])))
+    )
   }
 }
 
@@ -189,7 +252,7 @@ function* ofScalars(
     const cause = `the reader takes ${typeText(kinds)}, and the writer allows ${typeText(writer.kinds)}`
     yield { path, rule: 'TYPE_NARROWED', cause, remedy: "keep the type, or list the writer's in the reader too" }
   }
-  if (values) yield narrowed(path, `enum ${excerpt(values)}`)
+  if (values) yield narrowed(path, `enum ${values.text}`)
   for (const limit of limits)
     if (writer.kinds.some((kind) => appliesTo(limit, kind)) && !writer.staysWithin(limit))
       yield narrowed(path, limitText(limit))

@@ -1,7 +1,9 @@
 // Turns a JSON Schema document into its rules. A `$ref` resolves within the document or its references, and is never fetched. Pure.
 import { isObject, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
-import { ANYTHING, isSame, KINDS, LIMITS, type Limit, NOTHING, type Rules } from './rules.ts'
+import { counted, step } from '../format/steps.ts'
+import { checkKeywords, isSchema } from './keywords.ts'
+import { ANYTHING, HAS_DEFAULT, KINDS, keyOf, LIMITS, type Limit, NOTHING, type Rules, Values } from './rules.ts'
 
 /** It is the base URI of a document without `$id`. */
 const NO_BASE = 'schema:///'
@@ -19,10 +21,11 @@ export class Document {
   /** The subschemas with an id or an anchor, by URI. */
   readonly #identified = new Map<string, unknown>()
   readonly #bases = new Map<unknown, string>()
-  /** It has the used parts of imported documents too, which therefore never change. */
+  /** It also has the parts of imported documents that only this one uses, so those documents never change. */
   readonly #compiled = new Map<unknown, Rules>()
 
   constructor(root: unknown, imports: ReadonlyMap<string, Document>, isStrict: boolean) {
+    if (!isSchema(root)) invalid('it must be an object, true or false')
     this.#root = root
     this.#imports = imports
     this.#isStrict = isStrict
@@ -36,7 +39,7 @@ export class Document {
     if (!isObject(json)) return
     const id = json.$id ?? json.id
     const uri = typeof id === 'string' ? absolute(id, outer).replace(/#$/, '') : outer
-    const base = uri.split('#')[0]!
+    const base = counted(uri).split('#')[0]!
     this.#bases.set(json, base)
     if (!this.#identified.has(uri)) this.#identified.set(uri, json)
     for (const anchor of [json.$anchor, json.$dynamicAnchor])
@@ -46,9 +49,13 @@ export class Document {
   }
 
   #compile(json: unknown, home: Document): Rules {
-    if (!isObject(json)) return json === false ? NOTHING : ANYTHING
-    const known = this.#compiled.get(json)
+    // `true` differs from an absent schema in that it evaluates what it allows.
+    if (!isObject(json)) return json === true ? {} : json === false ? NOTHING : ANYTHING
+    step()
+    const known = home.#compiled.get(json) ?? this.#compiled.get(json)
     if (known !== undefined) return known
+    step(10)
+    if (this.#isStrict && home === this) checkKeywords(json, this.#root as JsonObject)
     const rules = scalarRules(json)
     this.#compiled.set(json, rules)
     const sub = (each: unknown) => this.#compile(each, home)
@@ -69,12 +76,16 @@ export class Document {
   #find(ref: string, base: string): [target: unknown, home: Document] {
     const [path = '', fragment = ''] = ref.split('#')
     const uri = path === '' ? base : absolute(path, base)
-    if (this.#identified.has(uri)) return [this.#within(this.#identified.get(uri), fragment), this]
+    if (this.#identified.has(counted(uri))) return [this.#within(this.#identified.get(uri), fragment), this]
+    const named = this.#imports.get(path)
+    if (named !== undefined) return [named.#within(named.#root, fragment), named]
+    step(this.#imports.size)
     // The map grows while it is read, by the references of the references.
     const imports = new Map(this.#imports)
     for (const [name, other] of imports) {
       const resource = absolute(name, base) === uri ? other.#root : other.#identified.get(uri)
       if (resource !== undefined) return [other.#within(resource, fragment), other]
+      step(other.#imports.size)
       for (const entry of other.#imports) if (!imports.has(entry[0])) imports.set(...entry)
     }
     return [undefined, this]
@@ -84,8 +95,8 @@ export class Document {
     if (/^[^/]/.test(fragment)) return this.#identified.get(`${this.#bases.get(resource)}#${fragment}`)
     const unescaped = fragment.replace(/(%[\da-f]{2})+/gi, (hex) => `${Buffer.from(hex.replaceAll('%', ''), 'hex')}`)
     let at = resource
-    for (const step of unescaped.split('/').slice(1)) {
-      const key = step.replaceAll('~1', '/').replaceAll('~0', '~')
+    for (const part of unescaped.split('/').slice(1)) {
+      const key = part.replaceAll('~1', '/').replaceAll('~0', '~')
       at = Object.hasOwn(at ?? {}, key) ? (at as JsonObject)[key] : undefined
     }
     return at
@@ -102,11 +113,12 @@ function scalarRules(json: JsonObject): Rules {
       ...(typeof exclusive === 'number' ? [{ name, value: exclusive, isExclusive: true }] : []),
     ]
   })
-  const values = Array.isArray(json.enum) ? json.enum : undefined
+  const listed = Array.isArray(json.enum) ? new Values(json.enum) : undefined
+  const values = 'const' in json ? new Values(listed?.has(keyOf(json.const)) === false ? [] : [json.const]) : listed
   return {
+    ...('default' in json && { [HAS_DEFAULT]: true as const }),
     ...(json.type !== undefined && { kinds: KINDS.filter((kind) => types.includes(kind)) }),
     ...(values !== undefined && { values }),
-    ...('const' in json && { values: values?.filter((value) => isSame(value, json.const)) ?? [json.const] }),
     ...(limits.length > 0 && { limits }),
     ...(typeof json.multipleOf === 'number' && { multipleOf: json.multipleOf }),
     ...(typeof json.pattern === 'string' && { pattern: json.pattern }),
@@ -146,7 +158,7 @@ function nestedRules(json: JsonObject, sub: (json: unknown) => Rules, whole: Rul
   if (has('if')) rules.condition = { test: sub(json.if), met: sub(json.then), unmet: sub(json.else) }
   const keyword = ['unevaluatedProperties', 'unevaluatedItems'].find((key) => has(key) && json[key] !== true)
   if (keyword !== undefined && has(...IN_PLACE))
-    rules.opaque = { keyword, dependsOn: [whole, sub(json.unevaluatedProperties), sub(json.unevaluatedItems)] }
+    rules.opaque = { keyword, beside: whole, dependsOn: [sub(json.unevaluatedProperties), sub(json.unevaluatedItems)] }
   return rules
 }
 
@@ -155,5 +167,6 @@ function listOf(json: unknown): unknown[] {
 }
 
 function absolute(uri: string, base: string): string {
+  step(4 + ((uri.length + base.length) >> 4))
   return URL.canParse(uri, base) ? new URL(uri, base).href : uri
 }

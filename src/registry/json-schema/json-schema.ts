@@ -1,9 +1,15 @@
 // A JSON Schema. Pure.
-import { parseJson, printJson, withoutBlanks, withSortedKeys } from '../format/json.ts'
-import { invalid, type Problem, type Schema } from '../format/schema.ts'
+import {
+  parseJson,
+  printJson,
+  replaceOutsideStrings,
+  withExactNumbers,
+  withoutBlanks,
+  withSortedKeys,
+} from '../format/json.ts'
+import { invalid, type Origin, type Problem, type Schema } from '../format/schema.ts'
 import { JsonCheck } from './compatibility.ts'
 import { Document } from './compile.ts'
-import { checkAgainstMetaSchema } from './meta-schemas.ts'
 import { violations } from './validate.ts'
 import { Written } from './written.ts'
 
@@ -11,11 +17,11 @@ export class JsonSchema implements Schema {
   readonly text: string
   readonly #document: Document
 
-  constructor(text: string, imports: ReadonlyMap<string, JsonSchema>, isStrict: boolean) {
-    this.text = compact(text)
-    if (isStrict) checkAgainstMetaSchema(this.text)
+  constructor(text: string, imports: ReadonlyMap<string, JsonSchema>, origin: Origin) {
+    // Python writes these numbers, which JSON does not have. Confluent's registry stores them as strings.
+    this.text = compact(replaceOutsideStrings(text, /NaN|-?Infinity/, (word) => `"${word}"`))
     const documents = new Map(Array.from(imports, ([name, schema]) => [name, schema.#document]))
-    this.#document = new Document(JSON.parse(this.text), documents, isStrict)
+    this.#document = new Document(JSON.parse(this.text), documents, origin === 'new')
   }
 
   normalized(): string {
@@ -23,8 +29,8 @@ export class JsonSchema implements Schema {
   }
 
   /** Printing anew makes the escapes in strings alike. */
-  expanded(): string {
-    return printJson(parseJson(this.text))
+  identity(isNormalized: boolean): string {
+    return withExactNumbers(isNormalized ? this.normalized() : printJson(parseJson(this.text)))
   }
 
   problemsReading(writer: JsonSchema, isLenient: boolean): Problem[] {
@@ -37,7 +43,7 @@ export class JsonSchema implements Schema {
 
   encode(json: string): Uint8Array {
     const text = compact(json)
-    for (const violation of violations(this.#document.rules, JSON.parse(text), '$')) invalid(violation)
+    for (const violation of violations(this.#document.rules, JSON.parse(text), '$')) invalid(violation())
     return Buffer.from(text)
   }
 }

@@ -1,4 +1,6 @@
 // A JSON Schema of any draft as a graph of its assertions, without annotations. Pure.
+import { withSortedKeys } from '../format/json.ts'
+import { step } from '../format/steps.ts'
 
 /** The type `number` is `integer` or `fraction`. */
 export const KINDS = ['null', 'boolean', 'integer', 'fraction', 'string', 'array', 'object'] as const
@@ -28,10 +30,14 @@ export interface Members {
   readonly others: Rules
 }
 
+/** It marks rules whose schema has a `default`. That asserts nothing, so it is a symbol, which comparisons pass over. */
+export const HAS_DEFAULT = Symbol('default')
+
 /** Invariant: each member asserts something by itself, so rules without some of their members allow more. */
 export interface Rules {
+  [HAS_DEFAULT]?: true
   kinds?: readonly Kind[]
-  values?: readonly unknown[]
+  values?: Values
   limits?: readonly Limit[]
   multipleOf?: number
   pattern?: string
@@ -48,8 +54,8 @@ export interface Rules {
   oneOf?: readonly Rules[]
   not?: Rules
   condition?: { readonly test: Rules; readonly met: Rules; readonly unmet: Rules }
-  /** An assertion that is not evaluated here. It is compatible only while all that it depends on stays the same. */
-  opaque?: { readonly keyword: string; readonly dependsOn: unknown }
+  /** An assertion that is not evaluated here. It is compatible only while what it depends on stays the same, and `beside` declares no less. */
+  opaque?: { readonly keyword: string; readonly dependsOn: unknown; readonly beside?: Rules }
 }
 
 export const ANYTHING: Rules = {}
@@ -82,17 +88,29 @@ export function isMultiple(value: number, of: number): boolean {
   return Number.isInteger(of) ? value % of === 0 : Number.isInteger(Number((value / of).toPrecision(15)))
 }
 
-/** Compares two graphs, or two JSON values. */
-export function isSame(one: unknown, other: unknown, assumed = new Map<object, Set<object>>()): boolean {
-  if (one === other) return true
-  if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false
-  if (assumed.get(one)?.has(other)) return true
-  assumed.set(one, (assumed.get(one) ?? new Set<object>()).add(other))
-  const [ones, others] = [entriesOf(one), entriesOf(other)]
-  if (ones.size !== others.size || Array.isArray(one) !== Array.isArray(other)) return false
-  return [...ones].every(([key, value]) => isSame(value, others.get(key), assumed))
+/** Equal JSON values have the same key. */
+export function keyOf(value: unknown): string {
+  const key = typeof value === 'number' ? `${value}` : JSON.stringify(withSortedKeys(value))
+  step(typeof value === 'object' ? key.length : 1 + (key.length >> 4))
+  return key
 }
 
-function entriesOf(value: object): ReadonlyMap<string, unknown> {
-  return Symbol.toStringTag in value ? (value as Map<string, unknown>) : new Map(Object.entries(value))
+/** The values of an enum, by their keys. */
+export class Values extends Map<string, unknown> {
+  readonly kinds: ReadonlySet<Kind>
+
+  constructor(values: readonly unknown[]) {
+    super(values.map((value) => [keyOf(value), value]))
+    this.kinds = new Set(values.map(kindOf))
+  }
+
+  /** Quotes the first of them for a message. */
+  get text(): string {
+    let text = ''
+    for (const key of this.keys()) {
+      text += `,${key.slice(0, 80)}`
+      if (text.length > 80) return `[${text.slice(1, 80)}…`
+    }
+    return `[${text.slice(1)}]`
+  }
 }

@@ -1,11 +1,13 @@
 // Checks one JSON value against rules. Pure.
 import { excerpt, type JsonObject } from '../format/json.ts'
-import { invalid, orInvalid } from '../format/schema.ts'
+import { invalid } from '../format/schema.ts'
+import { step } from '../format/steps.ts'
+import { matches } from './pattern.ts'
 import {
   appliesTo,
   isMultiple,
-  isSame,
   isWithin,
+  keyOf,
   kindOf,
   limitText,
   type Members,
@@ -13,17 +15,21 @@ import {
   typeText,
 } from './rules.ts'
 
+/** It gives the words, which are seldom needed. */
+type Violation = () => string
+
 export function accepts(rules: Rules, value: unknown): boolean {
   return violations(rules, value, '').next().done === true
 }
 
-export function* violations(rules: Rules, value: unknown, path: string): Generator<string> {
+export function* violations(rules: Rules, value: unknown, path: string): Generator<Violation> {
   const { kinds, values, limits = [], multipleOf, pattern, allOf = [], anyOf, oneOf, not, condition, opaque } = rules
+  step(3)
   const kind = kindOf(value)
-  const breaks = (rule: string) => `${path} is ${excerpt(value)}, which breaks ${rule}`
+  const breaks = (rule: string) => () => `${path} is ${excerpt(value)}, which breaks ${rule}`
   if (kinds?.includes(kind) === false)
-    yield kinds.length === 0 ? `${path} is not allowed` : breaks(`type ${typeText(kinds)}`)
-  if (values?.every((each) => !isSame(each, value))) yield breaks(`enum ${excerpt(values)}`)
+    yield kinds.length === 0 ? () => `${path} is not allowed` : breaks(`type ${typeText(kinds)}`)
+  if (values && !(values.kinds.has(kind) && values.has(keyOf(value)))) yield breaks(`enum ${values.text}`)
   for (const limit of limits)
     if (appliesTo(limit, kind) && !isWithin(limit, sizeOf(value))) yield breaks(limitText(limit))
   if (typeof value === 'number' && multipleOf && !isMultiple(value, multipleOf))
@@ -39,20 +45,27 @@ export function* violations(rules: Rules, value: unknown, path: string): Generat
   if (opaque) invalid(`a value cannot be checked against this use of ${opaque.keyword}`)
 }
 
-function* ofArray({ items, uniqueItems, contains }: Rules, value: readonly unknown[], path: string): Generator<string> {
-  for (const [i, item] of value.entries()) {
+function* ofArray(
+  { items, uniqueItems, contains }: Rules,
+  value: readonly unknown[],
+  path: string,
+): Generator<Violation> {
+  const seen = new Set<string>()
+  for (const [i, item] of items || uniqueItems ? value.entries() : []) {
     if (items) yield* violations(items.first[i] ?? items.others, item, `${path}[${i}]`)
-    if (uniqueItems && value.findIndex((other) => isSame(other, item)) < i) yield `${path}[${i}] breaks uniqueItems`
+    if (uniqueItems && seen.size === seen.add(keyOf(item)).size) yield () => `${path}[${i}] breaks uniqueItems`
   }
   if (contains === undefined) return
   const count = value.filter((item) => accepts(contains.rules, item)).length
-  if (count < contains.min || count > contains.max) yield `${path} breaks contains`
+  if (count < contains.min || count > contains.max) yield () => `${path} breaks contains`
 }
 
-function* ofObject(rules: Rules, value: JsonObject, path: string): Generator<string> {
+function* ofObject(rules: Rules, value: JsonObject, path: string): Generator<Violation> {
   const { required = [], members, propertyNames, dependencies } = rules
-  for (const name of required) if (!Object.hasOwn(value, name)) yield `${path}.${name} is missing`
-  for (const [name, member] of Object.entries(value)) {
+  const entries = Object.entries(value)
+  step(required.length + entries.length)
+  for (const name of required) if (!Object.hasOwn(value, name)) yield () => `${path}.${name} is missing`
+  for (const [name, member] of entries) {
     for (const each of rulesOfMember(members, name)) yield* violations(each, member, `${path}.${name}`)
     if (propertyNames) yield* violations(propertyNames, name, `a name in ${path}`)
     if (dependencies?.has(name)) yield* violations(dependencies.get(name)!, value, path)
@@ -66,17 +79,9 @@ export function rulesOfMember(members: Members | undefined, name: string): Rules
   return found.length > 0 ? found : [members.others]
 }
 
-function matches(pattern: string, text: string): boolean {
-  try {
-    return new RegExp(pattern, 'u').test(text)
-  } catch {
-    // Many patterns have needless escapes, which only the older syntax allows.
-    return orInvalid('a pattern cannot be used', () => new RegExp(pattern).test(text))
-  }
-}
-
 function sizeOf(value: unknown): number {
-  return typeof value === 'number'
-    ? value
-    : (typeof value === 'string' ? [...value] : Object.keys(value as object)).length
+  if (typeof value === 'number') return value
+  const { length } = typeof value === 'string' ? [...value] : Object.keys(value as object)
+  step(length >> 2)
+  return length
 }

@@ -1,5 +1,6 @@
 // The values that a writer may produce at one place: those that meet all of several rules. Pure.
-import { ANYTHING, isMultiple, isWithin, KINDS, type Kind, kindOf, type Limit, type Rules } from './rules.ts'
+import { step } from '../format/steps.ts'
+import { ANYTHING, isMultiple, isWithin, KINDS, type Kind, type Limit, type Rules } from './rules.ts'
 import { accepts, rulesOfMember } from './validate.ts'
 
 export class Written {
@@ -11,9 +12,13 @@ export class Written {
 
   constructor(rules: readonly Rules[], decided: readonly unknown[] = []) {
     const all = new Set(rules)
-    for (const { allOf = [] } of all) for (const each of allOf) all.add(each)
+    step(3 + decided.length)
+    for (const { allOf = [] } of all) {
+      step(1 + allOf.length)
+      for (const each of allOf) all.add(each)
+    }
     const allows = ({ kinds, values }: Rules, kind: Kind) =>
-      kinds?.includes(kind) !== false && values?.some((value) => kindOf(value) === kind) !== false
+      kinds?.includes(kind) !== false && values?.kinds.has(kind) !== false
     this.all = [...all]
     this.kinds = KINDS.filter((kind) => this.all.every((each) => allows(each, kind)))
     this.#decided = decided
@@ -26,12 +31,14 @@ export class Written {
   /** Returns null unless the values can be listed. */
   values(): unknown[] | null {
     const isFew = this.kinds.every((kind) => kind === 'null' || kind === 'boolean')
-    const listed = isFew ? [null, true, false] : this.all.find(({ values }) => values)?.values
-    return listed?.filter((value) => this.mayBe(value)) ?? null
-  }
-
-  mayBe(value: unknown): boolean {
-    return this.all.every((rules) => accepts(rules, value))
+    const [shortest] = this.all.flatMap(({ values }) => values ?? []).sort((a, b) => a.size - b.size)
+    const listed = isFew ? [null, true, false] : shortest?.values()
+    if (listed === undefined) return null
+    // `all` has the members of each `allOf` and the branch of each decided union, so those are not gone through for every value.
+    const isOpen = ([key, value]: [string, unknown]) => key !== 'allOf' && !this.#decided.includes(value)
+    const open: Rules[] = this.all.map((rules) => Object.fromEntries(Object.entries(rules).filter(isOpen)))
+    step(3 * open.length)
+    return [...listed].filter((value) => open.every((rules) => accepts(rules, value)))
   }
 
   /** Splits the values by the branches of a union. Returns null if no union is left. */
@@ -39,23 +46,24 @@ export class Written {
     for (const { anyOf, oneOf } of this.all) {
       const union = [anyOf, oneOf].find((each) => each !== undefined && !this.#decided.includes(each))
       if (union === undefined) continue
-      return union.map((branch, i) => {
-        const excluded = union === oneOf ? union.toSpliced(i, 1).map((not) => ({ not })) : []
-        return new Written([...this.all, branch, ...excluded], [...this.#decided, union])
-      })
+      return union.map((branch) => new Written([...this.all, branch], [...this.#decided, union]))
     }
     return null
   }
 
   get required(): string[] {
-    return this.all.flatMap(({ required = [] }) => required)
+    const names = this.all.flatMap(({ required = [] }) => required)
+    step(names.length)
+    return names
   }
 
   member(name: string): Written {
+    step(this.all.length)
     return new Written(this.all.flatMap(({ members }) => rulesOfMember(members, name)))
   }
 
   item(index: number): Written {
+    step(this.all.length)
     return new Written(this.all.map(({ items }) => items?.first[index] ?? items?.others ?? ANYTHING))
   }
 

@@ -67,7 +67,9 @@ const GOOGLE_TYPES: Readonly<Record<string, readonly [body: string, imported?: s
 }
 
 const DECIMAL = file('confluent.type', message('Decimal', 'bytes value, uint32 precision, int32 scale'))
-const META = message('Meta', 'string doc', 'map<string, string> params = 2; repeated string tags = 3;')
+const META =
+  message('Meta', 'string doc', 'map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4;') +
+  message('Rule', 'string name, string doc, string expr, string sql')
 const META_OPTIONS = Object.entries({
   File: 'file',
   Message: 'message',
@@ -83,6 +85,7 @@ export const BUILT_IN: ReadonlyMap<string, string> = new Map([
     ([name, parts]) => [`google/type/${name}.proto`, file('google.type', ...parts)] as const,
   ),
   [META_FILE, file('confluent', META + META_OPTIONS.join(''), 'descriptor')],
+  ['confluent/type/variant.proto', file('confluent.type', message('Variant', 'bytes metadata, bytes value'))],
   // Confluent's clients disagree on this path.
   ['confluent/type/decimal.proto', DECIMAL],
   ['confluent/types/decimal.proto', DECIMAL],

@@ -1,14 +1,10 @@
 // Decides whether one Protobuf schema reads the data of another. Fields are matched by number, so their names may change. Pure.
 import { groupBy } from '../../lib/group-by.ts'
 import type { Problem } from '../format/schema.ts'
-import { type Field, type File, Label, type Message, messagesOf, oneofOf, SCALARS, Type } from './descriptors.ts'
-import type { Types } from './link.ts'
+import { step } from '../format/steps.ts'
+import { type Field, Label, type Message, messagesOf, oneofOf, SCALARS, Type } from './descriptors.ts'
+import type { LinkedFile } from './linked-file.ts'
 import { typeOf } from './print.ts'
-
-export interface Linked {
-  readonly file: File
-  readonly types: Types
-}
 
 /** The types of a group have the same encoding. */
 const GROUPS = [
@@ -23,16 +19,18 @@ const GROUPS = [
 const LEGACY_REQUIRED = 3
 const NEW_NUMBER = 'add a field with a new number'
 
-export function* protobufProblems(reader: Linked, writer: Linked): Generator<Problem> {
+export function* protobufProblems(reader: LinkedFile, writer: LinkedFile): Generator<Problem> {
   if (reader.file.package !== writer.file.package) {
     const cause = `the reader's is '${reader.file.package}', and the writer's '${writer.file.package}'`
     return yield { path: 'package', rule: 'PACKAGE_CHANGED', cause, remedy: 'keep the package, or use a new subject' }
   }
-  // The set grows while it is read, by the imported messages that both sides use.
-  const names = new Set(messagesOf(writer.file).flatMap(({ name, message }) => (message.options?.mapEntry ? [] : name)))
-  for (const name of names) {
+  // The map grows while it is read, by the imported messages that both sides use. It has the reader's and the writer's name of each.
+  const pairs = new Map<string, [string, string]>()
+  const compareLater = (...names: [string, string]) => pairs.set(names.join(' '), names)
+  for (const { name, message } of messagesOf(writer.file)) if (!message.options?.mapEntry) compareLater(name, name)
+  for (const [name, writtenName] of pairs.values()) {
     const [read, path] = [reader.types.get(name), name.slice(1)]
-    if (read !== undefined && 'field' in read) yield* ofMessage(read, writer.types.get(name) as Message, path)
+    if (read !== undefined && 'field' in read) yield* ofMessage(read, writer.types.get(writtenName) as Message, path)
     else yield { path, rule: 'MESSAGE_REMOVED', cause: 'only the writer has it', remedy: 'have the message in both' }
   }
 
@@ -50,14 +48,23 @@ export function* protobufProblems(reader: Linked, writer: Linked): Generator<Pro
     yield* ofOneofs(read, written, outer)
   }
 
+  /** An imported message may move to another package. Of an unknown type there is only the name as it is written. */
+  function isSameName(read: string, written: string): boolean {
+    if (read === written) return true
+    if (!reader.types.has(read)) return written.endsWith(`.${read}`)
+    if (!writer.types.has(written)) return read.endsWith(`.${written}`)
+    return reader.localName(read) === writer.localName(written)
+  }
+
   function* ofField(read: Field, written: Field, path: string): Generator<Problem> {
     const cause = `field ${read.number} is ${typeOf(read)} for the reader, and ${typeOf(written)} for the writer`
     const group = groupOf(written)
     const [one, other] = [reader.types.get(read.typeName), writer.types.get(written.typeName)] as Message[]
     if (group === undefined) {
       if (one?.options?.mapEntry && other?.options?.mapEntry) yield* ofMessage(one, other, path)
-      else if (read.typeName === written.typeName && read.type === written.type) names.add(read.typeName)
-      else yield { path, rule: 'FIELD_NAMED_TYPE_CHANGED', cause, remedy: `keep the type, or ${NEW_NUMBER}` }
+      else if (read.type !== written.type || !isSameName(read.typeName, written.typeName))
+        yield { path, rule: 'FIELD_NAMED_TYPE_CHANGED', cause, remedy: `keep the type, or ${NEW_NUMBER}` }
+      else if (one !== undefined && other?.field !== undefined) compareLater(read.typeName, written.typeName)
     } else if (group !== groupOf(read)) {
       yield {
         path,
@@ -74,6 +81,7 @@ export function* protobufProblems(reader: Linked, writer: Linked): Generator<Pro
 
 function* ofOneofs(read: Message, written: Message, outer: string): Generator<Problem> {
   const [reads, writes] = [byNumber(read), byNumber(written)]
+  const removed = written.field.filter((field) => oneofOf(field) >= 0 && !reads.has(field.number))
   for (const [index, fields] of groupBy(read.field, oneofOf)) {
     if (index < 0) continue
     const { name } = read.oneofDecl[index]!
@@ -84,9 +92,11 @@ function* ofOneofs(read: Message, written: Message, outer: string): Generator<Pr
       const remedy = 'put only new fields into a oneof, or a single old field into a new one'
       yield { path: `${outer}.${name}`, rule: 'MULTIPLE_FIELDS_MOVED_TO_ONEOF', cause, remedy }
     }
-    for (const field of written.field) {
+    step(removed.length)
+    for (const field of removed) {
       const wasMember = origins.has(oneofOf(field)) || written.oneofDecl[oneofOf(field)]?.name === name
-      if (!wasMember || reads.has(field.number)) continue
+      if (!wasMember) continue
+      step(10)
       const cause = `the reader's oneof ${name} lacks it, and would look unset`
       yield { path: `${outer}.${field.name}`, rule: 'ONEOF_FIELD_REMOVED', cause, remedy: 'have the field in both' }
     }
@@ -94,6 +104,7 @@ function* ofOneofs(read: Message, written: Message, outer: string): Generator<Pr
 }
 
 function byNumber(message: Message): Map<number, Field> {
+  step(2 * message.field.length)
   return new Map(message.field.map((field) => [field.number, field]))
 }
 

@@ -5,6 +5,7 @@ import type {
   FieldDescriptorProto,
   FileDescriptorProto,
 } from '@bufbuild/protobuf/wkt'
+import { counted } from '../format/steps.ts'
 
 export type File = FileDescriptorProto
 export type Message = DescriptorProto
@@ -51,7 +52,7 @@ export interface Placed {
 export function messagesOf(file: File): Placed[] {
   const within = (messages: readonly Message[], scope: string, outer: readonly number[]): Placed[] =>
     messages.flatMap((message, i) => {
-      const [name, positions] = [`${scope}.${message.name}`, [...outer, i]]
+      const [name, positions] = [counted(`${scope}.${message.name}`), [...outer, i]]
       return [{ name, message, positions }, ...within(message.nestedType, name, positions)]
     })
   return within(file.messageType, packageScope(file), [])
@@ -68,5 +69,6 @@ export function oneofOf(field: Field): number {
 }
 
 export function camelCase(name: string): string {
-  return name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase())
+  const words = name.split('_')
+  return words.reduce((joined, word) => joined + word.charAt(0).toUpperCase() + word.slice(1))
 }

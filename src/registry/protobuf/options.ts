@@ -1,12 +1,29 @@
 // Converts options between a .proto file and a descriptor, by way of Protobuf's text format. Pure.
 import type { DescMessage, Registry } from '@bufbuild/protobuf'
 import { protobuf, textFormat, wellKnown } from '../format/libraries.ts'
+import { step } from '../format/steps.ts'
 import type { Element, Option } from './descriptors.ts'
 import { candidatesOf } from './link.ts'
+import type { WrittenOptions } from './parse.ts'
 import { Tokens } from './tokens.ts'
 
-/** Sets the option in the descriptor. Returns false for one that no import defines, or whose value does not fit. */
-export function setOption(element: Element, { name, value }: Option, scope: string, registry?: Registry): boolean {
+type ByElement = ReadonlyMap<Element, WrittenOptions>
+
+const OPTION_STEPS = 50
+
+/** Sets options in the descriptor, and returns the rest: those that the registry does not define, or whose value does not fit. */
+export function setOptions(options: ByElement, packageScope: string, registry?: Registry): ByElement {
+  const rest = new Map<Element, WrittenOptions>()
+  for (const [element, { scope, list }] of options) {
+    const left = list.filter((each) => !setOption(element, each, packageScope + scope, registry))
+    if (left.length > 0) rest.set(element, { scope, list: left })
+  }
+  return rest
+}
+
+function setOption(element: Element, { name, value }: Option, scope: string, registry?: Registry): boolean {
+  if (registry === undefined && name.includes('(')) return false
+  step(OPTION_STEPS)
   const extensionOf = (written: string) =>
     candidatesOf(written, scope)
       .map((each) => each.slice(1))
@@ -27,7 +44,7 @@ export function setOption(element: Element, { name, value }: Option, scope: stri
   }
 }
 
-export function optionsOf(element: Element, registry: Registry): Option[] {
+export function optionsOf(element: Element, registry?: Registry): Option[] {
   if (element.options === undefined) return []
   const tokens = new Tokens(textFormat().toText(optionsSchemaOf(element), element.options, { registry }))
   const options: Option[] = []

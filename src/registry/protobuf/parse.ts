@@ -1,5 +1,6 @@
 // Parses a .proto file into a FileDescriptorProto, in protoc's order. Type names and options stay as they are written. Pure.
 import { protobuf, wellKnown } from '../format/libraries.ts'
+import { counted, step } from '../format/steps.ts'
 import {
   camelCase,
   EDITIONS,
@@ -30,6 +31,8 @@ export class Parser {
   readonly #schemas = wellKnown()
   readonly file: File = this.#create(this.#schemas.FileDescriptorProtoSchema)
   readonly options = new Map<Element, WrittenOptions>()
+  /** The entries that `map<…>` stands for, as against those that are written out. */
+  readonly impliedEntries = new Set<Message>()
   readonly #tokens: Tokens
   #scope = ''
 
@@ -114,7 +117,7 @@ export class Parser {
     const taken = new Set([...message.field, ...message.oneofDecl].map((each) => each.name))
     for (const field of message.field.filter(({ proto3Optional }) => proto3Optional)) {
       let name = field.name.replace(/^_?/, '_')
-      while (taken.has(name)) name = `X${name}`
+      while (taken.has(name)) name = counted(`X${name}`)
       taken.add(name)
       field.oneofIndex = message.oneofDecl.push(this.#create(this.#schemas.OneofDescriptorProtoSchema, { name })) - 1
     }
@@ -148,6 +151,7 @@ export class Parser {
       entry.name = `${camelCase(`_${name}`)}Entry`
       Object.assign(field, { label: Label.Repeated, typeName: entry.name })
       messages.push(entry)
+      this.impliedEntries.add(entry)
     }
     if (type === 'group' && tokens.next === '{') {
       Object.assign(field, {
@@ -162,20 +166,29 @@ export class Parser {
   }
 
   #newField(type: string, name: string, number: number): Field {
-    const typed = SCALARS.includes(type) ? { type: SCALARS.indexOf(type) } : { typeName: type }
-    const common = { name, number, label: Label.Optional, jsonName: camelCase(name) }
-    return this.#create(this.#schemas.FieldDescriptorProtoSchema, { ...common, ...typed })
+    // The library's `create` is slow with initial values, and a long history has many fields.
+    const field = this.#create(this.#schemas.FieldDescriptorProtoSchema)
+    field.name = name
+    field.number = number
+    field.label = Label.Optional
+    field.jsonName = camelCase(name)
+    if (SCALARS.includes(type)) field.type = SCALARS.indexOf(type)
+    else field.typeName = type
+    return field
   }
 
   #fieldOptions(field: Field): void {
     for (const { name, value } of this.#bracketed()) {
       if (name === 'json_name') field.jsonName = unquoted(value).toString()
       else if (name !== 'default') this.#keep(field, [{ name, value }])
-      else if (value.startsWith('"') !== (field.type === Type.String || field.type === Type.Bytes))
-        this.#tokens.fail(`the default of ${field.name} has another type`)
-      else if (field.type === Type.String) field.defaultValue = unquoted(value).toString()
-      else if (field.type === Type.Bytes) field.defaultValue = quoted(unquoted(value), false).slice(1, -1)
-      else field.defaultValue = decimal(value) ?? value
+      else {
+        // Confluent's parser takes any default with or without quotes.
+        const bytes = value.startsWith('"') ? unquoted(value) : Buffer.from(value)
+        if (field.type === Type.String) field.defaultValue = bytes.toString()
+        else if (field.type === Type.Bytes) field.defaultValue = quoted(bytes, false).slice(1, -1)
+        else if (/^-?[\w.][\w.+-]*$/.test(`${bytes}`)) field.defaultValue = decimal(`${bytes}`) ?? `${bytes}`
+        else this.#tokens.fail(`the default of ${field.name} has another type`)
+      }
     }
   }
 
@@ -211,15 +224,17 @@ export class Parser {
   /** Keeps reserved names, and returns reserved numbers. */
   #reserved({ reservedName }: Message | Enum, max: number) {
     const tokens = this.#tokens
-    const ranges = /^[-\d]/.test(tokens.next) ? this.#ranges(max) : []
-    if (ranges.length === 0)
-      this.#list(() => reservedName.push(tokens.isAtString ? `${tokens.bytes()}` : tokens.name()))
+    const ranges = this.#list(() => {
+      if (/^[-\d]/.test(tokens.next)) return [this.#range(max)]
+      reservedName.push(tokens.isAtString ? `${tokens.bytes()}` : tokens.name())
+      return []
+    }).flat()
     tokens.expect(';')
     return ranges
   }
 
   #extensionRanges({ extensionRange }: Message): void {
-    const [ranges, options] = [this.#ranges(FIELD_NUMBER_MAX), this.#bracketed()]
+    const [ranges, options] = [this.#list(() => this.#range(FIELD_NUMBER_MAX)), this.#bracketed()]
     for (const { start, end } of ranges) {
       extensionRange.push(this.#create(this.#schemas.DescriptorProto_ExtensionRangeSchema, { start, end: end + 1 }))
       this.#keep(extensionRange.at(-1)!, options)
@@ -228,13 +243,11 @@ export class Parser {
   }
 
   /** A range includes its end. */
-  #ranges(max: number): { start: number; end: number }[] {
+  #range(max: number): { start: number; end: number } {
     const tokens = this.#tokens
-    return this.#list(() => {
-      const start = tokens.integer()
-      const end = !tokens.accept('to') ? start : tokens.accept('max') ? max : tokens.integer()
-      return start <= end && end <= max ? { start, end } : tokens.fail(`${start} to ${end} is not a valid range`)
-    })
+    const start = tokens.integer()
+    const end = !tokens.accept('to') ? start : tokens.accept('max') ? max : tokens.integer()
+    return start <= end && end <= max ? { start, end } : tokens.fail(`${start} to ${end} is not a valid range`)
   }
 
   #service(): void {
@@ -277,6 +290,7 @@ export class Parser {
 
   #keep(element: Element, options: readonly Option[]): void {
     if (options.length === 0) return
+    for (const { name, value } of options) step(name.length + value.length)
     if (!this.options.has(element)) this.options.set(element, { scope: this.#scope, list: [] })
     this.options.get(element)!.list.push(...options)
   }

@@ -3,6 +3,7 @@
 // Invariant: parsing the text gives the nested messages in the same order, map entries included, since records name them by position.
 
 import { groupBy } from '../../lib/group-by.ts'
+import { counted } from '../format/steps.ts'
 import {
   camelCase,
   EDITIONS,
@@ -24,31 +25,41 @@ import {
   VISIBILITIES,
 } from './descriptors.ts'
 import { candidatesOf } from './link.ts'
+import { withLast } from './positions.ts'
 import { quoted } from './tokens.ts'
+
+interface Style {
+  /** These map entries are printed as messages. */
+  readonly writtenOut?: ReadonlySet<Message>
+  /** These give up their positions. */
+  readonly movedLast?: ReadonlySet<Message>
+  /** Imports and fields are sorted. */
+  readonly isSorted?: boolean
+}
 
 export class Printer {
   readonly #file: File
   readonly #optionsOf: (element: Element) => readonly Option[]
-  /** Imports and fields are sorted. */
-  readonly #isSorted: boolean
+  readonly #style: Style
 
-  constructor(file: File, optionsOf: (element: Element) => readonly Option[], isSorted = false) {
+  constructor(file: File, optionsOf: (element: Element) => readonly Option[], style: Style) {
     this.#file = file
     this.#optionsOf = optionsOf
-    this.#isSorted = isSorted
+    this.#style = style
   }
 
   print(): string {
     const file = this.#file
     const edition = [...EDITIONS].find(([, number]) => number === file.edition)?.[0]
     const syntax = file.syntax === 'editions' ? `edition = "${edition}";` : `syntax = "${file.syntax || 'proto2'}";`
+    const [publics, weaks] = [new Set(file.publicDependency), new Set(file.weakDependency)]
     const imports = file.dependency.map((name, i) => {
-      const kind = file.publicDependency.includes(i) ? 'public ' : file.weakDependency.includes(i) ? 'weak ' : ''
+      const kind = publics.has(i) ? 'public ' : weaks.has(i) ? 'weak ' : ''
       return `import ${kind}${quoted(name)};`
     })
     const sections = [
       [syntax, ...(file.package === '' ? [] : [`package ${file.package};`])],
-      this.#isSorted ? imports.sort() : imports,
+      this.#style.isSorted ? imports.sort() : imports,
       this.#statements(file),
       [...this.#members(file, packageScope(file)), ...file.service.flatMap((service) => this.#service(service))],
     ]
@@ -56,7 +67,9 @@ export class Printer {
   }
 
   #members(parent: File | Message, scope: string): string[] {
-    const [messages, fields] = 'field' in parent ? [parent.nestedType, parent.field] : [parent.messageType, []]
+    const [nested, fields] = 'field' in parent ? [parent.nestedType, parent.field] : [parent.messageType, []]
+    const messages = this.#style.movedLast ? withLast(nested, this.#style.movedLast) : nested
+    const positions = new Map(messages.map((each, i) => [each, i]))
     const implied = this.#impliedMessages([...fields, ...parent.extension], messages, scope)
     const areImplied = new Set(implied.values())
     let printed = 0
@@ -67,11 +80,11 @@ export class Printer {
         areImplied.has(each) ? [] : block(`${visibilityOf(each)}message ${each.name}`, this.#body(each, scope)),
       )
     }
-    const ordered = this.#isSorted && implied.size < 2 ? fields.toSorted((a, b) => a.number - b.number) : fields
+    const ordered = this.#style.isSorted && implied.size < 2 ? fields.toSorted((a, b) => a.number - b.number) : fields
     const units = groupBy([...ordered, ...parent.extension], (field) => (oneofOf(field) < 0 ? field : oneofOf(field)))
     const lines = [...units.values()].flatMap((unit) => {
       const own = unit.find((field) => implied.has(field))
-      const before = own === undefined ? [] : messagesBefore(messages.indexOf(implied.get(own)!))
+      const before = own === undefined ? [] : messagesBefore(positions.get(implied.get(own)!)!)
       const inner = unit.flatMap((field) => this.#field(field, implied.get(field), scope))
       const oneof = 'field' in parent ? parent.oneofDecl[oneofOf(unit[0]!)] : undefined
       if (oneof !== undefined)
@@ -85,9 +98,9 @@ export class Printer {
   #impliedMessages(fields: readonly Field[], messages: readonly Message[], scope: string): Map<Field, Message> {
     const byName = new Map(messages.map((message) => [`${scope}.${message.name}`, message]))
     const implied = new Map<Field, Message>()
-    for (const field of fields) {
+    for (const field of fields.filter(({ typeName }) => typeName !== '')) {
       const [message] = candidatesOf(field.typeName, scope).flatMap((name) => byName.get(name) ?? [])
-      const isMap = message?.options?.mapEntry && message.field.length === 2
+      const isMap = message?.options?.mapEntry && message.field.length === 2 && !this.#style.writtenOut?.has(message)
       if (message && (isMap || (field.type === Type.Group && this.#isProto2))) implied.set(field, message)
     }
     return implied
@@ -157,7 +170,7 @@ export function typeOf({ type, typeName }: Field): string {
 }
 
 function block(head: string, lines: readonly string[]): string[] {
-  return lines.length === 0 ? [`${head} {}`] : [`${head} {`, ...lines.map((line) => `  ${line}`), '}']
+  return lines.length === 0 ? [`${head} {}`] : [counted(`${head} {`), ...lines.map((line) => counted(`  ${line}`)), '}']
 }
 
 function bracketed(options: readonly Option[]): string {

@@ -4,59 +4,93 @@ import { parseJson } from '../format/json.ts'
 import { losslessJson, protobuf } from '../format/libraries.ts'
 import { DEPTH_MAX, invalid, orInvalid } from '../format/schema.ts'
 import { Input, varint } from '../format/varint.ts'
-import { type File, messagesOf, packageScope } from './descriptors.ts'
+import { type File, type Message, messagesOf, type Placed, packageScope } from './descriptors.ts'
+import { isEntry } from './positions.ts'
 
-export function decodeProtobuf(file: File, registry: Registry, payload: Buffer): string {
-  const { fromBinary, toJsonString } = protobuf()
-  const decode = (positions: readonly number[], bytes: Buffer) => {
-    const type = registry.getMessage(nameAt(file, positions))!
+export class ProtobufRecords {
+  readonly #file: File
+  readonly #registry: Registry
+  readonly #impliedEntries: ReadonlySet<Message>
+  readonly #messages: readonly Placed[]
+
+  constructor(file: File, registry: Registry, impliedEntries: ReadonlySet<Message>) {
+    this.#file = file
+    this.#registry = registry
+    this.#impliedEntries = impliedEntries
+    this.#messages = messagesOf(file).filter(({ message }) => !isEntry(message))
+  }
+
+  decode(payload: Buffer): string {
+    return orInvalid('it is no message of the schema', () => {
+      try {
+        const input = new Input(payload)
+        return this.#decode(positionsIn(input), input.take(input.left))
+      } catch (error) {
+        // The KafkaJS client writes no positions. No field begins with a byte below 8.
+        if (payload[0]! < 8) throw error
+        return this.#decode([0], payload)
+      }
+    })
+  }
+
+  encode(json: string, wanted: string | undefined): Buffer {
+    const [all, registry] = [this.#messages, this.#registry]
+    const names = [`.${wanted}`, `${packageScope(this.#file)}.${wanted}`]
+    const { name, positions } =
+      all.find((each) => wanted === undefined || names.includes(each.name)) ??
+      invalid(`the schema has no such message, but ${all.map((each) => each.name.slice(1)).join(', ') || 'none'}`)
+    const type = registry.getMessage(name.slice(1))!
+    const [, other] = this.#namesAt(positions)
+    if (other !== undefined)
+      invalid(`Java would read ${type.typeName} as ${other}: define nested messages before the maps beside them`)
+    parseJson(json)
+    // A 64-bit integer keeps its digits as a string.
+    const numberOf = (digits: string) => (/^-?\d+$/.test(digits) && !Number.isSafeInteger(+digits) ? digits : +digits)
+    const bytes = orInvalid(`it is no ${type.typeName}`, () => {
+      const value = losslessJson().parse(json, null, numberOf) as JsonValue
+      return protobuf().toBinary(type, protobuf().fromJson(type, value, { registry }))
+    })
+    return Buffer.concat([...(positions.join() === '0' ? [0] : [positions.length, ...positions]).map(varint), bytes])
+  }
+
+  #decode(positions: readonly number[], bytes: Buffer): string {
+    const [{ fromBinary, toJsonString }, registry] = [protobuf(), this.#registry]
+    const names = this.#namesAt(positions)
+    if (names.length === 0) invalid(`there is none at the position ${positions.join('.')}`)
+    const fitting = names.length === 1 ? names : names.filter((name) => this.#fits(name, bytes))
+    if (fitting.length !== 1) invalid(`behind a map, its position may stand for ${names.join(' or ')}`)
+    const type = registry.getMessage(fitting[0]!)!
     return toJsonString(type, fromBinary(type, bytes), { registry, useProtoFieldName: true, alwaysEmitImplicit: true })
   }
-  return orInvalid('it is no message of the schema', () => {
-    try {
-      const input = new Input(payload)
-      return decode(positionsIn(input), input.take(input.left))
-    } catch (error) {
-      // The KafkaJS client writes no positions. No field begins with a byte below 8.
-      if (payload[0]! < 8) throw error
-      return decode([0], payload)
-    }
-  })
-}
 
-export function encodeProtobuf(file: File, registry: Registry, json: string, wanted: string | undefined): Buffer {
-  const all = messagesOf(file).filter(({ message }) => !message.options?.mapEntry)
-  const names = [`.${wanted}`, `${packageScope(file)}.${wanted}`]
-  const { name, positions } =
-    all.find((each) => wanted === undefined || names.includes(each.name)) ??
-    invalid(`the schema has no such message, but ${all.map((each) => each.name.slice(1)).join(', ') || 'none'}`)
-  const type = registry.getMessage(name.slice(1))!
-  parseJson(json)
-  // A 64-bit integer keeps its digits as a string.
-  const numberOf = (digits: string) => (/^-?\d+$/.test(digits) && !Number.isSafeInteger(+digits) ? digits : +digits)
-  const bytes = orInvalid(`it is no ${type.typeName}`, () => {
-    const value = losslessJson().parse(json, null, numberOf) as JsonValue
-    return protobuf().toBinary(type, protobuf().fromJson(type, value, { registry }))
-  })
-  return Buffer.concat([...(positions.join() === '0' ? [0] : [positions.length, ...positions]).map(varint), bytes])
+  /** Returns whether the fields of this message account for all the bytes. */
+  #fits(name: string, bytes: Buffer): boolean {
+    const [{ fromBinary, toBinary }, type] = [protobuf(), this.#registry.getMessage(name)!]
+    try {
+      return toBinary(type, fromBinary(type, bytes, { readUnknownFields: false })).length === bytes.length
+    } catch {
+      return false
+    }
+  }
+
+  /** Returns the message at these positions of the descriptor, and that among the blocks of the text if it is another. */
+  #namesAt(positions: readonly number[]): string[] {
+    const names = [true, false].flatMap((countsAll) => {
+      let [name, messages] = [packageScope(this.#file), this.#file.messageType]
+      for (const position of positions) {
+        const message = messages[position]
+        if (message === undefined || isEntry(message)) return []
+        name += `.${message.name}`
+        messages = message.nestedType.filter((each) => countsAll || !this.#impliedEntries.has(each))
+      }
+      return name.slice(1)
+    })
+    return [...new Set(names)]
+  }
 }
 
 function positionsIn(input: Input): number[] {
   const length = input.count()
   if (length < 0 || length > DEPTH_MAX) invalid('it names no message')
   return length === 0 ? [0] : Array.from({ length }, () => input.count())
-}
-
-function nameAt(file: File, positions: readonly number[]): string {
-  let [name, messages] = [packageScope(file), file.messageType]
-  for (const position of positions) {
-    // No record is a map entry, so a writer that names one has counted without them.
-    const counted = messages[position]?.options?.mapEntry
-      ? messages.filter(({ options }) => !options?.mapEntry)
-      : messages
-    const message = counted[position] ?? invalid(`there is none at the position ${positions.join('.')}`)
-    name += `.${message.name}`
-    messages = message.nestedType
-  }
-  return name.slice(1)
 }

@@ -1,9 +1,12 @@
 // Splits a .proto file into tokens without its comments, and reads its literals. Pure.
 import { isUtf8 } from 'node:buffer'
 import { DEPTH_MAX, invalid } from '../format/schema.ts'
+import { step } from '../format/steps.ts'
 
+/** As in Confluent's parser, a name may have hyphens or begin with a digit, and a string may have several lines. */
 const TOKEN =
-  /\s+|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|\.?\d(?:[eE][+-]|[\w.])*|\w+|.)/suy
+  /\s+|\/\/[^\r\n]*|\/\*.*?\*\/|("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\.?\d(?:[eE]\+|[\w.-])*|\w[\w-]*|\/\*|.)/suy
+const UNCLOSED = ['"', "'", '/*']
 const ESCAPE = /(\\(?:[0-7]{1,3}|[xX][\da-fA-F]{1,2}|u[\da-fA-F]{4}|U00(?:0[\da-fA-F]|10)[\da-fA-F]{4}|.))/
 /** These letters stand for the characters 7 to 13. */
 const CONTROLS = 'abtnvfr'
@@ -21,11 +24,13 @@ export class Tokens {
   }
 
   take(): string {
+    step()
     const taken = this.next
-    this.#depth += taken === '{' ? 1 : taken === '}' ? -1 : 0
+    this.#depth += taken === '{' || taken === '[' ? 1 : taken === '}' || taken === ']' ? -1 : 0
     if (this.#depth > DEPTH_MAX) this.fail(`it is nested deeper than ${DEPTH_MAX} levels`)
     this.next = this.second()
     this.#end = TOKEN.lastIndex
+    if (UNCLOSED.includes(this.next)) this.fail(`a ${this.next} is not closed`)
     return taken
   }
 
@@ -55,12 +60,14 @@ export class Tokens {
   }
 
   name(): string {
-    return /^[A-Za-z_]/.test(this.next) ? this.take() : this.expected('a name')
+    return /^\w/.test(this.next) ? this.take() : this.expected('a name')
   }
 
   dottedName(): string {
-    let name = (this.accept('.') ? '.' : '') + this.name()
-    while (this.accept('.')) name += `.${this.name()}`
+    // A part that begins with a digit is one token with the dot before it.
+    const part = () => (/^\.\d/.test(this.next) ? this.take() : (this.accept('.') ? '.' : '') + this.name())
+    let name = part()
+    while (this.next.startsWith('.')) name += part()
     return name
   }
 
@@ -87,7 +94,7 @@ export class Tokens {
   /** Returns the value of an option on one line. */
   constant(): string {
     if (this.isAtString) return quoted(this.bytes())
-    if (this.next !== '{') {
+    if (this.next !== '{' && this.next !== '[') {
       const sign = !this.accept('+') && this.accept('-') ? '-' : ''
       return sign + (/^\.?\d/.test(this.next) ? this.take() : this.dottedName())
     }
@@ -104,6 +111,7 @@ export class Tokens {
 
 /** Returns null if the literal is not an integer. */
 export function decimal(literal: string): string | null {
+  if (/^[1-9]\d{0,19}$/.test(literal)) return literal
   const [, sign, digits] = /^(-?)(0x[\da-f]{1,16}|0[0-7]{0,22}|[1-9]\d{0,19})$/i.exec(literal) ?? []
   return digits === undefined ? null : `${sign}${BigInt(digits.replace(/^0(?=\d)/, '0o'))}`
 }

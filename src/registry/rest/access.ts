@@ -8,6 +8,7 @@ import { ANONYMOUS, type Caller } from '../../model/caller.ts'
 import { hasToken } from '../../observe/bearer.ts'
 import type { Identity } from '../../sasl/server/exchange.ts'
 import type { RegistryHost, RegistryStart } from '../contract.ts'
+import { withoutContext } from '../state/contexts.ts'
 import { Code, refuse } from '../state/errors.ts'
 
 /** A login costs a PBKDF2, so its result is kept. A changed password is accepted for this long. */
@@ -19,7 +20,7 @@ const LOGINS_WAITING_MAX = 256
 const TOPICS_AT_ONCE = 1000
 
 export interface Rights {
-  /** A null subject stands for the whole registry. */
+  /** For null or a whole context, the right is needed on the cluster. */
   require(operation: Operation, subject: string | null): Promise<void>
   visible<Item extends { readonly subject: string }>(items: readonly Item[]): Promise<readonly Item[]>
 }
@@ -78,7 +79,7 @@ export class Access {
 function rightsByAcls(caller: Caller, host: Calls<RegistryHost>): Rights {
   return {
     async require(operation, subject) {
-      const topic = subject === null ? null : topicOf(subject)
+      const topic = topicOf(subject ?? '') || null
       if (await host.allows(caller, operation, topic)) return
       const resource = topic === null ? 'the cluster' : `the topic ${topic}`
       refuse(Code.Forbidden, `${caller.principal} needs ${operationName(operation)} on ${resource}.`)
@@ -97,5 +98,5 @@ function rightsByAcls(caller: Caller, host: Calls<RegistryHost>): Rights {
 }
 
 function topicOf(subject: string): string {
-  return subject.replace(/(?<=.)-(key|value)$/, '')
+  return withoutContext(subject).replace(/(?<=.)-(key|value)$/, '')
 }

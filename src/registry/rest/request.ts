@@ -1,15 +1,16 @@
 // Reads the parameters and the body of a request. Pure.
 import { isDeeperThan } from '../../model/json-depth.ts'
 import { invalid, SCHEMA_TYPES } from '../format/schema.ts'
+import type { Offer } from '../state/candidate.ts'
+import { ANY_CONTEXT, contextNamed, qualified } from '../state/contexts.ts'
 import { Code, refuse } from '../state/errors.ts'
+import { extraOf } from '../state/extras.ts'
 import { LATEST } from '../state/lookups.ts'
 import { isReference } from '../state/records.ts'
 import { type Config, isCount } from '../state/state.ts'
-import type { Offer } from '../state/subjects.ts'
 
 const BODY_DEPTH_MAX = 32
 const REFERENCES_MAX = 1000
-const EXTRAS_CHARACTERS_MAX = 64 << 10
 
 export class Request {
   readonly query: URLSearchParams
@@ -33,8 +34,21 @@ export class Request {
     }
   }
 
+  /** A client chooses a context for all its requests by a URL that ends with `/contexts/NAME`. */
+  get context(): string {
+    return contextNamed(this.part('context') ?? '')
+  }
+
+  /** Without a subject in the path it is only the context. */
   get subject(): string {
-    return this.part('subject')!
+    return qualified(this.part('subject') ?? '', this.context)
+  }
+
+  /** Returns a parameter that has a subject or its beginning, in the request's context. */
+  subjectIn(name: string, fallback = ''): string {
+    const text = this.query.get(name) ?? fallback
+    if (!text.startsWith(ANY_CONTEXT)) return qualified(text, this.context)
+    return this.part('context') === null ? text : this.context + text.slice(ANY_CONTEXT.length)
   }
 
   get version(): number {
@@ -73,27 +87,38 @@ export class Request {
     return typeof body === 'object' ? (body as Config) : refuse(Code.BadRequest, 'The body is not a JSON object.')
   }
 
-  offer(): Offer {
-    const { schema, schemaType: type = 'AVRO', references = [], metadata, ruleSet, id, version } = this.body()
-    if (typeof schema !== 'string' || schema.trim() === '') invalid('the body needs its text as the string "schema"')
+  offer(subject: string): Offer {
+    const {
+      schema = '',
+      schemaType: type = 'AVRO',
+      references = [],
+      metadata,
+      ruleSet,
+      id,
+      version,
+      ...rest
+    } = this.body()
+    if (typeof schema !== 'string' || (schema.trim() === '' && !metadata && !ruleSet))
+      invalid('the body needs its text as the string "schema"')
+    // Ignoring a tag would leave its field unencrypted.
+    for (const name of ['schemaTagsToAdd', 'schemaTagsToRemove'])
+      if (Object.keys(rest[name] ?? []).length > 0)
+        refuse(Code.Unsupported, `${name} is not supported: write the tags into the schema.`)
     const schemaType =
       SCHEMA_TYPES.find((each) => each === (type || 'AVRO')) ??
       invalid(`"schemaType" is none of ${SCHEMA_TYPES.join(', ')}`)
     if (!Array.isArray(references) || references.length > REFERENCES_MAX || ![...references].every(isReference))
       invalid(`"references" must be a list of at most ${REFERENCES_MAX}, each with a name, a subject and a version`)
     return {
-      ...{ subject: this.subject, normalize: this.flag('normalize'), schema, schemaType, references },
-      ...{ metadata: extra(metadata, 'metadata'), ruleSet: extra(ruleSet, 'ruleSet') },
-      ...{ id: chosen(id, 'id'), version: chosen(version, 'version') },
+      ...{ subject, normalize: this.flag('normalize'), schema, schemaType, references },
+      ...{ metadata: extraOf(metadata, 'metadata'), ruleSet: extraOf(ruleSet, 'ruleSet') },
+      ...{
+        id: chosen(id, 'id'),
+        version: chosen(version, 'version'),
+        propagatesTags: rest.propagateSchemaTags === true,
+      },
     }
   }
-}
-
-function extra(value: unknown, name: string): object | undefined {
-  if (value === undefined) return undefined
-  const text = JSON.stringify(value)
-  if (text.startsWith('{') && text.length <= EXTRAS_CHARACTERS_MAX) return value as object
-  return invalid(`"${name}" must be an object of at most ${EXTRAS_CHARACTERS_MAX} characters`)
 }
 
 /** Clients send 0 or -1 for none. */

@@ -1,8 +1,11 @@
 // Decides deletions, and changes of configs and modes. Pure: a decision changes the state only when its records are read back.
 import { COMPATIBILITY_LEVELS } from '../../model/compatibility.ts'
+import { nameOfContext, scopesOf, withoutContext } from './contexts.ts'
 import { Code, refuse } from './errors.ts'
+import { EXTRAS_CONFIGS, extraOf } from './extras.ts'
 import { LATEST, versionOf, versionsOf } from './lookups.ts'
 import {
+  contextRecord,
   HIGHEST_ID_KEY,
   type StoredRecord,
   schemaKey,
@@ -21,19 +24,22 @@ export interface Decision<Result> {
 export const STATE_BYTES_MAX = 256 << 20
 const NAME_CHARACTERS_MAX = 512
 const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT']
-/** Ignoring one of these could leave a schema without its rules of encryption. */
-const UNSUPPORTED = [
-  'alias',
-  'defaultMetadata',
-  'overrideMetadata',
-  'defaultRuleSet',
-  'overrideRuleSet',
-  'validateFields',
-]
+
+/** Each function checks the value of a config, and returns it as it is stored. */
+const CONFIGS: Readonly<Record<string, (given: unknown, name: string) => unknown>> = {
+  compatibility: (given) => oneOf(given, COMPATIBILITY_LEVELS, Code.BadLevel, 'compatibility level'),
+  compatibilityPolicy: (given, name) => oneOf(given, ['STRICT', 'LENIENT'], Code.BadLevel, name),
+  normalize: flagOf,
+  compatibilityGroup: nameOf,
+  alias: nameOf,
+  validateNewSchemas: flagOf,
+  validateFields: flagOf,
+  ...Object.fromEntries(EXTRAS_CONFIGS.map((name) => [name, extraOf])),
+}
 
 export function modeOf({ modes }: State, subject: string | null): string {
-  const global = modes.get(null) ?? 'READWRITE'
-  return global === 'READONLY_OVERRIDE' ? global : (modes.get(subject) ?? global)
+  const set = scopesOf(subject).flatMap((scope) => modes.get(scope) ?? [])
+  return [modes.get(null), ...set].includes('READONLY_OVERRIDE') ? 'READONLY_OVERRIDE' : (set.at(-1) ?? 'READWRITE')
 }
 
 export function requireWritable(state: State, subject: string | null): void {
@@ -47,7 +53,6 @@ export function requireRoomFor(state: State, subject: string | null): void {
   if (subject === null) return
   if (subject.length > NAME_CHARACTERS_MAX || /\p{Cc}/u.test(subject))
     refuse(Code.BadSubject, `A subject has at most ${NAME_CHARACTERS_MAX} characters, and no control characters.`)
-  if (subject.startsWith(':.')) refuse(Code.BadSubject, 'The subject names a context, and contexts are not supported.')
   if (state.bytes > STATE_BYTES_MAX)
     refuse(
       Code.NotPermitted,
@@ -56,9 +61,13 @@ export function requireRoomFor(state: State, subject: string | null): void {
 }
 
 export function requireSupported(config: Config): void {
-  const name = UNSUPPORTED.find((each) => config[each])
-  if (name !== undefined)
-    refuse(Code.Unsupported, `The config ${name} is not supported: leave it out, or delete the stored config.`)
+  if (config.validateFields) refuse(Code.Unsupported, 'The config validateFields is not supported: set it to false.')
+}
+
+export function deleteContext(state: State, context: string): Decision<null> {
+  if (context === '' || state.subjectsIn(context).length > 0)
+    refuse(Code.ContextNotEmpty, `The context ${nameOfContext(context)} is the default one, or has subjects.`)
+  return { records: state.tombstones(contextRecord(context).key), result: null }
 }
 
 export function deleteSubject(state: State, subject: string, isPermanent: boolean): Decision<number[]> {
@@ -117,33 +126,21 @@ function removal(state: State, versions: readonly Version[]): StoredRecord[] {
 export function setConfig(state: State, subject: string | null, given: Config): Decision<Config> {
   requireWritable(state, subject)
   requireRoomFor(state, subject)
-  requireSupported(given)
-  const {
-    compatibilityLevel,
-    compatibility = compatibilityLevel,
-    compatibilityPolicy: policy,
-    compatibilityGroup: group,
-    normalize,
-  } = given
-  const level =
-    compatibility === undefined
-      ? undefined
-      : oneOf(compatibility, COMPATIBILITY_LEVELS, Code.BadLevel, 'compatibility level')
-  const others = {
-    ...(policy !== undefined && {
-      compatibilityPolicy: oneOf(policy, ['STRICT', 'LENIENT'], Code.BadLevel, 'compatibilityPolicy'),
-    }),
-    ...(normalize !== undefined && {
-      normalize: oneOf(normalize, ['TRUE', 'FALSE'], Code.Unsupported, 'normalize') === 'TRUE',
-    }),
-    ...(group !== undefined && { compatibilityGroup: group }),
+  const named: Config = { ...given, compatibility: given.compatibility ?? given.compatibilityLevel }
+  const checked = Object.entries(CONFIGS).flatMap(([name, check]) =>
+    named[name] === undefined ? [] : [[name, check(named[name], name)]],
+  )
+  if (checked.length === 0) refuse(Code.BadLevel, `The body sets none of ${Object.keys(CONFIGS).join(', ')}.`)
+  const result: Config = Object.fromEntries(checked)
+  requireSupported(result)
+  if (result.alias && withoutContext(subject ?? '') === '') refuse(Code.Unsupported, 'Only a subject can be an alias.')
+  const { compatibility, ...others } = result
+  const config = {
+    ...state.configs.get(subject),
+    ...(compatibility !== undefined && { compatibilityLevel: compatibility }),
+    ...others,
   }
-  if (group !== undefined && (typeof group !== 'string' || group.length > NAME_CHARACTERS_MAX))
-    refuse(Code.Unsupported, 'compatibilityGroup is not the name of a metadata property.')
-  if (level === undefined && Object.keys(others).length === 0)
-    refuse(Code.BadLevel, 'The body sets none of compatibility, compatibilityPolicy, compatibilityGroup and normalize.')
-  const config = { ...state.configs.get(subject), ...(level && { compatibilityLevel: level }), ...others }
-  return { records: [subjectRecord('CONFIG', subject, config)], result: { compatibility: level, ...others } }
+  return { records: [subjectRecord('CONFIG', subject, config)], result }
 }
 
 export function setMode(
@@ -154,9 +151,7 @@ export function setMode(
 ): Decision<{ mode: string }> {
   requireRoomFor(state, subject)
   const mode = oneOf(given, MODES, Code.BadMode, 'mode')
-  const isUsed = (subject === null ? state.bySubject.keys() : [subject]).some(
-    (each) => live(state.bySubject.of(each)).length > 0,
-  )
+  const isUsed = state.subjectsIn(subject).some((each) => live(state.bySubject.of(each)).length > 0)
   if (mode === 'IMPORT' && isUsed && !isForced && modeOf(state, subject) !== mode)
     refuse(Code.NotPermitted, 'There are schemas already, so the mode IMPORT needs force=true.')
   return { records: [subjectRecord('MODE', subject, { mode })], result: { mode } }
@@ -165,4 +160,13 @@ export function setMode(
 function oneOf(given: unknown, names: readonly string[], code: number, what: string): string {
   const name = typeof given === 'object' ? '' : String(given).toUpperCase()
   return names.includes(name) ? name : refuse(code, `Invalid ${what}. Valid values are ${names.join(', ')}.`)
+}
+
+function flagOf(given: unknown, name: string): boolean {
+  return oneOf(given, ['TRUE', 'FALSE'], Code.Unsupported, name) === 'TRUE'
+}
+
+function nameOf(given: unknown, name: string): string {
+  if (typeof given === 'string' && given.length <= NAME_CHARACTERS_MAX) return given
+  return refuse(Code.Unsupported, `${name} is not a name of at most ${NAME_CHARACTERS_MAX} characters.`)
 }

@@ -27,6 +27,7 @@ export const Code = {
   Referenced: 42206,
   BadSubject: 42208,
   SchemaTooLarge: 42209,
+  ContextNotEmpty: 42211,
   Busy: 429,
   Internal: 500,
   Store: 50001,

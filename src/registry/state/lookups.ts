@@ -1,4 +1,5 @@
 // Finds subjects and versions, or refuses with the API's error. Pure.
+import { contextOf, qualified, withoutContext } from './contexts.ts'
 import { Code, refuse } from './errors.ts'
 import type { Version } from './records.ts'
 import { live, type State } from './state.ts'
@@ -15,4 +16,33 @@ export function versionOf(state: State, subject: string, wanted: number, withDel
     ({ version }) => wanted === LATEST || version === wanted,
   )
   return found ?? refuse(Code.NoVersion, `Version ${wanted} not found.`)
+}
+
+export function inContext(versions: readonly Version[], subject: string): Version[] {
+  const context = contextOf(subject)
+  return versions.filter((each) => contextOf(each.subject) === context)
+}
+
+/** Returns the subject that the config `alias` names, or else the subject itself. */
+export function unaliased({ configs }: State, subject: string): string {
+  const alias = configs.get(subject)?.alias
+  return typeof alias === 'string' && alias !== '' ? qualified(alias, subject) : subject
+}
+
+/** A reader that names no context finds a subject in another one, if only that has it. */
+export function subjectToRead(state: State, given: string): string {
+  const subject = unaliased(state, given)
+  if (state.bySubject.of(subject).length > 0) return subject
+  const [only = subject, other] = new Set(live(state.byPlainSubject.of(subject)).map((each) => each.subject))
+  return other === undefined ? only : subject
+}
+
+/** Returns the versions with this id in the subject's context. A subject without one is in the context in which it has that id. */
+export function versionsWithId(state: State, id: number, given: string): Version[] {
+  const [all, subject] = [state.byId.of(id), unaliased(state, given)]
+  const named = all.filter((each) => withoutContext(each.subject) === subject)
+  if (named.length === 0 || named.some((each) => each.subject === subject)) return inContext(all, subject)
+  if (named.some(({ guid }) => guid !== named[0]!.guid))
+    refuse(Code.NoSchema, `Schema ${id} of '${subject}' differs between contexts: name one.`)
+  return inContext(all, named[0]!.subject)
 }

@@ -1,65 +1,72 @@
-// Parses schemas with their references, and keeps what that has cost.
+// Parses schemas with their references. It keeps those that others refer to, and of the rest only what a lookup needs.
 import { createHash } from 'node:crypto'
-import { DEPTH_MAX, invalid, type Schema, SchemaError, type SchemaSource } from '../format/schema.ts'
-import { type Origin, parseSchema } from '../formats.ts'
+import { invalid, type Origin, orError, SchemaError, type SchemaSource } from '../format/schema.ts'
+import { endTurnIfDue, withinSteps } from '../format/steps.ts'
+import { Imports, type Parsed } from '../imports.ts'
+import { qualified } from './contexts.ts'
 import type { Version } from './records.ts'
 import type { State } from './state.ts'
 
-/** A parsed schema takes up to a hundred times the memory of its text. */
-const KEPT_CHARACTERS_MAX = 2 << 20
+const KEPT_WEIGHT_MAX = 3_000_000
 
-export type Form = 'expanded' | 'normalized'
+type Source = SchemaSource & { readonly subject: string }
+
+export interface Fingerprint {
+  readonly digest: string
+  readonly shifts: string
+}
 
 export class ParsedSchemas {
   readonly #state: State
-  readonly #kept = new Map<Version, Schema>()
-  readonly #digests = { expanded: new WeakMap<Version, string>(), normalized: new WeakMap<Version, string>() }
-  #characters = 0
+  readonly #kept = new Map<Version, Parsed>()
+  readonly #plain = new WeakMap<Version, Fingerprint | null>()
+  readonly #normalized = new WeakMap<Version, Fingerprint | null>()
+  #weight = 0
 
   constructor(state: State) {
     this.#state = state
   }
 
-  parse(source: SchemaSource, origin: Origin, depth = 0): Schema {
-    if (depth > DEPTH_MAX) invalid(`its references are nested deeper than ${DEPTH_MAX} levels`)
-    const imports = source.references.map((each) =>
-      this.of(this.#state.find(each) ?? invalid(`its reference ${each.name} does not exist`), depth + 1),
-    )
-    return parseSchema(source, imports, origin)
-  }
-
-  of(version: Version, depth = 0): Schema {
-    const kept = this.#kept.get(version)
-    if (kept !== undefined) return kept
-    const schema = this.parse(version, 'stored', depth)
-    if (this.#characters > KEPT_CHARACTERS_MAX) {
+  parse(source: Source, origin: Origin): Parsed {
+    // Nothing is forgotten during a parse, or a shared reference would count twice.
+    if (this.#weight > KEPT_WEIGHT_MAX) {
       this.#kept.clear()
-      this.#characters = 0
+      this.#weight = 0
     }
-    this.#characters += version.schema.length
-    this.#kept.set(version, schema)
-    return schema
+    return this.#parse(source, origin, 0)
   }
 
-  /** Returns the error if a stored schema cannot be parsed. */
-  orError(version: Version): Schema | SchemaError {
-    try {
-      return this.of(version)
-    } catch (error) {
-      if (error instanceof SchemaError) return error
-      throw error
+  /** Returns null for a stored schema that cannot be parsed. It may end the request's turn. */
+  fingerprintOf(version: Version, isNormalized: boolean): Fingerprint | null {
+    const known = isNormalized ? this.#normalized : this.#plain
+    if (!known.has(version)) {
+      const made = orError(() => fingerprintOf(this.parse(version, 'stored'), isNormalized, false))
+      known.set(version, made instanceof SchemaError ? null : made)
+      endTurnIfDue()
     }
+    return known.get(version)!
   }
 
-  /** Returns the last version that equals the schema in this form. Another registry may have printed it otherwise. */
-  findEqual(versions: readonly Version[], schema: Schema, form: Form): Version | undefined {
-    if (versions.length === 0) return undefined
-    const digestOf = (each: Schema | SchemaError) =>
-      each instanceof SchemaError ? '' : createHash('sha256').update(each[form]()).digest('base64')
-    const [wanted, digests] = [digestOf(schema), this.#digests[form]]
-    return versions.findLast((version) => {
-      if (!digests.has(version)) digests.set(version, digestOf(this.orError(version)))
-      return digests.get(version) === wanted
-    })
+  #parse(source: Source, origin: Origin, depth: number): Parsed {
+    const imports = new Imports(depth)
+    for (const { name, subject, version } of source.references) {
+      const target =
+        this.#state.find({ subject: qualified(subject, source.subject), version }) ??
+        invalid(`its reference ${name} does not exist`)
+      if (!this.#kept.has(target)) {
+        const parsed = this.#parse(target, 'stored', depth + 1)
+        this.#kept.set(target, parsed)
+        this.#weight += parsed.weight
+      }
+      imports.add(this.#kept.get(target)!)
+    }
+    return imports.parse(source, origin)
   }
+}
+
+export function fingerprintOf({ schema }: Parsed, isNormalized: boolean, asksToNormalize: boolean): Fingerprint {
+  return withinSteps(() => ({
+    digest: createHash('sha256').update(schema.identity(isNormalized)).digest('base64'),
+    shifts: schema.shifts?.(asksToNormalize) ?? '',
+  }))
 }

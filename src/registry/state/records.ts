@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { guidText } from '../../wire/schema-id.ts'
 import { withSortedKeys } from '../format/json.ts'
 import type { Reference, SchemaSource } from '../format/schema.ts'
+import { nameOfContext } from './contexts.ts'
 
 export interface StoredRecord {
   readonly key: string
@@ -31,7 +32,7 @@ export function schemaKey({ subject, version }: Pick<Version, 'subject' | 'versi
   return JSON.stringify({ keytype: 'SCHEMA', subject, version, magic: 1 })
 }
 
-/** A null subject stands for the whole registry. */
+/** A null subject stands for the default context. */
 export function subjectKey(keytype: 'CONFIG' | 'MODE' | 'DELETE_SUBJECT', subject: string | null): string {
   return JSON.stringify({ keytype, subject, magic: 0 })
 }
@@ -45,6 +46,11 @@ export function subjectRecord(
     key: subjectKey(keytype, subject),
     value: JSON.stringify({ ...(subject !== null && { subject }), ...value }),
   }
+}
+
+export function contextRecord(context: string): StoredRecord {
+  const value = { tenant: 'default', context: nameOfContext(context) }
+  return { key: JSON.stringify({ keytype: 'CONTEXT', ...value, magic: 0 }), value: JSON.stringify(value) }
 }
 
 export function schemaRecord(stored: Version): StoredRecord {
@@ -69,11 +75,11 @@ export function guidOf(definition: Definition): string {
 }
 
 /** Returns the metadata and the rules as text that does not depend on the order of members. It is empty without them. */
-export function extrasOf({ metadata, ruleSet }: Definition): string {
+function extrasOf({ metadata, ruleSet }: Definition): string {
   return metadata === undefined && ruleSet === undefined ? '' : JSON.stringify(withSortedKeys([metadata, ruleSet]))
 }
 
-export function referencesText({ references }: SchemaSource): string {
+function referencesText({ references }: SchemaSource): string {
   return JSON.stringify(references.map(({ name, subject, version }) => [name, subject, version]))
 }
 

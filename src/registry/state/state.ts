@@ -3,7 +3,9 @@
 // Invariants: the state is the same after any compaction of the records. `highestId` never falls. No schema is parsed here.
 import { isDeeperThan } from '../../model/json-depth.ts'
 import { DEPTH_MAX, type Reference } from '../format/schema.ts'
+import { contextNamed, contextOf, GLOBAL_CONTEXT, qualified, withoutContext } from './contexts.ts'
 import {
+  contextRecord,
   guidOf,
   HIGHEST_ID_KEY,
   isReference,
@@ -55,12 +57,19 @@ class Index<Key> {
 
 export class State {
   readonly bySubject = new Index(({ subject }) => [subject])
+  /** It has the versions outside the default context, by their subject without its context. */
+  readonly byPlainSubject = new Index(({ subject }) => (contextOf(subject) === '' ? NONE : [withoutContext(subject)]))
+  /** An id may stand for another schema in each context. */
   readonly byId = new Index(({ id }) => [id])
   /** A version is under its stored guid and under the one that `guidOf` gives, which differ if another registry has hashed its rules. */
   readonly byGuid = new Index((version) => [...new Set([version.guid, guidOf(version)])])
-  readonly #byReference = new Index(({ references }) => references.map(schemaKey))
-  readonly #indexes = [this.bySubject, this.byId, this.byGuid, this.#byReference]
-  /** The null subject has the global config, and the global mode. */
+  readonly #byReference = new Index(({ subject, references }) =>
+    references.map((each) => schemaKey({ ...each, subject: qualified(each.subject, subject) })),
+  )
+  readonly #indexes = [this.bySubject, this.byPlainSubject, this.byId, this.byGuid, this.#byReference]
+  /** The contexts that have a record of their own. */
+  readonly contexts = new Set<string>()
+  /** The key is a subject, a context, or null for the default context. */
   readonly configs = new Map<string | null, Config>()
   readonly modes = new Map<string | null, string>()
   /** The version in each subject's DELETE_SUBJECT. The next one replaces it, so it must not be lower. */
@@ -68,16 +77,25 @@ export class State {
   /** The other spellings under which a key has been read. */
   readonly #spellings = new Map<string, Set<string>>()
   highestId = 0
-  #versionBytes = 0
+  #contentBytes = 0
 
   /** An estimate of the memory that the state takes. */
   get bytes(): number {
-    return this.#versionBytes + VERSION_BYTES * (this.configs.size + this.modes.size + this.deletedUpTo.size)
+    return (
+      this.#contentBytes +
+      VERSION_BYTES * (this.configs.size + this.modes.size + this.deletedUpTo.size + this.contexts.size)
+    )
   }
 
   find({ subject, version }: Omit<Reference, 'name'>): Version | undefined {
     const found = this.bySubject.of(subject).findLast((each) => each.version <= version)
     return found?.version === version ? found : undefined
+  }
+
+  /** The scope is a key of `configs`. */
+  subjectsIn(scope: string | null): string[] {
+    if (scope !== null && withoutContext(scope) !== '') return [scope]
+    return this.bySubject.keys().filter((each) => scope === GLOBAL_CONTEXT || contextOf(each) === (scope ?? ''))
   }
 
   referrersOf(version: Version): readonly Version[] {
@@ -88,20 +106,28 @@ export class State {
     return [key, ...(this.#spellings.get(key) ?? [])].map((each) => ({ key: each, value: null }))
   }
 
-  /** Returns false for a record that is skipped because it is broken, or belongs to a context, which has ids of its own. */
+  /** Returns false for a record that is skipped because it is broken. */
   apply(record: StoredRecord): boolean {
     const [key, value] = [objectOf(record.key), record.value === null ? null : objectOf(record.value)]
     if (key === undefined || value === undefined) return false
-    const { keytype, subject = null } = key
-    if (subject !== null && (typeof subject !== 'string' || subject.startsWith(':.'))) return false
+    const { keytype, subject: written = null } = key
+    if (written !== null && typeof written !== 'string') return false
+    const subject = written && (qualified(written) || null)
     switch (keytype) {
       case 'SCHEMA':
         return subject !== null && isCount(key.version) && this.#applySchema(record, subject, key.version, value)
       case 'CONFIG':
         this.#noteSpelling(subjectKey(keytype, subject), record)
-        if (value === null) this.configs.delete(subject)
-        else this.configs.set(subject, configOf(value))
+        this.#applyConfig(subject, value)
         return true
+      case 'CONTEXT': {
+        if (typeof key.context !== 'string') return false
+        const context = contextNamed(key.context)
+        this.#noteSpelling(contextRecord(context).key, record)
+        if (value === null) this.contexts.delete(context)
+        else this.contexts.add(context)
+        return true
+      }
       case 'MODE':
         this.#noteSpelling(subjectKey(keytype, subject), record)
         if (typeof value?.mode === 'string') this.modes.set(subject, value.mode)
@@ -113,13 +139,21 @@ export class State {
         for (const each of this.bySubject.of(subject)) each.deleted ||= each.version <= value.version
         return true
       case 'CLEAR_SUBJECT':
-        for (const name of value === null ? [] : subject === null ? this.bySubject.keys() : [subject])
+        for (const name of value === null ? [] : this.subjectsIn(subject))
           for (const each of this.bySubject.of(name).filter(({ deleted }) => deleted)) this.#remove(each)
         return true
       default:
         if (record.key === HIGHEST_ID_KEY && isCount(value?.id)) this.highestId = Math.max(this.highestId, value.id)
         return true
     }
+  }
+
+  #applyConfig(subject: string | null, value: Config | null): void {
+    const length = () => JSON.stringify(this.configs.get(subject) ?? {}).length
+    this.#contentBytes -= length()
+    if (value === null) this.configs.delete(subject)
+    else this.configs.set(subject, configOf(value))
+    this.#contentBytes += length()
   }
 
   #applySchema(record: StoredRecord, subject: string, version: number, value: Config | null): boolean {
@@ -131,13 +165,13 @@ export class State {
     if (replaced !== undefined) this.#remove(replaced)
     if (added === null) return true
     for (const index of this.#indexes) index.add(added)
-    this.#versionBytes += bytesOf(added)
+    this.#contentBytes += bytesOf(added)
     return true
   }
 
   #remove(version: Version): void {
     for (const index of this.#indexes) index.remove(version)
-    this.#versionBytes -= bytesOf(version)
+    this.#contentBytes -= bytesOf(version)
   }
 
   #noteSpelling(usual: string, { key, value }: StoredRecord): void {

@@ -21,6 +21,7 @@ const partitionOf = (text = '') => (text === '' ? null : Number(text))
 export function produce(topic: string, onDone: Report): void {
   openDialog({
     title: `Produce to ${topic}`,
+    text: 'A key or value that has a schema in the registry is typed as JSON.',
     fields: [
       { name: 'key', text: 'Key (empty: null)' },
       { name: 'kind', text: 'Send', choices: KINDS },

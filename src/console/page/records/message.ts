@@ -19,7 +19,11 @@ export function whole({ key, value, headers, headerCount, timestampMs }: Message
       'dt',
       {},
       name,
-      element('span', { class: 'quiet' }, shown === null ? '' : ` ${bytes(shown.bytes)}${schemaNote(shown)}`),
+      element(
+        'span',
+        { class: 'quiet' },
+        shown === null ? '' : ` ${bytes(shown.storedBytes ?? shown.bytes)}${schemaNote(shown)}`,
+      ),
     ),
     element('dd', {}, long(shown)),
   ]

@@ -1,0 +1,52 @@
+// Checks that the keywords of a JSON Schema have values of the right kind. Pure.
+//
+// Like Confluent's registry it asks less than the meta-schemas: lists may be empty or repeat a value, and unused definitions are not read.
+import { excerpt, isObject, type JsonObject } from '../format/json.ts'
+import { invalid } from '../format/schema.ts'
+import { LIMITS } from './rules.ts'
+
+type Test = (value: unknown) => boolean
+
+const TYPES: readonly unknown[] = ['array', 'boolean', 'integer', 'null', 'number', 'object', 'string']
+
+export const isSchema: Test = (value) => typeof value === 'boolean' || isObject(value)
+const isText: Test = (value) => typeof value === 'string'
+const isListOf = (test: Test) => (value: unknown) => Array.isArray(value) && value.every(test)
+
+const KINDS: readonly (readonly [keywords: readonly string[], wanted: string, test: Test])[] = [
+  [['type'], `one or several of ${TYPES.join(', ')}`, (value) => [value].flat().every((each) => TYPES.includes(each))],
+  [['$ref', 'title', 'description', 'pattern', 'format'], 'a string', isText],
+  [[...Object.keys(LIMITS), 'multipleOf'], 'a number', (value) => typeof value === 'number'],
+  [['exclusiveMinimum', 'exclusiveMaximum'], 'a number', (value) => ['number', 'boolean'].includes(typeof value)],
+  [['uniqueItems'], 'true or false', (value) => typeof value === 'boolean'],
+  [['enum'], 'a list', Array.isArray],
+  [['required'], 'a list of names', isListOf(isText)],
+  [['allOf', 'anyOf', 'oneOf'], 'a list of schemas', isListOf(isSchema)],
+  [['items'], 'a schema', (value) => [value].flat().every(isSchema)],
+  [['additionalProperties', 'contains', 'propertyNames', 'not', 'if', 'then', 'else'], 'a schema', isSchema],
+  [
+    ['properties', 'patternProperties'],
+    'an object of schemas',
+    (value) => isObject(value) && Object.values(value).every(isSchema),
+  ],
+]
+
+export function checkKeywords(json: JsonObject, root: JsonObject): void {
+  const fail = (keyword: string, wanted: string) =>
+    invalid(`#${pointerTo(json, root)}/${keyword} must be ${wanted}, and is ${excerpt(json[keyword])}`)
+  // Up to draft 7, what stands beside a `$ref` is not read.
+  if (isText(json.$ref)) return
+  for (const [keywords, wanted, test] of KINDS)
+    for (const keyword of keywords) if (json[keyword] !== undefined && !test(json[keyword])) fail(keyword, wanted)
+  if (Array.isArray(json.items) && typeof root.$schema === 'string' && root.$schema.slice(0, 100).includes('2020-12'))
+    fail('items', 'one schema in this draft, which has prefixItems for a list')
+}
+
+function pointerTo(target: object, from: unknown): string | null {
+  if (from === target) return ''
+  for (const [key, value] of typeof from === 'object' ? Object.entries(from ?? {}) : []) {
+    const rest = pointerTo(target, value)
+    if (rest !== null) return `/${key}${rest}`
+  }
+  return null
+}
