@@ -113,6 +113,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The oldest record of {{ $value }} partitions of {{ $labels.topic }} waits for the share group {{ $labels.group }}.'
+      - alert: MillraceQueueHeldUp
+        expr: count by (group, topic, cause) (millrace_share_notice{cause=~"dead_letters|limit|reading|state"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The share group {{ $labels.group }} is held up in {{ $value }} partitions of {{ $labels.topic }}: {{ $labels.cause }}.'
+      - alert: MillraceQueueLostRecords
+        expr: count by (group, topic) (millrace_share_notice{cause=~"lost|overtaken"})
+        labels: {severity: critical}
+        annotations:
+          summary: 'Records of {{ $labels.topic }} were removed before the share group {{ $labels.group }} had settled them.'
       - alert: MillraceGroupWillLoseRecords
         expr: min by (group, topic) (millrace_group_data_loss_seconds) < 3600
         for: 5m

@@ -9,7 +9,7 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { HISTOGRAM } from '../../src/observe/histograms.ts'
 import type { Family } from '../../src/observe/prometheus.ts'
 import { totalOf } from '../../src/tier/contract.ts'
-import { shardWith, stage } from '../../test/broker/staged-metrics.ts'
+import { STATE, shardWith, stage } from '../../test/broker/staged-metrics.ts'
 import { code, sections } from './markdown.ts'
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
@@ -44,6 +44,7 @@ function stagedFamilies(): Promise<Family[]> {
   const at = { topic: 'orders', partition: 0 }
   const committed = { ...at, group: 'readers', committedOffset: 0, secondsToLoss: 60 }
   const shard = shardWith({
+    state: async () => ({ ...STATE, queueNotices: [{ ...at, group: 'workers', cause: 'limit', text: '' }] }),
     groupLags: async () => ({
       lags: [
         { ...committed, endOffset: 1 },

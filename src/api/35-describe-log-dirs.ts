@@ -21,6 +21,7 @@ export const describeLogDirs = defineControlApi(
         errorCode: ErrorCode.None,
         results: [],
         tiers: null,
+        queueNotices: [],
         loads: [context.load()].filter((load) => load !== null),
       }
     const isRequested = filterOf(request)
@@ -37,6 +38,9 @@ export const describeLogDirs = defineControlApi(
     return {
       errorCode: ErrorCode.None,
       results,
+      queueNotices: (await context.queueNotices()).map(({ group, topic, partition, text }) =>
+        `share group ${group} in ${topic}-${partition}: ${text}`.slice(0, PROBLEM_LENGTH_MAX),
+      ),
       loads: null,
       ...(tierAdvice.length > 0 && { tierAdvice }),
       ...(request.probe !== undefined && { seesProbe: (await context.store?.seesProbe(request.probe)) ?? false }),
@@ -47,7 +51,7 @@ export const describeLogDirs = defineControlApi(
   },
   {
     clusterOperation: Operation.Describe,
-    errorResponse: ({ code }) => ({ errorCode: code, results: [], loads: null, tiers: null }),
+    errorResponse: ({ code }) => ({ errorCode: code, results: [], loads: null, tiers: null, queueNotices: [] }),
   },
 )
 

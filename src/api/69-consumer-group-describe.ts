@@ -7,6 +7,7 @@ import { GROUP_FEATURE } from '../controller/features.ts'
 import { undescribed } from '../coordinator/groups/consumer/descriptions.ts'
 import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { SHARE_STATE_TOPIC } from '../model/ids.ts'
 import {
   type ConsumerGroupDescribeRequest,
   consumerGroupDescribeCodec,
@@ -61,6 +62,23 @@ async function describe(
 /** The coordinator knows the group's offsets and their pace. The rest comes from the leaders. */
 async function forecast(group: string, all: readonly LossForecast[], context: ShardContext): Promise<LossForecast[]> {
   const shown = all.filter(({ topic }) => isTopicAllowed(silently(context), Operation.Describe, topic))
-  const lags = await context.lagsAt(shown.map((each) => ({ ...each, group })))
-  return shown.map((each, i) => ({ ...each, seconds: lags[i]!.secondsToLoss }))
+  const placed = await callForEach(shown, (each) => withShareStart(group, each, context))
+  const known = placed.filter(({ committedOffset }) => committedOffset >= 0)
+  const lags = await context.lagsAt(known.map((each) => ({ ...each, group })))
+  return known.map((each, i) => ({ ...each, seconds: lags[i]!.secondsToLoss }))
+}
+
+/** The coordinator knows only the partitions of a share group. */
+async function withShareStart(groupId: string, given: LossForecast, context: ShardContext): Promise<LossForecast> {
+  const { topics } = context.image
+  const topicId = topics.byName(given.topic)?.topicId
+  if (given.committedOffset >= 0 || topicId === undefined || !topics.byName(SHARE_STATE_TOPIC)) return given
+  const { errorCode, startOffset, recordsPerHour } = await context.shareSummary({
+    groupId,
+    topicId,
+    partition: given.partition,
+  })
+  return errorCode === ErrorCode.None
+    ? { ...given, committedOffset: startOffset, recordsPerSecond: recordsPerHour / 3600 }
+    : given
 }

@@ -13,6 +13,7 @@ import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPI
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { groupSettingsOf } from './broker-config.ts'
+import { authorizeDeadLetters, withSetters } from './dead-letter-rights.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { authorizeConfigs, isTopicAllowed, silently } from './permissions.ts'
@@ -78,7 +79,11 @@ export async function alterConfigs(
   await submit(RESOURCE_TOPIC, (topics) => context.submit('alter-topic-configs', { topics, ...how }))
   await submit(RESOURCE_BROKER, (brokers) => context.submit('alter-broker-configs', { brokers, ...how }))
   await submit(RESOURCE_GROUP, (groups) =>
-    context.submit('alter-group-configs', { groups, settings: groupSettingsOf(context), ...how }),
+    context.submit('alter-group-configs', {
+      groups: groups.map((group) => withSetters(group, context)),
+      settings: groupSettingsOf(context),
+      ...how,
+    }),
   )
   await submit(RESOURCE_CLIENT_METRICS, (subscriptions) =>
     context.submit('alter-subscriptions', { subscriptions, ...how }),
@@ -204,7 +209,9 @@ function validateResource(
     case RESOURCE_CLIENT_METRICS:
       return resourceName === '' ? invalid("Subscription name can't be empty") : null
     case RESOURCE_GROUP:
-      return resourceName === '' ? invalid('Default group resources are not allowed.') : null
+      return resourceName === ''
+        ? invalid('Default group resources are not allowed.')
+        : authorizeDeadLetters(configs.map(changeOf), context)
     default:
       return invalid(`Unknown resource type ${resourceType}`)
   }

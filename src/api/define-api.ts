@@ -25,6 +25,7 @@ import type { Login } from '../sasl/server/login.ts'
 import type { AuditLog } from '../security/audit-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { TokenSecrets } from '../security/delegation-tokens.ts'
+import type { QueueNotice } from '../share/contract.ts'
 import type { PartitionRoute, Routes } from '../storage/routes.ts'
 import type { ClientTelemetry, Peer } from '../telemetry/client-telemetry.ts'
 import type { TierReport } from '../tier/contract.ts'
@@ -180,6 +181,7 @@ export interface ControlContext extends RequestContext {
   readonly store?: { advice(): string[]; seesProbe(id: string): Promise<boolean> } | undefined
   /** It is missing without millrace.state.secret. */
   readonly sealer?: Sealer | undefined
+  queueNotices(): Promise<readonly QueueNotice[]>
   /**
    * Serves a client's request that another broker has forwarded. Resolves to the response body, or to the error of the
    * envelope.

@@ -492,6 +492,10 @@ class LocalBroker implements EngineBroker {
         directories,
         security: this.#security,
         shards: this.#shards,
+        queueNotices: async () =>
+          (await Promise.all(this.#shards.all.map(({ shared }) => shared.state()))).flatMap(
+            (each) => each.queueNotices,
+          ),
         load: () => nodeLoadOf(this.shared),
         tier: async () =>
           this.#tier?.isUsed

@@ -141,6 +141,7 @@ class ControllerNode implements RunningNode {
       shards: null,
       load: () => null,
       tier: async () => null,
+      queueNotices: async () => [],
       allocateProducerIds: noProducers,
     })
     const errorCounts = createErrorCountsMemory(1)

@@ -74,6 +74,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'millrace group reset-offsets readers --topic orders:0 --to-offset 4711',
     'millrace group reset-offsets readers --topic orders --to-datetime 2026-01-31T12:00:00Z',
   ],
+  'group redrive': ['millrace group redrive workers --dry-run', 'millrace group redrive workers'],
   'group delete': ['millrace group delete readers'],
   'group delete-offsets': ['millrace group delete-offsets readers --topic orders'],
   transaction: ['millrace transaction list', 'millrace transaction abort checkout-7'],

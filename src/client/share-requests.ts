@@ -67,12 +67,15 @@ export interface ShareFetched extends SharePartitionResult {
   readonly batches: Uint8Array
 }
 
-/** A count of -1 is unknown. Redeliveries and dead letters are those that this broker has seen since its start. */
+/** A count of -1 is unknown. Redeliveries, dead letters and losses are those that this broker has seen since its start. */
 export interface ShareCounts {
   readonly inFlightCount: number
   readonly waitingCount: number
   readonly redeliveryCount: number
   readonly deadLetterCount: number
+  readonly lostCount: number
+  /** It has a line for each thing that holds up the partition. */
+  readonly notices: string | null
 }
 
 export interface ShareResult<Partition> {
@@ -123,8 +126,16 @@ export const shareAcknowledge: ClientApi<
     const response = readShareAcknowledgeResponse(reader, version, new ShareAcknowledgeResponse())
     const partitions = listOf(response.responses).flatMap(({ topicId, partitions }) =>
       listOf(partitions).map((row) => {
-        const { inFlightCount, waitingCount, redeliveryCount, deadLetterCount } = row
-        return { ...resultOf(topicId, row), inFlightCount, waitingCount, redeliveryCount, deadLetterCount }
+        const { inFlightCount, waitingCount, redeliveryCount, deadLetterCount, lostCount, notices } = row
+        return {
+          ...resultOf(topicId, row),
+          inFlightCount,
+          waitingCount,
+          redeliveryCount,
+          deadLetterCount,
+          lostCount,
+          notices,
+        }
       }),
     )
     return { ...headOf(response), partitions }

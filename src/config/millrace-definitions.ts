@@ -204,6 +204,14 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'The maximum memory per shard for transactional ids, about 250 MB per million. New ids are rejected at seven eighths of it.',
   },
+  'millrace.share.partition.open.records.max': {
+    type: 'INT',
+    default: '4000000',
+    min: 10_000,
+    max: 100_000_000,
+    documentation:
+      'The maximum number of records that wait or are in flight for one share group in one partition. A shard keeps twice as many in all.',
+  },
   'millrace.shard.share.state.bytes.max': {
     type: 'LONG',
     default: '268435456',

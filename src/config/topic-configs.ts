@@ -13,6 +13,7 @@ import {
   type Rule,
   validateConfigValue,
 } from './config-value.ts'
+import { validateDeadLetterTopic } from './groups/dead-letter-topics.ts'
 import {
   AS_TOTAL,
   TIER_FIRST_EPOCH,
@@ -410,7 +411,7 @@ export function validateTopicConfigs(configs: ReadonlyMap<string, string | null>
   if (Number(minLag) > Number(maxLag)) {
     return `conflict topic config setting min.compaction.lag.ms (${minLag}) > max.compaction.lag.ms (${maxLag})`
   }
-  return validateTiering(configs)
+  return validateDeadLetterTopic(configs) ?? validateTiering(configs)
 }
 
 export type ConfigSource = 'topic' | 'server' | 'default'

@@ -249,6 +249,7 @@ export class FrameLoop {
       isDiskFull: reports?.isDiskFull ?? false,
       cleaning: reports?.cleaning ?? { dirtyBytes: 0, dirtyRatioMax: 0, idleMs: 0, logsSetAside: 0 },
       tier: reports?.tier ?? totalOf([]),
+      queueNotices: reports?.queueNotices ?? [],
       rejectedMarkers: reports?.rejectedMarkers ?? [],
       heldPartitions: reports?.heldPartitions ?? [],
     }

@@ -85,6 +85,7 @@ export const COUNTER_NAMES = [
   'shareRedeliveries',
   'shareLockTimeouts',
   'shareDeadLetters',
+  'shareLostRecords',
   ...ACKNOWLEDGE_TYPES.map((type) => `shareAcknowledgements:${type}` as const),
   /** The completed rebalances of groups, by their first cause. */
   ...REBALANCE_CAUSES.map((cause) => `rebalances:${cause}` as const),

@@ -27,6 +27,7 @@ import type { Routes } from '../storage/routes.ts'
 import { type LastCheckpoint, Storage } from '../storage/storage.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import { LogStarts } from '../upkeep/log-starts.ts'
+import type { ShareStartOf } from '../upkeep/retention-holds.ts'
 import type { OtherReplicasRecords } from '../upkeep/segment-repairs.ts'
 import { TierCalls } from '../upkeep/tiering/tier-calls.ts'
 import { TierFiles } from '../upkeep/tiering/tier-files.ts'
@@ -48,6 +49,7 @@ export interface LocalLogsOptions {
   tick: TickClock
   holds: DescriptorHolds
   groups: Pick<CoordinatorCalls, 'send'>
+  shareStartOf: ShareStartOf
   replicas: OtherReplicasRecords
   /** Called when the ISR of a partition that this broker leads is known. */
   onLed: (log: PartitionLog) => void
@@ -208,6 +210,7 @@ export class LocalLogs {
       starts: this.starts,
       counters,
       groups: options.groups,
+      shareStartOf: options.shareStartOf,
       areAllInSync,
       replicas: options.replicas,
       onFailure,

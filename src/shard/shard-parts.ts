@@ -55,6 +55,7 @@ import { LowWatermarkWaits } from './replica/low-watermark-waits.ts'
 import { ReplicaFetcherManager } from './replica/replica-fetcher-manager.ts'
 import { ReplicaRecords } from './replica/replica-records.ts'
 import { ReplicationThrottles } from './replica/replication-throttles.ts'
+import { OvertakenQueues } from './reports/overtaken-queues.ts'
 import { ShardMessages } from './shard-messages.ts'
 import type { ShardOptions } from './shard-options.ts'
 import type { ShardPart } from './shard-part.ts'
@@ -177,6 +178,7 @@ export abstract class ShardParts {
       shard: options,
       env,
       groups: new ClusterGroups({ ...common, apiVersion: BY_NAME_VERSION, brokerRequests }),
+      shareStartOf: (key) => this.shareStates.startOffsetOf(key),
       replicas,
       onLed: (log) => this.isrChanges.onLed(log),
       onLost: () => {
@@ -297,6 +299,7 @@ export abstract class ShardParts {
         ...common,
         producer,
         settingsOf: (topic) => manager.configOf(topic),
+        authorizer: options.authorizer,
         createDeadLetterTopic: options.createDeadLetterTopic,
       }),
     })
@@ -365,6 +368,7 @@ export abstract class ShardParts {
       coordinators: groups,
       tierReads,
       shareCoordinators,
+      notices: this.shares.notices,
       transactions,
       brokerRequests,
       settingsOf: (topic) => manager.configOf(topic),
@@ -373,6 +377,7 @@ export abstract class ShardParts {
     this.parts = [
       this.shares.partitions,
       this.shares.shards,
+      new OvertakenQueues({ ...common, shareCoordinators, brokerRequests, notices: this.shares.notices }),
       this.coordinators,
       upkeep,
       tiering,

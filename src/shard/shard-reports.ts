@@ -7,6 +7,7 @@ import type { RejectedMarker } from '../coordinator/transactions/contract.ts'
 import type { Clock } from '../lib/env.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { LATEST } from '../model/offset-marks.ts'
+import type { QueueNotice } from '../share/contract.ts'
 import type { PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
 import type { Routes } from '../storage/routes.ts'
 import { type TierReport, totalOf } from '../tier/contract.ts'
@@ -29,6 +30,7 @@ import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
+import type { Notices } from './share/notices.ts'
 import type { HeldPartition } from './transactions/hanging-transactions.ts'
 import type { Transactions } from './transactions/transactions.ts'
 
@@ -45,6 +47,7 @@ export interface ShardReportsOptions {
   tierReads: TierReads
   coordinators: GroupCoordinators
   shareCoordinators: GroupLagsOptions['shareCoordinators']
+  notices: Notices
   transactions: Transactions
   brokerRequests: BrokerRequests
   settingsOf: GroupLagsOptions['settingsOf']
@@ -85,6 +88,10 @@ export class ShardReports {
   get tier(): TierReport {
     const { logs, tierReads } = this.#options
     return totalOf([logs.tiering.report, ...tierReads.problems.map((problem) => ({ problem, failures: 1 }))])
+  }
+
+  get queueNotices(): QueueNotice[] {
+    return this.#options.notices.report()
   }
 
   get cleaning(): CleaningState {

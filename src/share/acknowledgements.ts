@@ -16,9 +16,9 @@ export function errorOfAcknowledgements(
     if (lastOffset >= knownEnd)
       return window.start === knownEnd ? ErrorCode.InvalidRecordState : ErrorCode.InvalidRequest
     for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
-      const page = window.pageOf(offset)
-      const at = offset - (page?.firstOffset ?? 0)
-      if (page?.states[at] !== State.Acquired || page.holders[at] !== holder) return ErrorCode.InvalidRecordState
+      const slot = window.slotFrom(offset)
+      const isAcquired = window.isOpen(slot, offset) && window.states[slot] === State.Acquired
+      if (!isAcquired || window.holders[slot] !== holder) return ErrorCode.InvalidRecordState
     }
   }
   return ErrorCode.None

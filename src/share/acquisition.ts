@@ -8,11 +8,12 @@
 import type { AcquiredRecords, OffsetRange, RecordFacts } from './contract.ts'
 import { addToRanges, type Range } from './ranges.ts'
 import type { Records } from './records.ts'
-import { State } from './window.ts'
+import { NO_SLOT, State } from './window.ts'
 
-/** With waiting records the window has no fixed width. These limits bound its memory, and keep a snapshot of its state within 1 MB. */
-const PAGES_MAX = 8192
+/** A coordinator that is not extended needs a state within one snapshot of 1 MB. */
 const STORED_RANGES_MAX = 40_000
+/** A batch may claim any number of offsets. No more than this enter in one step. */
+const ENTERING_MAX = 1 << 19
 
 export class Acquisition {
   readonly #records: Records
@@ -50,29 +51,44 @@ export class Acquisition {
     return (settings.isOrderedByKey || settings.delayMsMax > 0) && lastOffset >= window.end
   }
 
-  /** Returns how many offsets of the batch it has acquired. What `next` has asked for before the batch is gone from the log, and is archived. */
-  take(batch: OffsetRange, facts: RecordFacts | null = null): number {
+  /** `take` will acquire about this many of the batch's records or more. Of those that have entered, any number may be left. */
+  expectedCount({ firstOffset, lastOffset }: OffsetRange): number {
+    const offset = Math.max(firstOffset, this.next())
+    if (offset < this.#records.window.end) return 0
+    return Math.min(lastOffset + 1 - offset, this.#isExact ? this.#leftCount : Number.POSITIVE_INFINITY)
+  }
+
+  /**
+   * Returns how many offsets of the batch it has acquired. What `next` has asked for before the batch is lost. So is what `kept` lacks, in
+   * a batch from which compaction has removed records.
+   */
+  take(batch: OffsetRange, facts: RecordFacts | null = null, kept: ReadonlySet<number> | null = null): number {
     const { firstOffset, lastOffset } = batch
     const records = this.#records
     const { window, settings, nowMs } = records
     const before = this.count
-    this.skipTo(firstOffset)
+    this.loseTo(firstOffset)
+    const enteredEnd = Math.min(lastOffset + 1, window.end + ENTERING_MAX)
+    const mayEnter = () => window.end < enteredEnd && window.openCount < settings.openRecordsMax
     // The facts are read once, so the whole batch enters with them.
-    if (facts !== null && hasRoom(records))
-      while (window.end <= lastOffset && window.pageCount < PAGES_MAX) records.enter(facts)
+    if (facts !== null && hasRoom(records)) while (mayEnter()) records.enter(facts)
     let isCut = this.#isExact
     let isThrottled = false
-    for (let offset = Math.max(firstOffset, this.#from, window.start); offset <= lastOffset; offset++) {
-      if (isCut && this.#leftCount <= 0) break
-      if (offset === window.end) {
-        const fits = hasRoom(records) || (!isCut && this.count > before && window.pageCount < PAGES_MAX)
+    for (let slot = window.slotFrom(this.#from); !isCut || this.#leftCount > 0; slot++) {
+      if (slot === window.slotCount) {
+        const fits = mayEnter() && (hasRoom(records) || (!isCut && this.count > before))
         if (!fits || isThrottled || this.needsFacts(batch)) break
-        records.enter(null)
+        slot = records.enter(null)
       }
-      if (!isAcquirable(records, offset)) continue
-      const page = window.pageOf(offset)!
-      const at = offset - page.firstOffset
-      const deliveryCount = page.deliveryCounts[at]!
+      const offset = window.offsets[slot]!
+      if (offset > lastOffset) break
+      if (!isAcquirable(records, slot)) continue
+      if (kept !== null && !kept.has(offset)) {
+        this.#skip(slot)
+        records.lostCount++
+        continue
+      }
+      const deliveryCount = window.deliveryCounts[slot]!
       const share =
         deliveryCount < 2 ? Number.POSITIVE_INFINITY : shareAfter(deliveryCount, settings.deliveryCountLimit, batch)
       if (share !== Number.POSITIVE_INFINITY && (!isThrottled || share === 1)) {
@@ -80,10 +96,10 @@ export class Acquisition {
         this.#leftCount = this.count > 0 ? 0 : Math.min(this.#leftCount, share)
         if (this.#leftCount === 0) break
       }
-      window.set(page, at, State.Acquired)
-      window.setTime(page, at, nowMs + settings.lockMs)
-      page.holders[at] = this.#holder
-      if (page.deliveryCounts[at]!++ === 0) records.deliveredCount++
+      window.set(slot, State.Acquired)
+      window.setTime(slot, nowMs + settings.lockMs)
+      window.holders[slot] = this.#holder
+      if (window.deliveryCounts[slot]!++ === 0) records.deliveredCount++
       addToRanges(this.#ranges, offset, deliveryCount + 1, null)
       this.#leftCount--
       this.count++
@@ -93,25 +109,34 @@ export class Acquisition {
     return this.count - before
   }
 
-  /** Archives from what `next` has asked for up to this offset: a hole that compaction has left, or an aborted batch. That needs no write. */
-  skipTo(end: number): void {
+  /** Skips a hole that compaction has left. */
+  loseTo(end: number): void {
+    this.#records.lostCount += this.skipTo(end)
+  }
+
+  /** Archives from what `next` has asked for up to this offset, as for an aborted batch. That needs no write. Returns how many were open. */
+  skipTo(end: number): number {
     const records = this.#records
     const { window } = records
-    for (
-      let offset = firstAcquirable(records, this.#from);
-      offset >= 0 && offset < end;
-      offset = window.firstAvailable(offset, null)
-    ) {
-      const page = window.pageOf(offset)!
-      records.settle(page, offset - page.firstOffset)
-      records.addSkipped(offset, offset)
-      window.advanceStart()
+    let count = 0
+    for (let slot = firstAcquirable(records, this.#from); slot !== NO_SLOT && window.offsets[slot]! < end; count++) {
+      this.#skip(slot)
+      slot = window.find(State.Available, slot)
     }
     if (end > window.end) {
       records.addSkipped(window.end, end - 1)
-      records.skipTo(end)
+      count += records.skipTo(end)
     }
     this.#from = Math.max(this.#from, end)
+    return count
+  }
+
+  #skip(slot: number): void {
+    const records = this.#records
+    const offset = records.window.offsets[slot]!
+    records.settle(slot)
+    records.addSkipped(offset, offset)
+    records.window.advanceStart()
   }
 }
 
@@ -119,37 +144,49 @@ export class Acquisition {
 export function nextWanted(records: Records, from: number): number {
   const { window, settings } = records
   if (canWait(records) && window.counts[State.Acquired]! >= settings.recordLocksMax) return -1
-  const offset = firstAcquirable(records, from)
-  return offset < 0 && hasRoom(records) && from <= window.end ? window.end : offset
+  const slot = firstAcquirable(records, from)
+  if (slot !== NO_SLOT) return window.offsets[slot]!
+  return hasRoom(records) && from <= window.end ? window.end : -1
 }
 
-function firstAcquirable(records: Records, from: number): number {
-  return records.window.firstAvailable(from, isFragmented(records) ? (offset) => isAcquirable(records, offset) : null)
+/** Returns the limit that keeps later records from passing the waiting ones, or null. */
+export function reachedLimit(records: Records): 'records' | 'ranges' | null {
+  if (!canWait(records) || hasRoom(records)) return null
+  return isFragmented(records) ? 'ranges' : 'records'
 }
 
-/** With backoff, delays or key order, the window counts acquired records. Otherwise the waiting ones would stop the rest. */
+/** Returns a slot. */
+function firstAcquirable(records: Records, fromOffset: number): number {
+  const { window } = records
+  if (window.counts[State.Available] === 0) return NO_SLOT
+  let slot = window.find(State.Available, window.slotFrom(fromOffset))
+  while (slot !== NO_SLOT && !isAcquirable(records, slot)) slot = window.find(State.Available, slot + 1)
+  return slot
+}
+
+/** With backoff, delays, key order or dead letters, the window counts acquired records. Otherwise the waiting ones would stop the rest. */
 function canWait({ settings }: Records): boolean {
-  return settings.retryBackoffMs > 0 || settings.delayMsMax > 0 || settings.isOrderedByKey
+  return settings.retryBackoffMs > 0 || settings.delayMsMax > 0 || settings.isOrderedByKey || settings.hasDeadLetters
 }
 
 function hasRoom(records: Records): boolean {
   const { window, settings } = records
   // After a load, the records between the stored ranges must enter however many those are.
-  if (canWait(records)) return window.pageCount < PAGES_MAX && (records.aheadCount > 0 || !isFragmented(records))
-  return window.end - window.start < settings.recordLocksMax
+  if (canWait(records))
+    return window.openCount < settings.openRecordsMax && (records.ahead.count > 0 || !isFragmented(records))
+  return window.end - window.start < Math.min(settings.recordLocksMax, settings.openRecordsMax)
 }
 
-function isFragmented({ window, deliveredCount, aheadCount }: Records): boolean {
-  return window.gapCount + deliveredCount + aheadCount >= STORED_RANGES_MAX
+function isFragmented({ window, deliveredCount, ahead, isExtended }: Records): boolean {
+  return !isExtended && window.gapCount + deliveredCount + ahead.count >= STORED_RANGES_MAX
 }
 
 /** In a state with too many ranges, only a record that will add none is delivered. The first open record is always such a one. */
-function isAcquirable(records: Records, offset: number): boolean {
+function isAcquirable(records: Records, slot: number): boolean {
   const { window } = records
-  if (window.stateOf(offset) !== State.Available) return false
+  if (window.states[slot] !== State.Available) return false
   if (!isFragmented(records)) return true
-  const page = window.pageOf(offset)!
-  return page.deliveryCounts[offset - page.firstOffset]! > 0 || window.stateOf(offset - 1) === State.Settled
+  return window.deliveryCounts[slot]! > 0 || !window.isOpen(slot - 1, window.offsets[slot]! - 1)
 }
 
 /**

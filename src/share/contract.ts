@@ -10,6 +10,9 @@ export const UNCHANGED = -1
 /** The count of a write that does not know which start offset is stored. */
 export const UNKNOWN = -1
 
+/** The retry time of a rejected record whose dead letter is not written yet. */
+export const REJECTED = Number.MAX_SAFE_INTEGER
+
 export interface OffsetRange {
   readonly firstOffset: number
   readonly lastOffset: number
@@ -21,6 +24,8 @@ export interface AcquiredRecords extends OffsetRange {
 
 export interface StateBatch extends AcquiredRecords {
   readonly deliveryState: number
+  /** The wall time at which the backoff of an available record ends, or 0, or `REJECTED`. */
+  readonly retryAtMs: number
 }
 
 export interface AcknowledgementBatch extends OffsetRange {
@@ -28,13 +33,9 @@ export interface AcknowledgementBatch extends OffsetRange {
   readonly acknowledgeTypes: readonly number[]
 }
 
-/** An offset at or after the start that no batch covers has not been delivered. */
-export interface StoredState {
+export interface StateWrite {
   readonly startOffset: number
   readonly stateBatches: readonly StateBatch[]
-}
-
-export interface StateWrite extends StoredState {
   /** The number of settled offsets after the start. */
   readonly deliveryCompleteCount: number
 }
@@ -44,6 +45,8 @@ export interface ShareSettings {
   readonly lockMs: number
   readonly deliveryCountLimit: number
   readonly recordLocksMax: number
+  /** With this many open records, no later one enters. */
+  readonly openRecordsMax: number
   /** The wait before the second delivery, which doubles for each further one. With 0 there is none. */
   readonly retryBackoffMs: number
   readonly retryBackoffMsMax: number
@@ -61,10 +64,26 @@ export interface RecordFacts {
   dueMsOf(offset: number): number
 }
 
-/** A topic takes dead letters only with this config. */
-export const DEAD_LETTERS_ENABLE = 'errors.deadletterqueue.group.enable'
-
 export interface DeadLetter extends AcquiredRecords {
   /** It is false if the record has reached the delivery count limit. */
   readonly isRejected: boolean
 }
+
+/** What holds up a share partition, or has taken records from it. Plain data: it crosses threads. */
+export interface QueueNotice {
+  readonly group: string
+  readonly topic: string
+  readonly partition: number
+  readonly cause: (typeof NOTICE_CAUSES)[number]
+  readonly text: string
+}
+
+export const NOTICE_CAUSES = [
+  'dead_letters',
+  'limit',
+  'reading',
+  'state',
+  'short_retention',
+  'lost',
+  'overtaken',
+] as const

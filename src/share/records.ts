@@ -6,81 +6,98 @@ import {
   type DeadLetter,
   DeliveryState,
   type OffsetRange,
+  REJECTED,
   type RecordFacts,
   type ShareSettings,
-  type StateBatch,
-  type StoredState,
 } from './contract.ts'
 import { KeyOrder } from './key-order.ts'
 import { addToRanges, type Range } from './ranges.ts'
-import { type Page, State, Window } from './window.ts'
+import type { StateBatches } from './state-batches.ts'
+import { NO_SLOT, State, Window } from './window.ts'
+
+/** The limits on the records that the driver has as dead letters, and on the skipped ranges of one write. */
+const DYING_MAX = 4000
+const SKIPPED_MAX = 10_000
+
+/** An offset at or after the start that no batch covers has not been delivered. */
+export interface LoadedState {
+  readonly startOffset: number
+  /** The share partition uses them up. */
+  readonly batches: StateBatches
+  /** The coordinator stores retry times, and any number of ranges. Those of Apache Kafka and of earlier releases do not. */
+  readonly isExtended: boolean
+}
 
 export class Records {
   readonly window: Window
+  readonly isExtended: boolean
   settings: ShareSettings
-  /** The time of the current step. */
+  /** The time of the current step, by both clocks. */
   nowMs = 0
+  wallMs = 0
   /** The number of open records that have been delivered. Each may need a range of the stored state. */
   deliveredCount = 0
+  /** The number of offsets that have left the log before they were settled. */
+  lostCount = 0
+  /** The stored ranges from the window's end on. */
+  readonly ahead: StateBatches
   readonly #keys: KeyOrder
-  /** The stored ranges that end at or after the window's end, the nearest last. */
-  readonly #ahead: StateBatch[]
-  /** The kind of a range says whether it was rejected. */
-  #dying: Range<boolean>[] = []
   /** The offsets that were settled without a write, since the last one. */
   readonly #skipped: { firstOffset: number; lastOffset: number }[] = []
 
-  constructor({ startOffset, stateBatches }: StoredState, settings: ShareSettings) {
+  constructor({ startOffset, batches, isExtended }: LoadedState, settings: ShareSettings) {
     this.window = new Window(startOffset)
+    this.isExtended = isExtended
     this.settings = settings
     this.#keys = new KeyOrder(this.window)
-    this.#ahead = stateBatches.toSorted((a, b) => b.firstOffset - a.firstOffset)
+    this.ahead = batches
     this.skipTo(startOffset)
-  }
-
-  /** The stored state has this many settled offsets beyond the window's end. */
-  get settledAheadCount(): number {
-    let count = 0
-    for (const { firstOffset, lastOffset, deliveryState } of this.#ahead)
-      if (deliveryState !== DeliveryState.Available) count += lastOffset + 1 - Math.max(firstOffset, this.window.end)
-    return count
   }
 
   /** Neither the window nor the stored state has an offset from this one on. */
   get knownEnd(): number {
-    return Math.max(this.window.end, (this.#ahead[0]?.lastOffset ?? -1) + 1)
+    return Math.max(this.window.end, this.ahead.endOffset)
   }
 
-  get aheadCount(): number {
-    return this.#ahead.length
+  trim(): void {
+    this.window.trim()
+    this.#keys.followSweep()
   }
 
-  /** The record at the window's end enters. The end then moves on to the next record that is not settled. */
-  enter(facts: RecordFacts | null): void {
+  /** The record at the window's end enters, and this returns its slot. The end then moves on to the next record that is not settled. */
+  enter(facts: RecordFacts | null): number {
     const { window, settings } = this
     const offset = window.end
-    const stored = this.#ahead.at(-1)
-    const deliveryCount = stored !== undefined && stored.firstOffset <= offset ? stored.deliveryCount : 0
-    const page = window.enter(deliveryCount)
-    if (stored !== undefined) this.skipTo(window.end)
-    if (deliveryCount > 0) this.deliveredCount++
-    if (facts === null && deliveryCount === 0) return
-    const at = offset - page.firstOffset
+    const { first } = this.ahead
+    const stored = first?.firstOffset === offset && first.deliveryCount > 0 ? first : undefined
+    const slot = window.enter(stored?.deliveryCount ?? 0)
+    if (first !== undefined) this.skipTo(window.end)
+    if (stored !== undefined) this.deliveredCount++
+    else if (facts === null) return slot
+    const isRejected = stored?.retryAtMs === REJECTED
+    if (isRejected || this.isExhausted(slot)) {
+      this.bury(slot, isRejected)
+      return slot
+    }
     const key = facts !== null && settings.isOrderedByKey ? facts.keyOf(offset) : Number.NaN
-    page.timesMs[at] = deliveryCount > 0 ? this.#backoffEndMs(deliveryCount) : facts!.dueMsOf(offset)
-    if (!Number.isNaN(key) && this.#keys.add(page, at, key)) window.set(page, at, State.Blocked)
-    else this.#free(page, at)
+    window.timesMs[slot] = stored === undefined ? facts!.dueMsOf(offset) : this.#backoffEndMs(slot, stored.retryAtMs)
+    if (!Number.isNaN(key) && this.#keys.add(slot, key)) window.set(slot, State.Blocked)
+    else this.#free(slot)
+    return slot
   }
 
-  /** Moves the end to this offset or beyond, past all that is stored as settled. */
-  skipTo(offset: number): void {
-    let end = Math.max(offset, this.window.end)
-    for (let next = this.#ahead.at(-1); next !== undefined && next.firstOffset <= end; next = this.#ahead.at(-1)) {
-      if (next.deliveryState !== DeliveryState.Available) end = Math.max(end, next.lastOffset + 1)
-      else if (next.lastOffset >= end) break
-      this.#ahead.pop()
+  /** Moves the end to this offset or beyond, past all that is stored as settled. Returns how many open offsets it has passed. */
+  skipTo(offset: number): number {
+    const { window, ahead } = this
+    let end = Math.max(offset, window.end)
+    const openCount = end - window.end - ahead.dropBefore(end)
+    for (let next = ahead.first; next?.firstOffset === end; next = ahead.first) {
+      if (next.deliveryState === DeliveryState.Available) break
+      end = next.lastOffset + 1
+      ahead.dropBefore(end)
     }
-    if (end > this.window.end) this.window.skipTo(end)
+    if (end > window.end) window.skipTo(end)
+    return openCount
   }
 
   /** Notes offsets that are gone from the log, or aborted. */
@@ -91,50 +108,68 @@ export class Records {
   }
 
   takeSkipped(): OffsetRange[] {
-    return this.#skipped.splice(0)
+    return this.#skipped.splice(0, SKIPPED_MAX)
+  }
+
+  /** Whether the record's next stop is the dead-letter topic, unless it is accepted. */
+  isExhausted(slot: number): boolean {
+    return this.settings.hasDeadLetters && this.window.deliveryCounts[slot]! >= this.settings.deliveryCountLimit
+  }
+
+  backoffMsOf(deliveryCount: number): number {
+    const { retryBackoffMs, retryBackoffMsMax } = this.settings
+    return retryBackoffMs === 0 ? 0 : Math.min(retryBackoffMsMax, retryBackoffMs * 2 ** (deliveryCount - 1))
   }
 
   /** A delivered record comes back. */
-  giveBack(page: Page, at: number): void {
-    page.timesMs[at] = this.#backoffEndMs(page.deliveryCounts[at]!)
-    this.#free(page, at)
+  giveBack(slot: number): void {
+    this.window.timesMs[slot] = this.#backoffEndMs(slot, 0)
+    if (this.isExhausted(slot)) this.bury(slot, false)
+    else this.#free(slot)
   }
 
-  bury(page: Page, at: number, isRejected: boolean): void {
-    this.window.set(page, at, State.Dying)
-    addToRanges(this.#dying, page.firstOffset + at, page.deliveryCounts[at]!, isRejected)
+  /** Its cause must be committed. The record's key goes on at once, unless a later leader could deliver the record again. */
+  bury(slot: number, isRejected: boolean): void {
+    this.window.set(slot, State.Doomed)
+    this.window.timesMs[slot] = isRejected ? REJECTED : 0
+    if (this.isExtended || !isRejected) this.#freeKey(slot)
   }
 
   takeDeadLetters(): DeadLetter[] {
-    const dying = this.#dying
-    if (dying.length > 0) this.#dying = []
-    return dying.map(({ kind, ...range }) => ({ ...range, isRejected: kind }))
+    const { window } = this
+    const ranges: Range<boolean>[] = []
+    for (let slot = 0; window.counts[State.Doomed]! > 0 && window.counts[State.Dying]! < DYING_MAX; ) {
+      slot = window.find(State.Doomed, slot)
+      window.set(slot, State.Dying)
+      addToRanges(ranges, window.offsets[slot]!, window.deliveryCounts[slot]!, window.timesMs[slot] === REJECTED)
+    }
+    return ranges.map(({ kind, ...range }) => ({ ...range, isRejected: kind }))
   }
 
-  /** The record must be the first open one of its key. */
-  settle(page: Page, at: number): void {
-    const successor = this.#keys.remove(page, at)
-    if (page.deliveryCounts[at]! > 0) this.deliveredCount--
-    this.window.set(page, at, State.Settled)
-    const next = successor < 0 ? undefined : this.window.pageOf(successor)
-    if (next !== undefined) this.#free(next, successor - next.firstOffset)
+  /** No earlier record of its key may block the record. */
+  settle(slot: number): void {
+    this.#freeKey(slot)
+    if (this.window.deliveryCounts[slot]! > 0) this.deliveredCount--
+    this.window.set(slot, State.Settled)
   }
 
-  /** A record may be stored at the limit if its dead letter was not written, or if the limit was lowered. */
-  #free(page: Page, at: number): void {
-    const { window, settings } = this
-    if (settings.hasDeadLetters && page.deliveryCounts[at]! >= settings.deliveryCountLimit) this.bury(page, at, false)
-    else if (page.timesMs[at]! <= this.nowMs) window.set(page, at, State.Available)
+  #freeKey(slot: number): void {
+    const successor = this.#keys.remove(slot)
+    if (successor !== NO_SLOT) this.#free(successor)
+  }
+
+  #free(slot: number): void {
+    const { window } = this
+    if (window.timesMs[slot]! <= this.nowMs) window.set(slot, State.Available)
     else {
-      window.set(page, at, State.Waiting)
-      window.setTime(page, at, page.timesMs[at]!)
+      window.set(slot, State.Waiting)
+      window.setTime(slot, window.timesMs[slot]!)
     }
   }
 
-  #backoffEndMs(deliveryCount: number): number {
-    const { retryBackoffMs, retryBackoffMsMax } = this.settings
-    return retryBackoffMs === 0
-      ? 0
-      : this.nowMs + Math.min(retryBackoffMsMax, retryBackoffMs * 2 ** (deliveryCount - 1))
+  /** A stored time is by another leader's clock, so it can only shorten the wait. */
+  #backoffEndMs(slot: number, retryAtMs: number): number {
+    const backoffMs = this.backoffMsOf(this.window.deliveryCounts[slot]!)
+    return this.nowMs + (retryAtMs > 0 ? Math.min(backoffMs, retryAtMs - this.wallMs) : backoffMs)
   }
 }

@@ -8,7 +8,7 @@
 //             The start passes no open record.
 import { ErrorCode } from '../model/error-codes.ts'
 import { errorOfAcknowledgements } from './acknowledgements.ts'
-import { Acquisition, nextWanted } from './acquisition.ts'
+import { Acquisition, nextWanted, reachedLimit } from './acquisition.ts'
 import {
   type AcknowledgementBatch,
   AcknowledgeType,
@@ -17,11 +17,10 @@ import {
   type OffsetRange,
   type ShareSettings,
   type StateWrite,
-  type StoredState,
 } from './contract.ts'
-import { Records } from './records.ts'
+import { type LoadedState, Records } from './records.ts'
 import { type Outcome, STORED, StateWrites } from './state-writes.ts'
-import { PAGE_OFFSETS, type Page, State } from './window.ts'
+import { State } from './window.ts'
 
 const NOBODY = 0
 /** Beyond this many, the numbers of members are forgotten whenever none holds a record. */
@@ -35,7 +34,7 @@ export class SharePartition {
   readonly #writes: StateWrites
 
   /** The state's start offset must be resolved, and stored. */
-  constructor(state: StoredState, settings: ShareSettings) {
+  constructor(state: LoadedState, settings: ShareSettings) {
     this.#records = new Records(state, settings)
     this.#writes = new StateWrites(this.#records, state.startOffset)
   }
@@ -69,25 +68,38 @@ export class SharePartition {
     return counts[State.Waiting]! + counts[State.Blocked]!
   }
 
-  get pageCount(): number {
-    return this.#records.window.pageCount
+  /** The number of records whose dead letters are not written yet. */
+  get doomedCount(): number {
+    const { counts } = this.#records.window
+    return counts[State.Doomed]! + counts[State.Dying]!
+  }
+
+  /** The number of records that take memory. */
+  get openCount(): number {
+    return this.#records.window.openCount
+  }
+
+  get reachedLimit(): ReturnType<typeof reachedLimit> {
+    return reachedLimit(this.#records)
   }
 
   /** Dropping the partition now would lose nothing that a load does not bring back. */
   get isIdle(): boolean {
-    return this.#writes.isEmpty && this.acquiredCount + this.#records.window.counts[State.Dying]! === 0
+    return this.#writes.isEmpty && this.acquiredCount + this.doomedCount === 0
   }
 
   /** Ends the locks and the waits that are due. */
-  begin(nowMs: number, settings: ShareSettings): void {
+  begin(nowMs: number, wallMs: number, settings: ShareSettings): void {
     const records = this.#records
     records.nowMs = nowMs
+    records.wallMs = wallMs
     records.settings = settings
+    records.trim()
     if (nowMs < this.deadlineMs) return
     if (nowMs >= this.#writes.pauseEndMs) this.#writes.pauseEndMs = Number.POSITIVE_INFINITY
-    records.window.forEachDue(nowMs, (page, at) => {
-      if (page.states[at] === State.Waiting) records.window.set(page, at, State.Available)
-      else this.#takeAway(page, at)
+    records.window.forEachDue(nowMs, (slot) => {
+      if (records.window.states[slot] === State.Waiting) records.window.set(slot, State.Available)
+      else this.#takeAway(slot)
     })
   }
 
@@ -111,12 +123,11 @@ export class SharePartition {
     let hasChanged = false
     for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
       for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
-        const page = window.pageOf(offset)!
-        const at = offset - page.firstOffset
+        const slot = window.slotFrom(offset)
         const type = types[types.length === 1 ? 0 : offset - firstOffset]!
         hasChanged ||= type !== AcknowledgeType.Renew
-        if (type === AcknowledgeType.Renew) window.setTime(page, at, nowMs + settings.lockMs)
-        else this.#change(page, at, this.#outcomeOf(type, page.deliveryCounts[at]!))
+        if (type === AcknowledgeType.Renew) window.setTime(slot, nowMs + settings.lockMs)
+        else this.#change(slot, this.#outcomeOf(type, window.deliveryCounts[slot]!))
       }
     }
     if (hasChanged) this.#writes.whenWritten(done)
@@ -127,14 +138,16 @@ export class SharePartition {
   releaseAll(memberId: string): void {
     const holder = this.#holders.get(memberId)
     if (!this.#holders.delete(memberId)) return
-    for (const page of this.#records.window.pages()) {
-      for (let at = 0; at < PAGE_OFFSETS; at++) {
-        if (page.holders[at] !== holder) continue
-        if (page.states[at] === State.Acquired) this.#takeAway(page, at)
-        // If the write of its acknowledgement fails, the record is free.
-        else if (page.states[at] === State.Settling || page.states[at] === State.Returning) page.timesMs[at] = 0
-      }
+    const { window } = this.#records
+    // If the write of its acknowledgement fails, the record is free.
+    for (const state of [State.Settling, State.Returning]) {
+      window.forEachIn(state, (slot) => {
+        if (window.holders[slot] === holder) window.timesMs[slot] = 0
+      })
     }
+    window.forEachIn(State.Acquired, (slot) => {
+      if (window.holders[slot] === holder) this.#takeAway(slot)
+    })
   }
 
   /** Records before the log start offset are gone, whatever their state. */
@@ -142,13 +155,20 @@ export class SharePartition {
     const records = this.#records
     const { window } = records
     if (logStartOffset <= window.start) return
-    for (const page of window.pages()) {
-      if (page.firstOffset >= logStartOffset) break
-      for (let at = 0; at < PAGE_OFFSETS && page.firstOffset + at < logStartOffset; at++)
-        if (page.states[at] !== State.Settled) records.settle(page, at)
+    for (let slot = window.slotFrom(window.start), end = window.slotFrom(logStartOffset); slot < end; slot++) {
+      if (window.states[slot] === State.Settled) continue
+      if (window.states[slot] !== State.Settling) records.lostCount++
+      records.settle(slot)
     }
-    records.skipTo(logStartOffset)
+    records.lostCount += records.skipTo(logStartOffset)
     window.advanceStart()
+  }
+
+  /** Returns how many offsets have left the log unsettled since the last call. */
+  takeLostCount(): number {
+    const { lostCount } = this.#records
+    this.#records.lostCount = 0
+    return lostCount
   }
 
   /** Each is returned once. The driver appends them, retrying for as long as it takes, and then calls `onDeadLettered`. */
@@ -159,9 +179,9 @@ export class SharePartition {
   onDeadLettered({ firstOffset, lastOffset }: OffsetRange): void {
     const { window } = this.#records
     for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
-      const page = window.pageOf(offset)!
-      page.holders[offset - page.firstOffset] = NOBODY
-      this.#change(page, offset - page.firstOffset, 'archived')
+      const slot = window.slotFrom(offset)
+      window.holders[slot] = NOBODY
+      this.#change(slot, 'archived')
     }
   }
 
@@ -172,7 +192,7 @@ export class SharePartition {
 
   /**
    * After a failure an acknowledged record goes back to its holder, or is released if its lock has ended meanwhile. One
-   * without a holder is free all the same, or is archived by a later write.
+   * without a holder is free all the same, or is archived or doomed by a later write.
    */
   onWritten(error: number): void {
     const records = this.#records
@@ -181,13 +201,12 @@ export class SharePartition {
     const { ranges, waiting } = this.#writes.finish(!hasFailed)
     for (const { firstOffset, lastOffset, kind } of ranges) {
       for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
-        const page = window.pageOf(offset)!
-        const at = offset - page.firstOffset
-        if (hasFailed && page.holders[at] !== NOBODY) this.#restore(page, at)
-        else if (kind === 'released') records.giveBack(page, at)
-        else if (kind === 'rejected') records.bury(page, at, true)
-        else if (hasFailed) this.#change(page, at, kind)
-        else records.settle(page, at)
+        const slot = window.slotFrom(offset)
+        if (hasFailed && window.holders[slot] !== NOBODY) this.#restore(slot)
+        else if (hasFailed && (kind !== 'released' || records.isExhausted(slot))) this.#change(slot, kind)
+        else if (kind === 'released') records.giveBack(slot)
+        else if (kind === 'rejected') records.bury(slot, true)
+        else records.settle(slot)
       }
     }
     window.advanceStart()
@@ -202,22 +221,24 @@ export class SharePartition {
     return type === AcknowledgeType.Reject && hasDeadLetters ? 'rejected' : 'archived'
   }
 
-  #change(page: Page, at: number, outcome: Outcome): void {
-    this.#records.window.set(page, at, STORED[outcome] === DeliveryState.Available ? State.Returning : State.Settling)
-    this.#writes.add(page.firstOffset + at, page.deliveryCounts[at]!, outcome)
+  #change(slot: number, outcome: Outcome): void {
+    const { window } = this.#records
+    window.set(slot, STORED[outcome] === DeliveryState.Available ? State.Returning : State.Settling)
+    this.#writes.add(window.offsets[slot]!, window.deliveryCounts[slot]!, outcome)
   }
 
-  #takeAway(page: Page, at: number): void {
-    page.holders[at] = NOBODY
-    this.#change(page, at, this.#outcomeOf(AcknowledgeType.Release, page.deliveryCounts[at]!))
+  #takeAway(slot: number): void {
+    const { window } = this.#records
+    window.holders[slot] = NOBODY
+    this.#change(slot, this.#outcomeOf(AcknowledgeType.Release, window.deliveryCounts[slot]!))
   }
 
-  #restore(page: Page, at: number): void {
+  #restore(slot: number): void {
     const { window, nowMs } = this.#records
-    if (page.timesMs[at]! <= nowMs) this.#takeAway(page, at)
+    if (window.timesMs[slot]! <= nowMs) this.#takeAway(slot)
     else {
-      window.set(page, at, State.Acquired)
-      window.setTime(page, at, page.timesMs[at]!)
+      window.set(slot, State.Acquired)
+      window.setTime(slot, window.timesMs[slot]!)
     }
   }
 }

@@ -2,7 +2,15 @@
 //
 // Invariants: one write is in flight, and later changes are merged behind it. A write that has failed may be stored all the same, and has
 //             then dropped the ranges before its start offset. So no later write has a lower one.
-import { DeliveryState, type OffsetRange, type StateBatch, type StateWrite, UNCHANGED, UNKNOWN } from './contract.ts'
+import {
+  DeliveryState,
+  type OffsetRange,
+  REJECTED,
+  type StateBatch,
+  type StateWrite,
+  UNCHANGED,
+  UNKNOWN,
+} from './contract.ts'
 import { addToRanges, type Range } from './ranges.ts'
 import type { Records } from './records.ts'
 import { State } from './window.ts'
@@ -24,7 +32,7 @@ const PAUSE_MS = 500
  * them into one range, however many records pass one that waits.
  */
 const EXACT_OFFSETS_MAX = 4000
-const SETTLED = { deliveryCount: 0x7fff, deliveryState: DeliveryState.Archived }
+const SETTLED = { deliveryCount: 0x7fff, deliveryState: DeliveryState.Archived, retryAtMs: 0 }
 
 export interface Changes {
   readonly ranges: Range<Outcome>[]
@@ -61,7 +69,7 @@ export class StateWrites {
 
   take(): StateWrite | null {
     if (!this.#isDue()) return null
-    const { window, settledAheadCount } = this.#records
+    const { window, ahead } = this.#records
     const start = window.firstOpen(State.Settling)
     const isBehind = start < this.#sentStart
     const startOffset = isBehind ? UNCHANGED : start
@@ -69,7 +77,7 @@ export class StateWrites {
     this.#inFlight = { ...this.#next, startOffset }
     this.#next = { ranges: [], waiting: [] }
     this.#sentStart = Math.max(start, this.#sentStart)
-    const settledCount = window.end - start - window.openCount + window.counts[State.Settling]! + settledAheadCount
+    const settledCount = window.end - start - window.openCount + window.counts[State.Settling]! + ahead.settledCount
     return { startOffset, stateBatches, deliveryCompleteCount: isBehind ? UNKNOWN : settledCount }
   }
 
@@ -100,9 +108,18 @@ export class StateWrites {
     for (const range of this.#next.ranges) {
       const deliveryState = STORED[range.kind]
       const isMerged = isWide && deliveryState !== DeliveryState.Available
-      add(range, isMerged ? SETTLED : { deliveryCount: range.deliveryCount, deliveryState })
+      add(
+        range,
+        isMerged ? SETTLED : { deliveryCount: range.deliveryCount, deliveryState, retryAtMs: this.#retryAtMs(range) },
+      )
     }
     if (isWide) for (const range of skipped) add(range, SETTLED)
     return batches.sort((a, b) => a.firstOffset - b.firstOffset)
+  }
+
+  #retryAtMs({ kind, deliveryCount }: Range<Outcome>): number {
+    if (kind === 'rejected') return REJECTED
+    const backoffMs = kind === 'released' ? this.#records.backoffMsOf(deliveryCount) : 0
+    return backoffMs === 0 ? 0 : Math.ceil(this.#records.wallMs) + backoffMs
   }
 }

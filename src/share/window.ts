@@ -1,13 +1,18 @@
 // The open records of a share partition: those between its start and its end that are not settled. Pure.
 //
-// They lie in pages of typed arrays, so a record has no object. A page without an open record is dropped, so one record that waits for
-// days does not keep the millions after it in memory.
+// Each has a slot in a few typed arrays, so it takes 23 bytes and no object, however far it lies from the others. When the slots are used up,
+// a sweep drops those of settled records. Blocks of slots have counts and deadlines, so that a search passes millions of waiting records.
 //
-// Invariants: an offset without a page is settled, and so is every offset of a page that is not in [start, end). Pages are in the order
-//             of their offsets, since records enter only at the end.
+// Invariants: slots are in the order of their offsets, since records enter only at the end. An offset without a slot is settled. Only
+//             `enter` and `trim` sweep, so a slot's number is valid until then.
 
-export const PAGE_OFFSETS = 64
-const SPARE_PAGES_MAX = 64
+export const NO_SLOT = -1
+const BLOCK_SHIFT = 10
+const SLOTS_MIN = 64
+/** A search first tries this many slots after the one that it has found last. */
+const NEAR_SLOTS = 4
+/** A window with no more slots than this never shrinks. */
+const KEPT_SLOTS = 8192
 
 export const State = {
   /** It is acknowledged or archived, and that is committed or needs no write. */
@@ -22,25 +27,13 @@ export const State = {
   Waiting: 5,
   /** An earlier record with its key is open. */
   Blocked: 6,
+  /** It is rejected or at the delivery count limit, and waits for its turn to become a dead letter. */
+  Doomed: 7,
   /** It is on its way to the dead-letter topic. */
-  Dying: 7,
+  Dying: 8,
 } as const
 export type State = (typeof State)[keyof typeof State]
-
-export class Page {
-  firstOffset = 0
-  readonly states = new Uint8Array(PAGE_OFFSETS)
-  readonly deliveryCounts = new Int16Array(PAGE_OFFSETS)
-  readonly holders = new Int32Array(PAGE_OFFSETS)
-  /** The end of a lock, or of a wait. */
-  readonly timesMs = new Float64Array(PAGE_OFFSETS)
-  /** For key order, these hold each record's key and the offset of the next record with it. They exist from their first use. */
-  chains: { readonly keys: Float64Array; readonly successors: Float64Array } | null = null
-  openCount = 0
-  availableCount = 0
-  /** No lock and no wait of the page ends earlier. */
-  deadlineMs = Number.POSITIVE_INFINITY
-}
+const STATES = Object.keys(State).length
 
 export class Window {
   /** Every offset before it is settled. */
@@ -48,140 +41,197 @@ export class Window {
   /** No offset from it on has entered. */
   end: number
   /** The number of open records in each state. */
-  readonly counts = new Int32Array(8)
+  readonly counts = new Int32Array(STATES)
   openCount = 0
   /** The runs of settled offsets between open ones. Each is a range of the stored state. */
   gapCount = 0
   /** No lock and no wait ends earlier. */
   deadlineMs = Number.POSITIVE_INFINITY
-  readonly #pages = new Map<number, Page>()
-  readonly #spare: Page[] = []
-  #recent: Page | undefined
+  offsets = new Float64Array(0)
+  states = new Uint8Array(0)
+  deliveryCounts = new Int16Array(0)
+  holders = new Int32Array(0)
+  /** The end of a lock, or of a wait. */
+  timesMs = new Float64Array(0)
+  /** Key order creates it at its first use. A record that is in no key's chain has NaN. */
+  keys: Float64Array | null = null
+  /** The slots from this one on are unused. */
+  slotCount = 0
+  sweepCount = 0
+  /** For each block, these have the number of its records in each state, and a time before which none of them is due. */
+  #blockCounts = new Uint16Array(0)
+  #blockDeadlinesMs = new Float64Array(0)
+  /** The slots before it are settled. */
+  #head = 0
+  #recent = 0
 
   constructor(start: number) {
     this.start = start
     this.end = start
   }
 
-  get pageCount(): number {
-    return this.#pages.size
+  /** Returns the first slot with this offset or a later one, or `slotCount`. Offsets mostly come in a row. */
+  slotFrom(offset: number): number {
+    const { offsets, slotCount } = this
+    for (let slot = this.#recent + 1; slot < slotCount && slot <= this.#recent + NEAR_SLOTS; slot++) {
+      if (offsets[slot] !== offset) continue
+      this.#recent = slot
+      return slot
+    }
+    let low = this.#head
+    for (let high = slotCount; low < high; ) {
+      const middle = (low + high) >>> 1
+      if (offsets[middle]! < offset) low = middle + 1
+      else high = middle
+    }
+    this.#recent = low
+    return low
   }
 
-  pages(): Iterable<Page> {
-    return this.#pages.values()
+  /** Whether the slot has this offset, and it is open. The slot need not exist. */
+  isOpen(slot: number, offset: number): boolean {
+    return slot >= 0 && slot < this.slotCount && this.offsets[slot] === offset && this.states[slot] !== State.Settled
   }
 
-  /** Returns undefined if every offset near this one is settled. An open offset always has a page. */
-  pageOf(offset: number): Page | undefined {
-    const recent = this.#recent
-    if (recent !== undefined && offset >= recent.firstOffset && offset < recent.firstOffset + PAGE_OFFSETS)
-      return recent
-    this.#recent = this.#pages.get(Math.floor(offset / PAGE_OFFSETS))
-    return this.#recent
-  }
-
-  stateOf(offset: number): number {
-    const page = this.pageOf(offset)
-    return page === undefined ? State.Settled : page.states[offset - page.firstOffset]!
-  }
-
-  /** The offset at the end enters as available. Returns its page. */
-  enter(deliveryCount: number): Page {
-    const offset = this.end++
-    const page = this.pageOf(offset) ?? this.#addPage(Math.floor(offset / PAGE_OFFSETS))
-    const at = offset - page.firstOffset
-    page.states[at] = State.Available
-    page.deliveryCounts[at] = deliveryCount
-    if (page.chains !== null) page.chains.keys[at] = Number.NaN
-    page.openCount++
-    page.availableCount++
+  /** The offset at the end enters as available. Returns its slot. */
+  enter(deliveryCount: number): number {
+    if (this.slotCount === this.states.length) this.#sweep(this.slotCount)
+    const slot = this.slotCount++
+    this.offsets[slot] = this.end++
+    this.states[slot] = State.Available
+    this.deliveryCounts[slot] = deliveryCount
+    if (this.keys !== null) this.keys[slot] = Number.NaN
     this.openCount++
-    this.counts[State.Available]!++
-    return page
+    this.#count(slot, 1)
+    return slot
   }
 
   /** The offsets from the end up to `end` enter as settled. */
   skipTo(end: number): void {
     if (this.openCount === 0) this.start = end
-    else if (this.stateOf(this.end - 1) !== State.Settled) this.gapCount++
+    else if (this.isOpen(this.slotCount - 1, this.end - 1)) this.gapCount++
     this.end = end
   }
 
-  /** Changes the state of an open offset. After some are settled, call `advanceStart`. */
-  set(page: Page, at: number, state: State): void {
-    const old = page.states[at]!
-    page.states[at] = state
-    page.availableCount += Number(state === State.Available) - Number(old === State.Available)
-    this.counts[old]!--
-    if (state === State.Settled) this.#onSettled(page, page.firstOffset + at)
-    else this.counts[state]!++
+  /** Changes the state of an open record. After some are settled, call `advanceStart`. */
+  set(slot: number, state: State): void {
+    this.#count(slot, -1)
+    this.states[slot] = state
+    if (state === State.Settled) this.#onSettled(slot)
+    else this.#count(slot, 1)
   }
 
-  setTime(page: Page, at: number, timeMs: number): void {
-    page.timesMs[at] = timeMs
-    if (timeMs < page.deadlineMs) page.deadlineMs = timeMs
+  setTime(slot: number, timeMs: number): void {
+    this.timesMs[slot] = timeMs
+    if (timeMs < this.#blockDeadlinesMs[slot >> BLOCK_SHIFT]!) this.#blockDeadlinesMs[slot >> BLOCK_SHIFT] = timeMs
     if (timeMs < this.deadlineMs) this.deadlineMs = timeMs
   }
 
   advanceStart(): void {
+    while (this.#head < this.slotCount && this.states[this.#head] === State.Settled) this.#head++
     this.start = this.firstOpen(State.Settled)
   }
 
   /** Returns the first open offset that does not have this state, or the end. */
   firstOpen(except: State): number {
-    for (const { states, firstOffset } of this.#pages.values()) {
-      for (let at = 0; at < PAGE_OFFSETS; at++)
-        if (states[at] !== State.Settled && states[at] !== except) return firstOffset + at
-    }
+    const { states, slotCount } = this
+    for (let slot = this.#head; slot < slotCount; slot++)
+      if (states[slot] !== State.Settled && states[slot] !== except) return this.offsets[slot]!
     return this.end
   }
 
-  /** Returns the first available offset from this one on that passes the test, or -1. */
-  firstAvailable(from: number, isWanted: ((offset: number) => boolean) | null): number {
-    if (this.counts[State.Available] === 0) return -1
-    for (const { states, firstOffset, availableCount } of this.#pages.values()) {
-      if (availableCount === 0) continue
-      for (let at = Math.max(0, from - firstOffset); at < PAGE_OFFSETS; at++) {
-        if (states[at] === State.Available && (isWanted === null || isWanted(firstOffset + at))) return firstOffset + at
-      }
+  /** Returns the first slot from this one on that has the state, or NO_SLOT. */
+  find(state: State, from: number): number {
+    if (this.counts[state] === 0) return NO_SLOT
+    const { states, slotCount } = this
+    for (let slot = Math.max(from, this.#head); slot < slotCount; ) {
+      const block = slot >> BLOCK_SHIFT
+      const end = Math.min(slotCount, (block + 1) << BLOCK_SHIFT)
+      if (this.#blockCounts[block * STATES + state] === 0) slot = end
+      for (; slot < end; slot++) if (states[slot] === state) return slot
     }
-    return -1
+    return NO_SLOT
+  }
+
+  forEachIn(state: State, visit: (slot: number) => void): void {
+    for (let slot = this.find(state, 0); slot !== NO_SLOT; slot = this.find(state, slot + 1)) visit(slot)
   }
 
   /** Visits the acquired and the waiting records whose time has come. The visitor gives each another state. */
-  forEachDue(nowMs: number, visit: (page: Page, at: number) => void): void {
+  forEachDue(nowMs: number, visit: (slot: number) => void): void {
     if (nowMs < this.deadlineMs) return
+    const { states, timesMs, slotCount } = this
+    const deadlinesMs = this.#blockDeadlinesMs
     this.deadlineMs = Number.POSITIVE_INFINITY
-    for (const page of this.#pages.values()) {
-      if (page.deadlineMs <= nowMs) {
-        page.deadlineMs = Number.POSITIVE_INFINITY
-        for (let at = 0; at < PAGE_OFFSETS; at++) {
-          if (page.states[at] !== State.Acquired && page.states[at] !== State.Waiting) continue
-          if (page.timesMs[at]! <= nowMs) visit(page, at)
-          else page.deadlineMs = Math.min(page.deadlineMs, page.timesMs[at]!)
+    for (let block = 0; block < deadlinesMs.length; block++) {
+      if (deadlinesMs[block]! <= nowMs) {
+        deadlinesMs[block] = Number.POSITIVE_INFINITY
+        for (let slot = block << BLOCK_SHIFT; slot < slotCount && slot >> BLOCK_SHIFT === block; slot++) {
+          if (!hasTimer(states[slot]!)) continue
+          if (timesMs[slot]! <= nowMs) visit(slot)
+          else this.setTime(slot, timesMs[slot]!)
         }
       }
-      this.deadlineMs = Math.min(this.deadlineMs, page.deadlineMs)
+      this.deadlineMs = Math.min(this.deadlineMs, deadlinesMs[block]!)
     }
   }
 
-  /** Everything before the start counts as one settled run, which is no gap. */
-  #onSettled(page: Page, offset: number): void {
-    if (this.stateOf(offset - 1) !== State.Settled) this.gapCount++
-    if (offset + 1 < this.end && this.stateOf(offset + 1) === State.Settled) this.gapCount--
-    this.openCount--
-    if (--page.openCount > 0) return
-    this.#pages.delete(page.firstOffset / PAGE_OFFSETS)
-    this.#recent = undefined
-    if (this.#spare.length < SPARE_PAGES_MAX) this.#spare.push(page)
+  /** Gives memory back once most slots are unused. */
+  trim(): void {
+    if (this.states.length > Math.max(KEPT_SLOTS, 3 * this.openCount)) this.#sweep(KEPT_SLOTS)
   }
 
-  #addPage(number: number): Page {
-    const page = this.#spare.pop() ?? new Page()
-    page.firstOffset = number * PAGE_OFFSETS
-    page.deadlineMs = Number.POSITIVE_INFINITY
-    this.#pages.set(number, page)
-    this.#recent = page
-    return page
+  #count(slot: number, by: number): void {
+    const state = this.states[slot]!
+    this.counts[state]! += by
+    this.#blockCounts[(slot >> BLOCK_SHIFT) * STATES + state]! += by
   }
+
+  /** Everything before the start counts as one settled run, which is no gap. */
+  #onSettled(slot: number): void {
+    const offset = this.offsets[slot]!
+    if (this.isOpen(slot - 1, offset - 1)) this.gapCount++
+    if (offset + 1 < this.end && !this.isOpen(slot + 1, offset + 1)) this.gapCount--
+    this.openCount--
+  }
+
+  /** A quarter of the slots at least is free afterwards, so a record pays for a few moves. */
+  #sweep(slotsMin: number): void {
+    const { offsets, states, deliveryCounts, holders, timesMs, keys, slotCount, openCount } = this
+    const capacity = 4 * openCount < 3 * slotsMin ? slotsMin : SLOTS_MIN + Math.ceil(1.5 * openCount)
+    if (capacity !== states.length) this.#allocate(capacity)
+    this.counts.fill(0)
+    this.#blockCounts.fill(0)
+    this.#blockDeadlinesMs.fill(Number.POSITIVE_INFINITY)
+    for (let from = this.#head, to = 0; from < slotCount; from++) {
+      if (states[from] === State.Settled) continue
+      this.offsets[to] = offsets[from]!
+      this.states[to] = states[from]!
+      this.deliveryCounts[to] = deliveryCounts[from]!
+      this.holders[to] = holders[from]!
+      if (hasTimer(states[from]!)) this.setTime(to, timesMs[from]!)
+      else this.timesMs[to] = timesMs[from]!
+      if (keys !== null) this.keys![to] = keys[from]!
+      this.#count(to++, 1)
+    }
+    this.slotCount = openCount
+    this.#head = 0
+    this.sweepCount++
+  }
+
+  #allocate(capacity: number): void {
+    const blockCount = (capacity >> BLOCK_SHIFT) + 1
+    this.offsets = new Float64Array(capacity)
+    this.states = new Uint8Array(capacity)
+    this.deliveryCounts = new Int16Array(capacity)
+    this.holders = new Int32Array(capacity)
+    this.timesMs = new Float64Array(capacity)
+    this.keys &&= new Float64Array(capacity)
+    this.#blockCounts = new Uint16Array(blockCount * STATES)
+    this.#blockDeadlinesMs = new Float64Array(blockCount)
+  }
+}
+
+function hasTimer(state: number): boolean {
+  return state === State.Acquired || state === State.Waiting
 }

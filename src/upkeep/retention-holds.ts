@@ -4,6 +4,7 @@
 // Owner: the shard. It sends one OffsetFetch to each group's coordinator for all of the group's partitions on this
 // shard, and only when data is about to be deleted. If a coordinator is unavailable, its last response counts.
 import { type CoordinatorCalls, callForEach } from '../api/coordinator-calls.ts'
+import type { SharePartitionKey } from '../coordinator/contract.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { TombstoneReport } from '../log/retention-hold.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
@@ -14,11 +15,15 @@ import { offsetFetchCodec } from '../wire/generated/09-offset-fetch.ts'
 /** The last version of OffsetFetch with topics by name. */
 export const BY_NAME_VERSION = 9
 
+/** Resolves to a share group's start offset: -1 if it has none, and null if that is unknown. */
+export type ShareStartOf = (key: SharePartitionKey) => Promise<number | null>
+
 export interface RetentionHoldsOptions {
   /** The logs that have a retention hold. */
   logs: () => ReadonlySet<PartitionLog>
   /** Sends requests in `BY_NAME_VERSION`. */
   groups: Pick<CoordinatorCalls, 'send'>
+  shareStartOf: ShareStartOf
   counters: Counters
   log: Log
 }
@@ -119,7 +124,8 @@ export class RetentionHolds {
   }
 
   /**
-   * The group's committed offset for each log, 0 if it has none. The map is empty if the coordinator does not respond.
+   * The group's committed offset for each log, or else its start offset as a share group, or else 0. A log is missing if a
+   * coordinator does not respond.
    */
   async #committedBy(groupId: string, logs: readonly PartitionLog[]): Promise<ReadonlyMap<PartitionLog, number>> {
     const byTopic = groupedBy(logs, ({ identity }) => [identity.topic])
@@ -138,9 +144,15 @@ export class RetentionHolds {
     for (const { name, partitions } of response?.groups[0]?.topics ?? []) {
       // The partitions are in the order of the request.
       const requested = byTopic.get(name)!
-      for (const [i, { committedOffset }] of partitions.entries())
-        found.set(requested[i]!, Math.max(0, committedOffset))
+      for (const [i, { committedOffset }] of partitions.entries()) found.set(requested[i]!, committedOffset)
     }
+    const uncommitted = logs.filter((log) => (found.get(log) ?? 0) < 0)
+    await callForEach(uncommitted, async (log) => {
+      const { topicId, partition } = log.identity
+      const startOffset = await this.#options.shareStartOf({ groupId, topicId, partition })
+      if (startOffset === null) found.delete(log)
+      else found.set(log, Math.max(0, startOffset))
+    })
     return found
   }
 }

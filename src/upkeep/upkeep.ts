@@ -16,7 +16,7 @@ import type { Storage } from '../storage/storage.ts'
 import { Cleaning, type CleaningState, type RunCleaning } from './cleaning.ts'
 import type { LogStarts } from './log-starts.ts'
 import { Retention } from './retention.ts'
-import { type HeldState, RetentionHolds } from './retention-holds.ts'
+import { type HeldState, RetentionHolds, type ShareStartOf } from './retention-holds.ts'
 import { Scrubber } from './scrubber.ts'
 import { type OtherReplicasRecords, SegmentRepairs } from './segment-repairs.ts'
 import { SegmentReplacements } from './segment-replacements.ts'
@@ -49,6 +49,7 @@ export interface UpkeepOptions {
   counters: Counters
   /** Sends internal OffsetFetch requests, in a version with topics by name. */
   groups: Pick<CoordinatorCalls, 'send'>
+  shareStartOf: ShareStartOf
   /** Whether every replica of the log has all committed records. */
   areAllInSync: (log: PartitionLog) => boolean
   /** The source of repairs for corrupt segments. */
@@ -76,6 +77,7 @@ export class Upkeep {
     starts,
     counters,
     groups,
+    shareStartOf,
     areAllInSync,
     replicas,
     onFailure,
@@ -88,7 +90,7 @@ export class Upkeep {
       if (jumpMs === 0) log.info('the clock is trusted again: retention goes by it')
       else log.warn({ jumpMs: Math.round(jumpMs) }, 'the clock has jumped: retention goes by the time that passes')
     })
-    this.#retentionHolds = new RetentionHolds({ logs: () => manager.held, groups, counters, log })
+    this.#retentionHolds = new RetentionHolds({ logs: () => manager.held, groups, shareStartOf, counters, log })
     const common = {
       ...{ disk, files, holds, drainer, counters, onFailure, log, wake },
       guard: this.#guard,

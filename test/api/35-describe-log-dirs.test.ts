@@ -15,6 +15,7 @@ const context = {
   caller,
   authorizer: allowAll,
   tier: async () => null,
+  queueNotices: async () => [],
   describeLogDirs: async () => [
     { path: '/one', hasFailed: false, totalBytes: 1000, usableBytes: 400, logs },
     { path: '/two', hasFailed: true, totalBytes: -1, usableBytes: -1, logs: [] },

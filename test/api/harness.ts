@@ -169,6 +169,7 @@ export async function controlContext(
     describeLogDirs: async () => [],
     load: () => null,
     tier: async () => null,
+    queueNotices: async () => [],
     serveForwarded: async () => ErrorCode.UnsupportedVersion,
     ...change,
   }

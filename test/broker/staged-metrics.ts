@@ -18,6 +18,7 @@ export const STATE = {
   arenaHeldBytes: 1 << 20,
   groupHeldBytes: 2048,
   tier: totalOf([]),
+  queueNotices: [],
   cleaning: { dirtyBytes: 700, dirtyRatioMax: 0.25, idleMs: 1500, logsSetAside: 1 },
   isRetentionHeld: true,
   heldForGroups: { bytes: 900, usedShareMax: 0.75 },

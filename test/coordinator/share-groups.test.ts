@@ -198,14 +198,39 @@ test('new partitions are initialized at once, and a topic made anew inherits not
   bench.partitionCounts.set('orders', 3)
   bench.topicsDeleted()
   expect([shown(bench.completeShareCalls()), told(beat(bench, 'a', 3))]).toEqual([
-    ['initialize 2 at -1, epoch 3'],
+    ['initialize 2 at 0, epoch 3'],
     [4, [0, 1, 2]],
   ])
   const topicId = 'anewAAAAAAAAAAAAAAAAAA'
   bench.topicIds.set('orders', topicId)
   bench.topicsDeleted(ORDERS)
-  expect(bench.completeShareCalls().map((call) => call.topicId)).toEqual([topicId, topicId, topicId])
+  expect(bench.completeShareCalls().map((call) => [call.topicId, call.startOffset])).toEqual(
+    Array(3).fill([topicId, 0]),
+  )
   expect(beat(bench, 'a', 4).assignment.topicPartitions).toEqual([{ topicId, partitions: [0, 1, 2] }])
+})
+
+test('only an added partition begins at 0, also without members and under a new coordinator', () => {
+  const bench = benchWith()
+  alter(bench, { 0: 7 })
+  bench.completeShareCalls()
+  bench.restart()
+  bench.partitionCounts.set('orders', 3)
+  bench.topicsDeleted()
+  bench.completeShareCalls(() => CoordinatorNotAvailable)
+  bench.restart()
+  expect(shown(bench.completeShareCalls())).toEqual(['initialize 2 at 0, epoch 3'])
+  beat(bench, 'a', 0)
+  expect(shown(bench.shareCalls)).toEqual(['initialize 1 at -1, epoch 4'])
+})
+
+test('a topic that is created under a waiting member begins at 0', () => {
+  const bench = benchWith()
+  bench.topicIds.clear()
+  beat(bench, 'a', 0)
+  bench.topicIds.set('orders', ORDERS)
+  bench.topicsDeleted()
+  expect(bench.shareCalls.map(({ startOffset }) => startOffset)).toEqual([0, 0])
 })
 
 test('a topic that was deleted while no coordinator ran is dropped at the next check', () => {

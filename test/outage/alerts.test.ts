@@ -57,6 +57,13 @@ function faultyNode(): Promise<string> {
   const state = {
     ...{ ...STATE, isDiskFull: true, heldForGroups: { bytes: 900, usedShareMax: 0.9 } },
     heldPartitions: [hanging!, { ...hanging!, partition: 1, state: 'Ongoing', ms: 960_000 }],
+    queueNotices: (['dead_letters', 'lost'] as const).map((cause) => ({
+      group: 'workers',
+      topic: 'orders',
+      partition: 0,
+      cause,
+      text: '',
+    })),
   }
   const at = { topic: 'orders', partition: 0 }
   const shard = shardWith({

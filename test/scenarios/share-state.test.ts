@@ -54,10 +54,16 @@ test('states survive the pruning of their log, and a restart', async () => {
   expect(found.coordinators).toMatchObject([{ errorCode: ErrorCode.None, nodeId: 1 }])
   const initialized = await client.request(initializeShareGroupStateApi, forAll({ stateEpoch: 2, startOffset: 0 }))
   expect(errorsOf(initialized)).toEqual([ErrorCode.None])
-  await client.request(readShareGroupStateApi, forAll({ leaderEpoch: 4 }))
-  const accepted = (offset: number) => ({ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1 })
+  await client.request(readShareGroupStateApi, forAll({ leaderEpoch: 4, fromOffset: -1 }))
+  const accepted = (offset: number) => ({
+    firstOffset: offset,
+    lastOffset: offset,
+    deliveryState: 2,
+    deliveryCount: 1,
+    retryAtMs: 0,
+  })
   const write = (offset: number, leaderEpoch = 4) => {
-    const fields = { stateEpoch: 2, leaderEpoch, startOffset: 3, deliveryCompleteCount: offset - 4 }
+    const fields = { stateEpoch: 2, leaderEpoch, startOffset: 3, deliveryCompleteCount: offset - 4, createdMs: -1 }
     return client.request(writeShareGroupStateApi, forAll({ ...fields, stateBatches: [accepted(offset)] }))
   }
   for (let offset = 5; offset < 25; offset++) expect(errorsOf(await write(offset))).toEqual([ErrorCode.None])
@@ -73,7 +79,7 @@ test('states survive the pruning of their log, and a restart', async () => {
   await broker.start(SETTINGS)
   client = await connect(broker)
   await retry(async () => expect(errorsOf(await write(30, 3))).toEqual([ErrorCode.FencedLeaderEpoch]))
-  const { results } = await client.request(readShareGroupStateApi, forAll({ leaderEpoch: 5 }))
+  const { results } = await client.request(readShareGroupStateApi, forAll({ leaderEpoch: 5, fromOffset: -1 }))
   const stateBatches = [{ ...accepted(5), lastOffset: 24 }]
   expect(results[0]!.partitions).toMatchObject(
     PARTITIONS.map((partition) => ({ partition, errorCode: 0, stateEpoch: 2, startOffset: 3, stateBatches })),

@@ -1,6 +1,11 @@
 // Key order, delays, backoff, dead letters and compacted logs, on a broker with two shards.
+
+import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { fetchRecords, produceRecords } from '../../src/client/records.ts'
+import { batchOf, fetchRecords, produceBatch, produceRecords } from '../../src/client/records.ts'
+import { compressedBatch } from '../../src/compression/record-batches.ts'
+import { Codec } from '../../src/model/codec.ts'
+import { crc32c } from '../../src/native/stand-in/crc32c.ts'
 import { AcknowledgeType } from '../../src/share/contract.ts'
 import { createTopics } from '../kit/admin.ts'
 import { acknowledged, allOf, recordsOf } from '../kit/share-client.ts'
@@ -74,7 +79,7 @@ test('rejected records reach the dead-letter topic, and so do those at the limit
   expect(await broker.metric('millrace_share_dead_letters_total')).toBe(2)
 })
 
-test('the holes of a compacted log do not hold back the start', async () => {
+test('the holes of a compacted log are counted, and do not hold back the start', async () => {
   const configs = { 'cleanup.policy': 'compact', 'segment.bytes': 1 << 20, 'min.cleanable.dirty.ratio': 0.01 }
   const { member, first, client, name, storedStart } = await newQueue(broker, { configs })
   for (let i = 0; i < 40; i++)
@@ -89,4 +94,56 @@ test('the holes of a compacted log do not hold back the start', async () => {
     if (offsets.at(-1) === 39) await a.acknowledge(accepted)
   }
   expect([offsets[0], offsets.includes(3), await storedStart()]).toEqual([2, false, 40])
+  expect(await a.counts([first])).toMatchObject([{ lostCount: 40 - offsets.length }])
+})
+
+test('a released record that compaction takes from its batch is counted', async () => {
+  const configs = { 'cleanup.policy': 'compact', 'segment.bytes': 1 << 20, 'min.cleanable.dirty.ratio': 0.01 }
+  const { member, first, client, name } = await newQueue(broker, { configs })
+  await produceRecords(
+    client,
+    name,
+    0,
+    ['a', 'b', 'c'].map((key) => ({ key, value: 'job' })),
+  )
+  const a = await member('a')
+  await a.acknowledge(allOf(await a.fetch([first], WAIT), Release))
+  for (const key of ['b', 'd']) await produceRecords(client, name, 0, [{ key, value: 'x'.repeat(600_000) }])
+  await until(async () => (await fetchRecords(client, name, 0, 0))[1]!.offset === 2)
+  expect(rangesOf(await a.fetch([], { ...WAIT, maxRecords: 2 }))).toEqual(['0-0x2', '2-2x2'])
+  expect(await a.counts([first])).toMatchObject([{ lostCount: 1 }])
+})
+
+test('one record costs about its own bytes: plain or compressed, from a file, and when it comes again', async () => {
+  const { member, first, client, name } = await newQueue(broker)
+  const batch = batchOf(Array.from({ length: 20 }, () => ({ value: randomBytes(1000) })))
+  for (const each of [batch, compressedBatch(batch, Codec.Gzip, crc32c)]) await produceBatch(client, name, 0, each)
+  await broker.restart(COMPACTING)
+  const a = await member('a', broker.port)
+  const fetched = []
+  for (let i = 0; i < 40; i++) fetched.push(await a.fetch([first], { ...WAIT, maxRecords: 1, isExact: true }))
+  fetched.push(await a.fetch([acknowledged(first, 7, 7, Release)], WAIT))
+  expect(fetched.flatMap(recordsOf).map(({ offset }) => offset)).toEqual([...Array(40).keys(), 7])
+  expect(Math.max(...fetched.map(({ partitions }) => partitions[0]!.batches.length))).toBeLessThan(1100)
+})
+
+test('a reset takes effect although the session of an earlier member is still open', async () => {
+  const { member, first, produce, initialize } = await newQueue(broker)
+  await produce(3)
+  const a = await member('a')
+  await a.acknowledge(allOf(await a.fetch([first], WAIT), Accept))
+  await initialize(2, 1)
+  expect(rangesOf(await (await member('b')).fetch([first], WAIT))).toEqual(['1-2'])
+})
+
+test('a backoff goes on through a restart', async () => {
+  const { member, first, produce } = await newQueue(broker, { group: { 'millrace.share.retry.backoff.ms': 1500 } })
+  await produce(1)
+  const a = await member('a')
+  await a.acknowledge(allOf(await a.fetch([first], WAIT), Release))
+  const dueMs = Date.now() + 1500
+  await broker.restart(COMPACTING)
+  const b = await member('b', broker.port)
+  await until(() => Date.now() > dueMs)
+  expect(rangesOf(await b.fetch([first], { maxWaitMs: 1400 }))).toEqual(['0-0x2'])
 })

@@ -1,23 +1,31 @@
-// The ACLs of share fetches, acknowledgements and counts.
+// The ACLs of share fetches, acknowledgements, counts and dead letters.
 import { expect, onTestFinished, test } from 'vitest'
+import { fetchRecords } from '../../src/client/records.ts'
 import { shareAcknowledge } from '../../src/client/share-requests.ts'
 import { Operation, ResourceType } from '../../src/model/acl.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { AcknowledgeType } from '../../src/share/contract.ts'
+import { createTopics } from '../kit/admin.ts'
 import { aclOf, createAcls } from '../kit/security.ts'
 import { allOf } from '../kit/share-client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
+import { until } from '../kit/until.ts'
 import { errorsOf, newQueue, rangesOf, SETTINGS, WAIT } from './queues.ts'
 
 const { GroupAuthorizationFailed, TopicAuthorizationFailed } = ErrorCode
 
-test('a member needs Read on the group and the topic in every request, and counts need Describe', async () => {
+async function startWithAcls(): Promise<TestBroker> {
   const broker = await TestBroker.start({
     ...SETTINGS,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'allow.everyone.if.no.acl.found': true,
   })
   onTestFinished(() => broker.destroy())
+  return broker
+}
+
+test('a member needs Read on the group and the topic in every request, and counts need Describe', async () => {
+  const broker = await startWithAcls()
   const admin = await broker.connect()
   const { member, first, produce, name } = await newQueue(broker)
   await produce(1)
@@ -39,4 +47,32 @@ test('a member needs Read on the group and the topic in every request, and count
   await createAcls(admin, [aclOf('alice', Operation.Describe, ResourceType.Group, 'secret')])
   const request = { groupId: 'secret', memberId: null, epoch: 0, partitions: [first], onlyCounts: true }
   expect((await a.client.request(shareAcknowledge, request)).errorCode).toBe(GroupAuthorizationFailed)
+})
+
+test('dead letters go only where the user who directs them could copy them', async () => {
+  const broker = await startWithAcls()
+  const admin = await broker.connect()
+  const { member, first, produce, name, client, configure, storedStart } = await newQueue(broker)
+  const allow = (operation: Operation, topic: string) =>
+    createAcls(admin, [aclOf('ANONYMOUS', operation, ResourceType.Topic, topic)])
+  await allow(Operation.Read, 'dlq.foreign')
+  await expect(configure({ 'errors.deadletterqueue.topic.name': 'dlq.foreign' })).rejects.toThrow('right to write')
+  await expect(configure({ 'millrace.setter.errors.deadletterqueue.topic.name': '|User:admin' })).rejects.toThrow(
+    'Unknown',
+  )
+  await configure({ 'errors.deadletterqueue.topic.name': 'dlq.own', 'errors.deadletterqueue.copy.record.enable': true })
+  await produce(1)
+  const a = await member('a')
+  await a.acknowledge(allOf(await a.fetch([first], WAIT), AcknowledgeType.Reject))
+
+  // The topic's first ACL takes all other rights away.
+  await allow(Operation.Describe, name)
+  await createTopics(client, [
+    { name: 'dlq.own', partitions: 1, configs: { 'errors.deadletterqueue.group.enable': true } },
+  ])
+  await until(async () => (await a.counts([first]))[0]!.notices?.endsWith(`lacks Read on ${name}`) === true)
+  expect(await fetchRecords(client, 'dlq.own', 0, 0)).toEqual([])
+  await allow(Operation.Read, name)
+  await until(async () => (await storedStart()) === 1)
+  expect(await fetchRecords(client, 'dlq.own', 0, 0)).toHaveLength(1)
 })

@@ -11,11 +11,13 @@ import {
   type StateWrite,
 } from '../../src/share/contract.ts'
 import { SharePartition } from '../../src/share/share-partition.ts'
+import { StateBatches } from '../../src/share/state-batches.ts'
 
 export const DEFAULTS: ShareSettings = {
   lockMs: 30_000,
   deliveryCountLimit: 5,
   recordLocksMax: 2000,
+  openRecordsMax: 4_000_000,
   retryBackoffMs: 0,
   retryBackoffMsMax: 60_000,
   isOrderedByKey: false,
@@ -28,7 +30,8 @@ export interface Setup extends Partial<ShareSettings>, Partial<RecordFacts> {
   /** The log's batches, such as `0-4 5-9`. */
   log: string
   startOffset?: number
-  stateBatches?: StateBatch[]
+  stateBatches?: readonly (Omit<StateBatch, 'retryAtMs'> & Partial<StateBatch>)[]
+  isExtended?: boolean
 }
 
 export function rangesOf(text: string): OffsetRange[] {
@@ -55,6 +58,7 @@ export class History {
     log,
     startOffset = 0,
     stateBatches = [],
+    isExtended = true,
     keyOf = () => Number.NaN,
     dueMsOf = () => 0,
     ...settings
@@ -62,11 +66,15 @@ export class History {
     this.settings = { ...DEFAULTS, ...settings }
     this.log = rangesOf(log)
     this.#facts = { keyOf, dueMsOf }
-    this.partition = new SharePartition({ startOffset, stateBatches }, this.settings)
+    const batches = new StateBatches().merge(
+      stateBatches.map((each) => ({ retryAtMs: 0, ...each })),
+      startOffset,
+    )
+    this.partition = new SharePartition({ startOffset, batches, isExtended }, this.settings)
   }
 
-  at(nowMs: number): this {
-    this.partition.begin(nowMs, this.settings)
+  at(nowMs: number, wallMs = nowMs): this {
+    this.partition.begin(nowMs, wallMs, this.settings)
     return this
   }
 

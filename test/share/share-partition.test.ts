@@ -48,7 +48,7 @@ describe('acquiring', () => {
   test('a batch that claims two billion offsets takes bounded memory', () => {
     const history = new History({ log: '0-2000000000' })
     history.fetch('a')
-    expect(history.partition.pageCount).toBe(8192)
+    expect(history.partition.openCount).toBe(1 << 19)
   })
 
   test('deliveries halve from half the limit on, and the last is of one record', () => {

@@ -93,10 +93,10 @@ describe('delays', () => {
     expect(history.settle('x', 'Reject', '6005-6009')).toBe(
       'start 0, 5000-5999x32767 archived, 6000-6004x32767 archived, 6005-6009x32767 archived',
     )
-    expect([history.partition.pageCount, history.lastWrite!.deliveryCompleteCount]).toEqual([1, 6009])
+    expect([history.partition.openCount, history.lastWrite!.deliveryCompleteCount]).toEqual([1, 6009])
   })
 
-  describe('in a state with too many ranges', () => {
+  describe('in a state with too many ranges for its coordinator', () => {
     const stateBatches = Array.from({ length: 41_000 }, (_, i) => ({
       firstOffset: 4 * i + 3,
       lastOffset: 4 * i + 3,
@@ -105,11 +105,11 @@ describe('delays', () => {
     }))
 
     test('a load goes on, with the records that add no range', () => {
-      expect(new History({ log: '0-7', delayMsMax, stateBatches }).fetch('x')).toBe('0 4')
+      expect(new History({ log: '0-7', delayMsMax, stateBatches, isExtended: false }).fetch('x')).toBe('0 4')
     })
 
     test('the records that are passed over come later', () => {
-      const history = new History({ log: '0-3 4-7', delayMsMax, stateBatches })
+      const history = new History({ log: '0-3 4-7', delayMsMax, stateBatches, isExtended: false })
       expect(history.fetch('x')).toBe('0 4')
       history.settle('x', 'Accept', '4')
       expect(history.fetch('x')).toBe('5')
@@ -133,7 +133,20 @@ describe('backoff', () => {
     }
   })
 
-  test('the wait begins anew after a load', () => {
+  test('a leader with another clock waits for the rest, and never for more than the whole', () => {
+    const before = new History({ log: '0', retryBackoffMs: 100 })
+    before.at(5, 9000).fetch('x')
+    before.settle('x', 'Release', '0')
+    for (const [wallMs, waitMs] of [
+      [9070, 30],
+      [1000, 100],
+    ] as const) {
+      const history = new History({ log: '0', retryBackoffMs: 100, stateBatches: before.lastWrite!.stateBatches })
+      expect([history.at(0, wallMs).fetch('x'), history.partition.deadlineMs]).toEqual(['', waitMs])
+    }
+  })
+
+  test('the wait begins anew after a load of a state without its time', () => {
     const stateBatches = [{ firstOffset: 0, lastOffset: 0, deliveryCount: 2, deliveryState: 0 }]
     const history = new History({ log: '0-1', retryBackoffMs: 100, stateBatches })
     expect([history.at(5000).fetch('x'), history.at(5199).fetch('x'), history.at(5200).fetch('x')]).toEqual([
@@ -166,9 +179,69 @@ describe('dead letters', () => {
     expect([history.at(30_000).commit(), lettersOf(history)]).toEqual(['start 0, 0x2 available', ['0x2 at the limit']])
   })
 
+  test('one that cannot be written holds up neither the partition nor its key, and no leader delivers it again', () => {
+    const setup = { log: '0 1 2', hasDeadLetters: true, recordLocksMax: 1 }
+    for (const order of [{}, keys('aaa')]) {
+      const history = new History({ ...setup, ...order })
+      history.fetch('x')
+      history.settle('x', 'Reject', '0')
+      const next = new History({ ...setup, ...order, stateBatches: history.lastWrite!.stateBatches })
+      for (const each of [history, next]) expect([each.fetch('x'), lettersOf(each)]).toEqual(['1', ['0 rejected']])
+    }
+  })
+
+  test('the driver gets a few thousand at a time', () => {
+    const history = new History({ log: '0-4999', hasDeadLetters: true })
+    history.settle('x', 'Reject', history.fetch('x'))
+    expect([lettersOf(history), lettersOf(history)]).toEqual([['0-3999 rejected'], []])
+    history.partition.onDeadLettered({ firstOffset: 0, lastOffset: 3999 })
+    expect(lettersOf(history)).toEqual(['4000-4999 rejected'])
+  })
+
   test('a gap is none', () => {
     const history = new History({ log: '0', hasDeadLetters: true })
     history.fetch('x')
     expect([history.settle('x', 'Gap', '0'), lettersOf(history)]).toEqual(['start 1', []])
   })
+})
+
+describe('many waiting records', () => {
+  const log = Array.from({ length: 300 }, (_, i) => `${1000 * i}-${1000 * i + 999}`).join(' ')
+  const dueMsOf = (offset: number) => (offset % 5 === 0 ? 1000 : 0)
+  const acceptAll = (history: History) => {
+    for (let got = history.fetch('x'); got !== ''; got = history.fetch('x')) history.settle('x', 'Accept', got)
+    return history.partition
+  }
+
+  test.each([
+    ['delayed', { dueMsOf }],
+    [
+      'behind a few keys',
+      {
+        dueMsOf: (offset: number) => (offset < 500 ? dueMsOf(offset) : 0),
+        isOrderedByKey: true,
+        keyOf: (offset: number) => (offset % 5 === 0 ? offset % 500 : offset),
+      },
+    ],
+  ])('ready ones pass 60,000 that are %s, which then come too', (_, facts) => {
+    const history = new History({ log, delayMsMax: 1000, ...facts })
+    expect(acceptAll(history)).toMatchObject({ endOffset: 300_000, openCount: 60_000, reachedLimit: null })
+    expect(acceptAll(history.at(1000))).toMatchObject({ startOffset: 300_000, openCount: 0 })
+  })
+
+  test('at the limit the partition says so, and goes on when they are settled', () => {
+    const history = new History({ log: '0-99', delayMsMax: 1000, dueMsOf, openRecordsMax: 10 })
+    expect(acceptAll(history)).toMatchObject({ endOffset: 46, reachedLimit: 'records' })
+    expect(acceptAll(history.at(1000))).toMatchObject({ startOffset: 100, reachedLimit: null })
+  })
+})
+
+test('the unsettled records that leave the log are counted, whether they have entered or not', () => {
+  const stateBatches = [{ firstOffset: 6, lastOffset: 7, deliveryCount: 1, deliveryState: 2 }]
+  const history = new History({ log: '0-3 4-9 15', stateBatches })
+  history.fetch('x', 1)
+  history.settle('x', 'Accept', '1')
+  history.partition.onLogStart(9)
+  expect(history.partition.takeLostCount()).toBe(6)
+  expect([history.fetch('x'), history.partition.takeLostCount()]).toEqual(['9 15', 5])
 })

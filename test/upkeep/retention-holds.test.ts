@@ -12,7 +12,7 @@ import { logOf, NEVER } from '../log/segmented-log.ts'
  * The committed offset of each group, for every partition. With null the coordinator returns an error, and with
  * undefined it never responds.
  */
-function stage(committed: Record<string, number | null | undefined>) {
+function stage(committed: Record<string, number | null | undefined>, shareStarts: Record<string, number | null> = {}) {
   const requested: string[] = []
   const send = (_codec: unknown, groupId: string, request: OffsetFetchRequest) => {
     requested.push(groupId)
@@ -34,6 +34,7 @@ function stage(committed: Record<string, number | null | undefined>) {
   const holds = new RetentionHolds({
     logs: () => new Set(logs.slice(0, 2)),
     groups: { send } as unknown as CoordinatorCalls,
+    shareStartOf: async ({ groupId }) => (groupId in shareStarts ? shareStarts[groupId]! : -1),
     counters: new Counters(createCountersMemory(1), 0),
     log: createLog({ level: 'fatal', thread: 'test' }),
   })
@@ -75,4 +76,14 @@ test('closing the shard ends the wait for a coordinator', async () => {
   await refreshing
   await holds.refreshOffsets(logs)
   expect(readOffsets()).toEqual([0, 0, undefined])
+})
+
+test('a share group holds from its start offset on, which stays while its coordinator does not respond', async () => {
+  const shareStarts = { b: 9 as number | null }
+  const { logs, holds, readOffsets } = stage({ a: 7, b: -1 }, shareStarts)
+  for (const _ of [1, 2]) {
+    await holds.refreshOffsets(logs)
+    expect(readOffsets()).toEqual([7, 9, undefined])
+    shareStarts.b = null
+  }
 })

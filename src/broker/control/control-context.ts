@@ -25,7 +25,7 @@ interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
 }
 
-export interface ControlContextOptions extends Pick<ControlContext, 'load' | 'tier' | 'store'> {
+export interface ControlContextOptions extends Pick<ControlContext, 'load' | 'tier' | 'store' | 'queueNotices'> {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -76,6 +76,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     tier: options.tier,
     store: options.store,
     sealer: Sealer.of(settings['millrace.state.secret']),
+    queueNotices: options.queueNotices,
     describeLogDirs: async () => {
       const sizes = shards === null ? [] : await shards.logSizes()
       const described = await directories.describe(plane.image.topics, sizes.flat())

@@ -23,6 +23,7 @@ import { apis } from '../../wire/generated/apis.ts'
 import type { ShardApi } from '../threads/thread-apis.ts'
 import { clientMetrics } from './client-metrics.ts'
 import { partitionMetrics } from './partition-metrics.ts'
+import { queueMetrics } from './queue-metrics.ts'
 import type { QuorumMetrics } from './quorum-metrics.ts'
 
 /** `failure` is null while the directory is online. */
@@ -145,6 +146,11 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
     'share_dead_letters_total',
     'Records of share groups that were appended to a dead-letter topic.',
   ],
+  [
+    'shareLostRecords',
+    'share_lost_records_total',
+    'Offsets that retention, DeleteRecords or compaction removed before a share group had settled them.',
+  ],
 ]
 
 const API_NAMES: ReadonlyMap<number, string> = new Map(apis.map(({ key, name }) => [key, name]))
@@ -178,6 +184,7 @@ export class BrokerMetrics {
       this.#errors(),
       ...this.#gauges(states),
       this.#directories(),
+      queueMetrics(states.flatMap((state) => state?.queueNotices ?? [])),
       ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
       ...(quorum?.families ?? []),
       ...(this.#options.security?.() ?? []),
@@ -481,7 +488,7 @@ export class BrokerMetrics {
       gauge(
         'group_data_loss_seconds',
         'Time until retention may delete a record that the group has not consumed, at its current pace. It is absent if that never happens, and NaN if it is unknown.',
-        committed.flatMap((lag) =>
+        shown.flatMap((lag) =>
           lag.secondsToLoss === Number.POSITIVE_INFINITY ? [] : { labels: labelled(lag), value: lag.secondsToLoss },
         ),
       ),

@@ -25,6 +25,7 @@ import type { Terminal } from '../terminal.ts'
 import { describeGroupsOf } from './describe.ts'
 import { checkGroupDeletion, expectedOffsetDeletion } from './expected.ts'
 import { showHistory } from './history.ts'
+import { Redrive, type RedriveOptions } from './redrive.ts'
 import { watchGroups } from './watch.ts'
 
 const INTERVAL_SECONDS = 2
@@ -110,6 +111,15 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
         resultOf(await resetOffsets(cluster, groupId, topic, to, dryRun, share), resetTable),
       )
     })
+  changing(group.command('redrive').description("Return a share group's dead letters to their topics and partitions."))
+    .argument('<group>')
+    .option('--from <topic>', "the dead-letter topic (default: the one in the group's configs)")
+    .option('--skip-lost', 'pass over dead letters that cannot be returned')
+    .action((groupId: string, options: RedriveOptions) =>
+      runInCluster(options, terminal, (cluster) =>
+        new Redrive(cluster, groupId, options, (message) => terminal.writeError(`millrace: ${message}`)).run(),
+      ),
+    )
   changing(group.command('delete').description('Delete groups that have no members, with their committed offsets.'))
     .argument('<groups...>')
     .action((groups: string[], options: RemoteOptions) =>

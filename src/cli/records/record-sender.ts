@@ -6,6 +6,7 @@ import { initProducerId } from '../../client/apis.ts'
 import { RefusedError, throwIfError } from '../../client/client.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { letterNumber, letterText } from './dead-letter-headers.ts'
 import { PartitionWriter, type Producer } from './partition-writer.ts'
 import type { GivenRecord } from './record-json.ts'
 import { Failures } from './retries.ts'
@@ -95,8 +96,12 @@ export class RecordSender {
     }
   }
 
-  #partitionOf({ partition, key, isCopy }: GivenRecord): number {
+  #partitionOf(record: GivenRecord): number {
     const { topic, partitionCount, notify } = this.#leaders
+    const { key, isCopy } = record
+    // A dead letter that is copied back to its topic belongs in the partition that it came from.
+    const isReturning = isCopy && letterText(record, 'topic') === topic
+    const partition = (isReturning ? letterNumber(record, 'partition') : null) ?? record.partition
     if (partition === null && key !== null) return partitionOfKey(key, partitionCount)
     if (partition === null) {
       this.#sticky ??= this.#leastLoaded()

@@ -1,10 +1,31 @@
-// Says which groups retention will overtake, for views. Pure.
+// Says which groups retention will overtake, and what holds up share groups, for views. Pure.
 import { durationText } from '../../lib/duration-text.ts'
 import type { GroupDescription } from './groups.ts'
 import { nameOf } from './partitions.ts'
 
+type Groups = readonly Pick<GroupDescription, 'group' | 'offsets'>[]
+
+const QUEUE_LINES_MAX = 20
+
+export function dataLossLines(groups: Groups): string[] {
+  return [...groups.flatMap(queueLines), ...forecastLines(groups)]
+}
+
+function queueLines({ group, offsets }: Groups[number]): string[] {
+  const lines = offsets.flatMap((each) => {
+    const { notices = [], lost, overtaken } = each.records ?? {}
+    return [
+      ...notices,
+      ...(lost ? [`${lost} records were deleted or compacted away before they were settled`] : []),
+      ...(overtaken ? [`up to ${overtaken} unsettled records have been deleted since the group's last fetch`] : []),
+    ].map((text) => `${group}: ${nameOf(each)}: ${text}`)
+  })
+  const left = lines.splice(QUEUE_LINES_MAX).length
+  return left === 0 ? lines : [...lines, `${group}: ${left} more notices`]
+}
+
 /** Returns a line for the most urgent partition of each group, and one for those without a forecast. */
-export function dataLossLines(groups: readonly Pick<GroupDescription, 'group' | 'offsets'>[]): string[] {
+function forecastLines(groups: Groups): string[] {
   return groups.flatMap(({ group, offsets }) => {
     const unknown = offsets.filter(({ secondsToDataLoss }) => secondsToDataLoss === null)
     const [first, ...later] = offsets

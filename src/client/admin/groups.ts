@@ -2,7 +2,7 @@
 import { listOf } from '../../config/config-value.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
-import { LATEST } from '../../model/offset-marks.ts'
+import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import type { DescribedGroup, DescribedGroupMember } from '../../wire/generated/15-describe-groups.ts'
 import type { ListedGroup } from '../../wire/generated/16-list-groups.ts'
 import {
@@ -126,7 +126,6 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
       const lag = currentOffset === null || logEndOffset === null ? null : logEndOffset - currentOffset
       const isWaitedFor = held.has(topic)
       const member = owners.get(name)?.member ?? null
-      const seconds = lag !== null && lag > 0 ? (forecasts.get(name) ?? Number.NaN) : Number.POSITIVE_INFINITY
       return {
         topic,
         partition,
@@ -136,9 +135,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
         isWaitedFor,
         member,
         ...(problem !== null && { problem }),
-        ...(seconds !== Number.POSITIVE_INFINITY && {
-          secondsToDataLoss: Number.isNaN(seconds) ? null : Math.round(seconds),
-        }),
+        ...forecastOf(lag, forecasts.get(name)),
       }
     }),
   }
@@ -151,24 +148,38 @@ async function describeShareGroup(
 ): Promise<GroupDescription> {
   const starts = await cluster.callGroupCoordinator(group.group, (broker) => shareOffsetsOf(broker, group.group))
   starts.sort(inOrder)
-  const [found, counts] = await Promise.all([
+  const [found, counts, logStarts, held, forecasts] = await Promise.all([
     cluster.offsets(starts, LATEST),
     shareCountsOf(cluster, group.group, starts),
+    cluster.offsets(starts, EARLIEST),
+    cluster.callGroupCoordinator(group.group, (broker) =>
+      topicsWithHold(broker, group.group, new Set(starts.map(({ topic }) => topic))),
+    ),
+    cluster.callGroupCoordinator(group.group, (broker) => forecastsAt(broker, group.group)),
   ])
   const ends = found.map((end, i) => ({ ...end, errorCode: end.errorCode || starts[i]!.errorCode }))
-  const offsetOf = ({ topic, partition, offset, lag }: ShareOffset, end: FoundOffset): GroupOffset => {
+  const offsetOf = ({ topic, partition, offset, lag }: ShareOffset, i: number): GroupOffset => {
+    const end = ends[i]!
+    const overtaken = Math.min(lag ?? 0, logStarts[i]!.offset - offset)
+    const records = { ...(counts.get(nameOf(end)) ?? UNKNOWN_COUNTS), ...(overtaken > 0 && { overtaken }) }
     const problem = causeOf(end)
     return {
       ...{ topic, partition, currentOffset: offset < 0 ? null : offset },
       ...(problem === null ? { logEndOffset: end.offset, lag } : { logEndOffset: null, lag: null, problem }),
-      ...{ isWaitedFor: false, member: null, records: counts.get(nameOf(end)) ?? UNKNOWN_COUNTS },
+      ...{ isWaitedFor: held.has(topic), member: null, records },
+      ...forecastOf(lag, forecasts.get(nameOf(end))),
     }
   }
   return {
     ...group,
     unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
-    offsets: starts.map((start, i) => offsetOf(start, ends[i]!)),
+    offsets: starts.map(offsetOf),
   }
+}
+
+function forecastOf(lag: number | null, seconds = Number.NaN): Pick<GroupOffset, 'secondsToDataLoss'> {
+  if (lag === null || lag <= 0 || seconds === Number.POSITIVE_INFINITY) return {}
+  return { secondsToDataLoss: Number.isNaN(seconds) ? null : Math.round(seconds) }
 }
 
 /** Resolves to seconds by partition. Apache Kafka has no forecasts. */

@@ -30,6 +30,12 @@ export interface ShareRecordCounts {
   readonly waiting: number | null
   readonly redeliveries: number | null
   readonly deadLetters: number | null
+  /** The records that were removed before they were settled. It is absent if the leader has seen none. */
+  readonly lost?: number
+  /** Up to this many more have been deleted since the group's last fetch. It is absent if none have. */
+  readonly overtaken?: number
+  /** What holds up the partition. It is absent if nothing does. */
+  readonly notices?: readonly string[]
 }
 
 export const UNKNOWN_COUNTS: ShareRecordCounts = {
@@ -91,6 +97,8 @@ export async function shareCountsOf(
         counts: {
           ...{ inFlight: known(row.inFlightCount), waiting: known(row.waitingCount) },
           ...{ redeliveries: known(row.redeliveryCount), deadLetters: known(row.deadLetterCount) },
+          ...(row.lostCount > 0 && { lost: row.lostCount }),
+          ...(row.notices !== null && { notices: row.notices.split('\n') }),
         },
       }))
     },

@@ -77,7 +77,8 @@ const DEFINITIONS = {
   'errors.deadletterqueue.copy.record.enable': {
     type: 'BOOLEAN',
     default: 'false',
-    documentation: 'Whether a dead letter has the key and the value of its record, beside the headers that name it.',
+    documentation:
+      'Whether a dead letter has the key, the value and the headers of its record, beside the headers that name it.',
   },
 } as const satisfies Record<string, GroupConfig>
 

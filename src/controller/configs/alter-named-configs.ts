@@ -1,5 +1,13 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for resources that exist only by their configs: groups, and subscriptions to the
 // metrics of clients. Pure.
+
+import {
+  DEAD_LETTERS_ENABLE,
+  DEAD_LETTERS_TOPIC,
+  isSetterConfig,
+  takesDeadLetters,
+  validateDeadLetterTopic,
+} from '../../config/groups/dead-letter-topics.ts'
 import { validateGroupConfig, validateGroupConfigs } from '../../config/groups/group-configs.ts'
 import { SUBSCRIPTION_CONFIGS, subscriptionOf } from '../../config/metric-subscriptions.ts'
 import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
@@ -21,12 +29,24 @@ export function alterGroupConfigs(state: ControllerState, command: CommandOf<'al
   const settingOf = (name: string) => command.settings[name]!
   const validate: Kind['validate'] = (after, changed) => {
     const problems = changed.map(({ name, value }) =>
-      value === null ? null : validateGroupConfig(name, value, settingOf),
+      value === null || isSetterConfig(name)
+        ? null
+        : (validateGroupConfig(name, value, settingOf) ??
+          (name === DEAD_LETTERS_TOPIC ? validateTarget(state, value.trim()) : null)),
     )
     const message = problems.find((each) => each !== null) ?? validateGroupConfigs(after, settingOf)
     return message === null ? null : { code: ErrorCode.InvalidConfig, message }
   }
   return alterAll(state, command.groups, command, { type: RESOURCE_GROUP, definitions: new Map(), validate })
+}
+
+/** A dead-letter topic may be created after the config that names it. */
+function validateTarget({ image }: ControllerState, topic: string): string | null {
+  if (image.topics.byName(topic) === undefined) return null
+  const configs = image.configs.ofTopic(topic)
+  return takesDeadLetters(configs)
+    ? validateDeadLetterTopic(configs)
+    : `The topic ${topic} takes dead letters only with ${DEAD_LETTERS_ENABLE}=true`
 }
 
 export function alterSubscriptions(state: ControllerState, command: CommandOf<'alter-subscriptions'>): Result {

@@ -74,6 +74,9 @@ export class Descriptions {
         const visit: VisitCommitted = (_, topic, partition, committedOffset, recordsPerSecond) =>
           forecasts.push({ topic, partition, committedOffset, recordsPerSecond, seconds: Number.NaN })
         this.#fetches.forEachDurable(this.#turn.wallMs, visit, [group])
+        const shared = this.#groups.findShare(id)
+        for (const { topicName, partitions } of shared ? initializedOf(shared, this.#options.topics) : [])
+          for (const { partitionIndex, startOffset } of partitions) visit(id, topicName, partitionIndex, startOffset, 0)
         return { ...undescribed(id, ErrorCode.None, null), forecasts }
       }
       if (consumers) return describeConsumerGroup(consumers, this.#options)

@@ -29,5 +29,16 @@ export interface ShareStateOptions {
   readonly logEndOffset: () => number
 }
 
+export interface ShareProgress {
+  recordsPerSecond(wallMs: number): number
+  /** Returns the number of unsettled offsets before this one. */
+  openCountBefore(offset: number): number
+}
+
 /** `settledCount` is the number of settled records after the start offset, or -1 if their leader has not stored it. */
-export type VisitShareState = (key: SharePartitionKey, startOffset: number, settledCount: number) => void
+export type VisitShareState = (
+  key: SharePartitionKey,
+  startOffset: number,
+  settledCount: number,
+  progress: ShareProgress,
+) => void

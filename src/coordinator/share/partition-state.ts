@@ -1,15 +1,24 @@
-// The stored state of one share partition. A request changes it by the same two methods as a replayed record, so a load finds what was served.
+// The stored state of one share partition. A request changes it by the same methods as a replayed record, so a load finds what was served.
+
+import { StateBatches, UNPACKED_RANGES_MAX } from '../../share/state-batches.ts'
 import type { ShareSnapshotValue, ShareUpdateValue } from '../../wire/generated/share-state-records.ts'
+import { CommitPace, PACE_BYTES } from '../groups/commit-pace.ts'
 import { textBytes, VALUE_BYTES } from '../memory.ts'
+import type { ShareProgress } from './contract.ts'
 import type { SharePartitionKey } from './state-apis.ts'
-import { StateBatches } from './state-batches.ts'
 import { encodeKey, UPDATE_KEY } from './state-records.ts'
 
 /** An offset or an epoch that a request or a record does not give. */
 export const UNSET = -1
-export const RANGE_HELD_BYTES = 96
+const [PACKED_RANGE_BYTES, UNPACKED_RANGE_BYTES] = [24, 96]
 
-export class PartitionState {
+export type Update = Omit<ShareUpdateValue, 'stateEpoch' | 'createTimestamp'>
+
+export function rangesHeldBytes(count: number): number {
+  return PACKED_RANGE_BYTES * count + UNPACKED_RANGE_BYTES * Math.min(count, UNPACKED_RANGES_MAX)
+}
+
+export class PartitionState implements ShareProgress {
   readonly key: SharePartitionKey
   readonly updateKey: Uint8Array
   snapshotEpoch = UNSET
@@ -17,6 +26,7 @@ export class PartitionState {
   leaderEpoch = 0
   startOffset = UNSET
   deliveryCompleteCount = UNSET
+  /** It tells this state from an earlier one of the same key: the state epochs of a deleted group begin anew. */
   createdMs = 0
   batches = new StateBatches()
   /** Requests are fenced by the highest epochs so far, because an initialization may store lower ones. */
@@ -26,6 +36,8 @@ export class PartitionState {
   updateCount = 0
   /** No record before this offset of the log is needed to load the state. */
   neededOffset: number
+  readonly #pace = new CommitPace()
+  #lastWrite: Parameters<CommitPace['add']>[0] | null = null
 
   constructor(key: SharePartitionKey, neededOffset: number) {
     this.key = key
@@ -34,7 +46,23 @@ export class PartitionState {
   }
 
   get heldBytes(): number {
-    return 4 * VALUE_BYTES + 3 * textBytes(this.key.groupId) + RANGE_HELD_BYTES * this.batches.count
+    return 4 * VALUE_BYTES + 3 * textBytes(this.key.groupId) + PACE_BYTES + rangesHeldBytes(this.batches.count)
+  }
+
+  /** Returns the pace of the start offset. */
+  recordsPerSecond(wallMs: number): number {
+    return this.#lastWrite === null ? 0 : this.#pace.recordsPerSecond(this.#lastWrite, wallMs)
+  }
+
+  openCountBefore(offset: number): number {
+    if (this.startOffset === UNSET || offset <= this.startOffset) return 0
+    return offset - this.startOffset - this.batches.copy().dropBefore(offset)
+  }
+
+  onWritten(wallMs: number): void {
+    const write = { offset: this.startOffset, commitTimestampMs: wallMs }
+    this.#pace.add(this.#lastWrite ?? { ...write, offset: Number.POSITIVE_INFINITY }, write)
+    this.#lastWrite = write
   }
 
   applySnapshot(snapshot: ShareSnapshotValue, offset: number): void {
@@ -42,13 +70,20 @@ export class PartitionState {
     this.startOffset = UNSET
     this.leaderEpoch = snapshot.leaderEpoch
     this.applyUpdate(snapshot)
-    this.stateEpoch = snapshot.stateEpoch
-    this.highestStateEpoch = Math.max(this.highestStateEpoch, snapshot.stateEpoch)
-    this.createdMs = snapshot.createTimestamp
+    this.applyIdentity(snapshot)
+    this.#lastWrite = null
     this.#onSnapshot(snapshot.snapshotEpoch, offset)
   }
 
-  applyUpdate({ leaderEpoch, startOffset, deliveryCompleteCount, stateBatches }: ShareUpdateValue): void {
+  /** Takes the fields that only a snapshot has, or an update in its place. */
+  applyIdentity({ snapshotEpoch, stateEpoch, createTimestamp }: ShareUpdateValue): void {
+    this.snapshotEpoch = snapshotEpoch
+    this.stateEpoch = stateEpoch
+    this.highestStateEpoch = Math.max(this.highestStateEpoch, stateEpoch)
+    this.createdMs = createTimestamp
+  }
+
+  applyUpdate({ leaderEpoch, startOffset, deliveryCompleteCount, stateBatches }: Update): void {
     if (leaderEpoch !== UNSET) this.leaderEpoch = leaderEpoch
     this.highestLeaderEpoch = Math.max(this.highestLeaderEpoch, leaderEpoch)
     if (startOffset !== UNSET) this.startOffset = startOffset

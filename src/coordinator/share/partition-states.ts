@@ -3,24 +3,28 @@
 // A state changes at once, and its record is retried until the log has it. All states share one backlog: one batch is in flight, and
 // the writes that arrive meanwhile become the next.
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { ShareUpdateValue } from '../../wire/generated/share-state-records.ts'
 import type { CoordinatorRecord } from '../contract.ts'
 import { GroupWrites } from '../groups/group-writes.ts'
 import type { Settled, Turn } from '../turn.ts'
 import type { ShareStateOptions } from './contract.ts'
-import { PartitionState, RANGE_HELD_BYTES, UNSET } from './partition-state.ts'
+import { PartitionState, rangesHeldBytes, UNSET, type Update } from './partition-state.ts'
 import { coordinatorKey, type SharePartitionKey } from './state-apis.ts'
 import {
   encodeKey,
   encodeSnapshot,
   encodeUpdate,
   RANGE_BYTES,
+  RETRY_BYTES,
   readRecord,
   SNAPSHOT_BYTES,
   SNAPSHOT_KEY,
 } from './state-records.ts'
 
 const BACKLOG = ''
+/** One record has no more ranges than this, unless it is a snapshot. */
+const UPDATE_RANGES_MAX = 8192
+/** A large state is stored anew once it keeps a record of the log for every so many of its ranges. */
+const RANGES_PER_KEPT_RECORD = 100
 
 export class PartitionStates {
   readonly #turn: Turn
@@ -53,11 +57,12 @@ export class PartitionStates {
       if (known !== undefined) this.#remove(known)
       return
     }
-    // A pruned log may begin with updates. A snapshot or a tombstone follows them.
+    // A pruned log may begin with updates. A snapshot, a tombstone or the whole state in updates follows them.
     const state = known ?? this.#add(new PartitionState(record.key, offset))
     const { heldBytes } = state
     if (record.type === 'snapshot') state.applySnapshot(record.value, offset)
     else state.applyUpdate(record.value)
+    if (record.type === 'update' && record.value.createTimestamp !== UNSET) state.applyIdentity(record.value)
     this.#options.memory.add(state.heldBytes - heldBytes)
   }
 
@@ -93,28 +98,28 @@ export class PartitionStates {
   }
 
   /** Returns why the state cannot take the update now, or None. */
-  update(state: PartitionState, update: ShareUpdateValue): ErrorCode {
+  update(state: PartitionState, update: Update): ErrorCode {
     const { memory, settings } = this.#options
-    const records = [{ key: state.updateKey, value: encodeUpdate(update) }]
-    const error = this.#writes.validate(BACKLOG, records) || this.#validateGrowth(state, update)
+    const records = this.#recordsOf(state, update)
+    const error = this.#writes.validate(BACKLOG, [records[0]!]) || this.#validateGrowth(state, update)
     if (error !== ErrorCode.None) return error
     const { heldBytes } = state
     state.applyUpdate(update)
     memory.add(state.heldBytes - heldBytes)
-    if (state.updateCount <= settings.updatesPerSnapshot || !this.#fitsSnapshot(state, 0)) this.#write(records)
-    else {
-      state.createdMs = this.#turn.wallMs
+    if (state.updateCount > settings.updatesPerSnapshot && this.#fitsSnapshot(state))
       this.#write([this.#snapshotOf(state)])
-    }
+    else for (const record of records) this.#write([record])
     return ErrorCode.None
   }
 
-  /** Stores the unchanged state again. Returns the size of its record. */
-  snapshot(state: PartitionState): number {
-    if (!this.#fitsSnapshot(state, 0)) return 0
-    const record = this.#snapshotOf(state)
-    this.#writes.write(BACKLOG, [record])
-    return record.key.length + record.value!.length
+  /** Stores every state again, and yields the size of each record. The states may change in between. */
+  *storeAll(): Generator<number> {
+    for (const state of this.all()) {
+      for (const record of this.#fitsSnapshot(state) ? [this.#snapshotOf(state)] : this.#restated(state)) {
+        this.#writes.write(BACKLOG, [record])
+        yield record.key.length + record.value!.length
+      }
+    }
   }
 
   /** A tombstone is never rejected: it frees more memory than it takes while it waits. */
@@ -123,12 +128,51 @@ export class PartitionStates {
     this.#write([{ key: encodeKey(SNAPSHOT_KEY, state.key), value: null }])
   }
 
-  /** A state must fit into one snapshot, and into memory. An update that does not enlarge it always passes. */
-  #validateGrowth(state: PartitionState, { startOffset, stateBatches }: ShareUpdateValue): ErrorCode {
+  /**
+   * Yields a state that is too large for a snapshot as updates. Merging a range again changes nothing, so a log that ends among them is
+   * whole, and so is one that begins with them.
+   */
+  *#restated(state: PartitionState): Generator<CoordinatorRecord> {
+    const { snapshotEpoch, stateEpoch, createdMs: createTimestamp, batches } = state
+    const logOffset = this.#options.logEndOffset()
+    if ((logOffset - state.neededOffset) * RANGES_PER_KEPT_RECORD < batches.count) return
+    for (let offset = 0; this.get(state.key) === state && state.snapshotEpoch === snapshotEpoch; ) {
+      const stateBatches = batches.from(offset, this.#updateRangesMax(state))
+      if (stateBatches.length === 0) {
+        state.neededOffset = logOffset
+        return
+      }
+      offset = stateBatches.at(-1)!.lastOffset + 1
+      yield { key: state.updateKey, value: encodeUpdate({ ...state, stateEpoch, createTimestamp, stateBatches }) }
+    }
+  }
+
+  /** A large write takes several records. Like any write that fails, it may then be stored in part. */
+  #recordsOf(state: PartitionState, update: Update): CoordinatorRecord[] {
+    const { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = update
+    const rangesMax = this.#updateRangesMax(state)
+    const records: CoordinatorRecord[] = []
+    for (let at = 0; at === 0 || at < update.stateBatches.length; at += rangesMax) {
+      const stateBatches = update.stateBatches.slice(at, at + rangesMax)
+      const value = {
+        snapshotEpoch,
+        leaderEpoch,
+        startOffset,
+        deliveryCompleteCount,
+        stateBatches,
+        stateEpoch: UNSET,
+        createTimestamp: UNSET,
+      }
+      records.push({ key: state.updateKey, value: encodeUpdate(value) })
+    }
+    return records
+  }
+
+  /** A state must fit into memory. An update that does not enlarge it always passes. */
+  #validateGrowth(state: PartitionState, { startOffset, stateBatches }: Update): ErrorCode {
+    const { count } = state.batches
     const errorOf = (added: number) => {
-      if (added <= 0) return ErrorCode.None
-      if (!this.#fitsSnapshot(state, added)) return ErrorCode.MessageTooLarge
-      const hasRoom = this.#options.memory.hasRoomToGrow(added * RANGE_HELD_BYTES)
+      const hasRoom = this.#options.memory.hasRoomToGrow(rangesHeldBytes(count + added) - rangesHeldBytes(count))
       return hasRoom ? ErrorCode.None : ErrorCode.CoordinatorNotAvailable
     }
     // A batch adds two ranges at most, and one for each hole between the ranges that it covers.
@@ -140,9 +184,19 @@ export class PartitionStates {
     return errorOf(trial.count - state.batches.count)
   }
 
-  #fitsSnapshot({ updateKey, batches }: PartitionState, added: number): boolean {
-    const bytes = SNAPSHOT_BYTES + updateKey.length + RANGE_BYTES * (batches.count + added)
-    return bytes <= this.#options.settings.batchBytesMax
+  #fitsSnapshot(state: PartitionState): boolean {
+    return RANGE_BYTES * state.batches.count + RETRY_BYTES * state.batches.timedCount <= this.#rangeBytesMax(state)
+  }
+
+  #updateRangesMax(state: PartitionState): number {
+    return Math.max(
+      1,
+      Math.min(UPDATE_RANGES_MAX, Math.floor(this.#rangeBytesMax(state) / (RANGE_BYTES + RETRY_BYTES))),
+    )
+  }
+
+  #rangeBytesMax({ updateKey }: PartitionState): number {
+    return this.#options.settings.batchBytesMax - SNAPSHOT_BYTES - updateKey.length
   }
 
   #snapshotOf(state: PartitionState): CoordinatorRecord {

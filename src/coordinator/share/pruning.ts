@@ -5,7 +5,6 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { Timer, type Turn } from '../turn.ts'
 import type { ShareStateEffects, ShareStateOptions } from './contract.ts'
-import type { PartitionState } from './partition-state.ts'
 import type { PartitionStates } from './partition-states.ts'
 
 /** A round of snapshots writes about this much, and goes on once that is committed. */
@@ -35,11 +34,11 @@ export class Pruning {
     for (const state of states.all()) if (this.#options.partitionCountOf(state.key.topicId) === 0) states.delete(state)
     if (states.hasChanged) {
       states.hasChanged = false
-      this.#snapshotSlice(states.all())
+      this.#snapshotSlice(states.storeAll())
     } else this.#endRound()
   }
 
-  #snapshotSlice(rest: Iterator<PartitionState>): void {
+  #snapshotSlice(rest: Iterator<number>): void {
     this.#states.whenCommitted((error) => {
       if (error !== ErrorCode.None) {
         this.#states.hasChanged = true
@@ -48,7 +47,7 @@ export class Pruning {
       for (let bytes = 0; bytes < SLICE_BYTES; ) {
         const { done, value } = rest.next()
         if (done) return this.#endRound()
-        bytes += this.#states.snapshot(value)
+        bytes += value
       }
       this.#snapshotSlice(rest)
     })

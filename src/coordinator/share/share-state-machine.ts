@@ -1,7 +1,7 @@
 // The share coordinator's state machine for one partition of __share_group_state. Pure: see ../contract.ts. It stores which records of
 // each share partition are settled, and fences the leaders that write that. Each request names one share partition.
 //
-//   partition-states.ts, partition-state.ts, state-batches.ts   the states, and how a write changes them
+//   partition-states.ts, partition-state.ts                     the states, and how a write changes them
 //   state-records.ts                                            their records
 //   pruning.ts                                                  snapshots of idle states, and the deletion of the log
 //
@@ -35,11 +35,13 @@ import {
   writeState,
 } from './state-apis.ts'
 
+/** The ranges in one page of a read. */
+const READ_RANGES_MAX = 8192
+
 const MESSAGES: Readonly<Record<number, string>> = {
   [ErrorCode.InvalidRequest]:
     'The share partition is not initialized, or the request has an invalid partition or range.',
-  [ErrorCode.MessageTooLarge]:
-    'The state of the share partition would exceed max.message.bytes of __share_group_state.',
+  [ErrorCode.MessageTooLarge]: 'A record of the share partition would exceed max.message.bytes of __share_group_state.',
 }
 
 export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, ShareStateEffects> {
@@ -87,8 +89,8 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
 
   /** Visits the share partitions that have a start offset. */
   forEachStarted(visit: VisitShareState): void {
-    for (const { key, startOffset, deliveryCompleteCount } of this.#states.all())
-      if (startOffset !== UNSET) visit(key, startOffset, deliveryCompleteCount)
+    for (const state of this.#states.all())
+      if (state.startOffset !== UNSET) visit(state.key, state.startOffset, state.deliveryCompleteCount, state)
   }
 
   close(): void {
@@ -121,7 +123,7 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
     return error || this.#states.initialize(key, stateEpoch, startOffset)
   }
 
-  #read(key: SharePartitionKey, { partition, leaderEpoch }: ReadRow): ReadResult | ErrorCode {
+  #read(key: SharePartitionKey, { partition, leaderEpoch, fromOffset }: ReadRow): ReadResult | ErrorCode {
     const state = this.#states.get(key)
     if (state === undefined) return ErrorCode.InvalidRequest
     const { snapshotEpoch, stateEpoch, startOffset, deliveryCompleteCount } = state
@@ -130,23 +132,28 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
       const update = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches: [] }
       error = this.#states.update(state, update)
     }
-    return (
-      error || { ...readState.result(partition, error), stateEpoch, startOffset, stateBatches: state.batches.all() }
-    )
+    if (error !== ErrorCode.None) return error
+    const result = { ...readState.result(partition, error), stateEpoch, startOffset }
+    if (fromOffset === UNSET) return { ...result, stateBatches: state.batches.all() }
+    const stateBatches = state.batches.from(fromOffset, READ_RANGES_MAX)
+    const nextOffset = stateBatches.length === READ_RANGES_MAX ? stateBatches.at(-1)!.lastOffset + 1 : UNSET
+    return { ...result, stateBatches, nextOffset, createdMs: state.createdMs }
   }
 
   #write(key: SharePartitionKey, row: WriteRow): ErrorCode {
     const { stateBatches } = row
     const state = this.#states.get(key)
+    if (row.createdMs !== UNSET && row.createdMs !== state?.createdMs) return ErrorCode.FencedStateEpoch
     if (state === undefined || !stateBatches.every(isRange)) return ErrorCode.InvalidRequest
     // A write that has timed out may arrive after a later one, which has dropped the ranges before its own start.
     const { startOffset, deliveryCompleteCount } =
       row.startOffset !== UNSET && row.startOffset < state.startOffset ? state : row
     const { snapshotEpoch, leaderEpoch } = state
-    return (
+    const error =
       this.#validate(state, row.leaderEpoch, row.stateEpoch) ||
       this.#states.update(state, { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches })
-    )
+    if (error === ErrorCode.None) state.onWritten(this.#turn.wallMs)
+    return error
   }
 
   #delete(key: SharePartitionKey): ErrorCode {
@@ -160,7 +167,17 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
     const none = readStateSummary.result(key.partition, ErrorCode.None)
     const state = this.#states.get(key) ?? { ...none, startOffset: UNSET }
     const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = state
-    return this.#validateTopic(key) || { ...none, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount }
+    const recordsPerHour = Math.round(3600 * (this.#states.get(key)?.recordsPerSecond(this.#turn.wallMs) ?? 0))
+    return (
+      this.#validateTopic(key) || {
+        ...none,
+        stateEpoch,
+        leaderEpoch,
+        startOffset,
+        deliveryCompleteCount,
+        recordsPerHour,
+      }
+    )
   }
 
   #validate(state: PartitionState, leaderEpoch: number, stateEpoch: number): ErrorCode {

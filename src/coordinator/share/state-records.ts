@@ -17,9 +17,10 @@ import type { SharePartitionKey } from './state-apis.ts'
 export const SNAPSHOT_KEY = 0
 export const UPDATE_KEY = 1
 const VERSION = 0
-/** The encoded size of a range. */
+/** The encoded size of a range, and what a retry time adds. */
 export const RANGE_BYTES = 20
-/** The most that a snapshot in a batch of its own takes beside its key and its ranges. */
+export const RETRY_BYTES = 11
+/** The most that a snapshot or an update in a batch of its own takes beside its key and its ranges. */
 export const SNAPSHOT_BYTES = 160
 
 export type ReplayedRecord =

@@ -247,7 +247,7 @@ const READ_BYTES = 64 << 10
  * caller compares the last position with `end`. `readBytes` is the size of a read: small for one or two headers, larger for a scan.
  */
 export async function* batchHeaders(
-  file: DiskFile,
+  file: Pick<DiskFile, 'read'>,
   start: number,
   end: number,
   readBytes = READ_BYTES,

@@ -73,6 +73,7 @@ export function shareSettingsOf(settings: Settings, image: MetadataImage): (grou
       lockMs: configOf('share.record.lock.duration.ms'),
       deliveryCountLimit: configOf('share.delivery.count.limit'),
       recordLocksMax: configOf('share.partition.max.record.locks'),
+      openRecordsMax: settings['millrace.share.partition.open.records.max'],
       retryBackoffMs: configOf('millrace.share.retry.backoff.ms'),
       retryBackoffMsMax: configOf('millrace.share.retry.backoff.max.ms'),
       isOrderedByKey: configOf('millrace.share.ordering') === 'key',

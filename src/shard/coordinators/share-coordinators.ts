@@ -59,6 +59,10 @@ export class ShareCoordinators implements CoordinatorKind {
     this.#coordinators.delete(coordinator)
   }
 
+  get isEmpty(): boolean {
+    return this.#coordinators.size === 0
+  }
+
   forEachStarted(visit: VisitShareState): void {
     for (const coordinator of this.#coordinators) coordinator.forEachStarted(visit)
   }

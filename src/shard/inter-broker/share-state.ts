@@ -64,14 +64,22 @@ export class ShareStates {
     return this.#call(initializeState, key, { partition: key.partition, stateEpoch, startOffset })
   }
 
-  read(key: SharePartitionKey, { leaderEpoch }: { leaderEpoch: number }) {
-    return this.#call(readState, key, { partition: key.partition, leaderEpoch })
+  read(key: SharePartitionKey, { leaderEpoch, fromOffset = -1 }: { leaderEpoch: number; fromOffset?: number }) {
+    return this.#call(readState, key, { partition: key.partition, leaderEpoch, fromOffset })
   }
 
-  write(key: SharePartitionKey, write: StateWrite & { stateEpoch: number; leaderEpoch: number }) {
-    const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = write
+  write(key: SharePartitionKey, write: StateWrite & { stateEpoch: number; leaderEpoch: number; createdMs?: number }) {
+    const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, createdMs = -1 } = write
     const stateBatches = write.stateBatches as StateBatch[]
-    const row = { partition: key.partition, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches }
+    const row = {
+      partition: key.partition,
+      stateEpoch,
+      leaderEpoch,
+      startOffset,
+      deliveryCompleteCount,
+      stateBatches,
+      createdMs,
+    }
     return this.#call(writeState, key, row)
   }
 
@@ -83,6 +91,18 @@ export class ShareStates {
     return this.#call(readStateSummary, key, { partition: key.partition, leaderEpoch })
   }
 
+  /** Resolves to -1 if the share partition has no start offset, and to null if its coordinator does not tell at the first attempt. */
+  async startOffsetOf(key: SharePartitionKey): Promise<number | null> {
+    if (this.#options.image.topics.byName(SHARE_STATE_TOPIC) === undefined) return -1
+    const { errorCode, startOffset } = await this.#call(
+      readStateSummary,
+      key,
+      { partition: key.partition, leaderEpoch: -1 },
+      0,
+    )
+    return errorCode === ErrorCode.None ? startOffset : null
+  }
+
   beginClose(): void {
     this.#isClosed = true
   }
@@ -91,12 +111,13 @@ export class ShareStates {
     api: StateApi<Row, Result>,
     key: SharePartitionKey,
     row: Row,
+    retriesMsMax = RETRIES_MS_MAX,
   ): Promise<Result> {
     const { image, clock, brokerRequests, coordinators } = this.#options
     const { groupId, topicId, partition } = key
     const { codec } = api
     const id = coordinatorKey(groupId, topicId, partition)
-    const endMs = clock.nowMs() + RETRIES_MS_MAX
+    const endMs = clock.nowMs() + retriesMsMax
     for (let backoffMs = BACKOFF_MS_MIN; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)) {
       const partitions = image.topics.byName(SHARE_STATE_TOPIC)?.partitions ?? (await this.#create())
       const leader = partitions[coordinatorPartition(id, partitions.length)]?.leader ?? NO_BROKER

@@ -93,10 +93,19 @@ function forEachPosition(options: GroupLagsOptions, visit: (position: Position) 
   coordinators.forEachCommitted(clock.wallMs(), (group, topic, partition, committedOffset, recordsPerSecond) =>
     add({ group, topic, partition, committedOffset, recordsPerSecond }),
   )
-  shareCoordinators.forEachStarted(({ groupId: group, topicId, partition }, committedOffset, settledCount) => {
-    const topic = image.topics.byId(topicId)?.name ?? ''
-    add({ group, topic, partition, committedOffset, settledCount, recordsPerSecond: 0 })
-  })
+  shareCoordinators.forEachStarted(
+    ({ groupId: group, topicId, partition }, committedOffset, settledCount, progress) => {
+      const topic = image.topics.byId(topicId)?.name ?? ''
+      add({
+        group,
+        topic,
+        partition,
+        committedOffset,
+        settledCount,
+        recordsPerSecond: progress.recordsPerSecond(clock.wallMs()),
+      })
+    },
+  )
   return count
 }
 
@@ -113,8 +122,6 @@ export function lagsAt(
     const { group, topic, partition, committedOffset, settledCount } = position
     const end = await leaders.lookUp(topic, partition, LATEST)
     const lag = { group, topic, partition, committedOffset, endOffset: 'unknown' in end ? end : end.offset }
-    // The pace of a share group is not tracked, so it has no forecast.
-    if (settledCount !== undefined) return { ...lag, settledCount, secondsToLoss: Number.NaN }
     const lookUp = async (timestamp: number) => {
       const found = await leaders.lookUp(topic, partition, timestamp)
       return 'unknown' in found ? Promise.reject(found) : found
@@ -124,7 +131,7 @@ export function lagsAt(
     const mayKeep = kept !== undefined && position.recordsPerSecond === 0 && !('unknown' in end)
     const key = `${topic} ${partition} ${committedOffset} ${group}`
     const seconds = await (mayKeep ? kept.secondsOf(key, settings, options.clock.nowMs(), forecast) : forecast())
-    return { ...lag, secondsToLoss: seconds }
+    return { ...lag, ...(settledCount !== undefined && { settledCount }), secondsToLoss: seconds }
   }
   return Promise.all(positions.map(lagAt))
 }

@@ -1,6 +1,7 @@
 // The current state of a shard, for metrics and the health check. net/frame-loop.ts fills it in.
 
 import type { RejectedMarker } from '../../coordinator/transactions/contract.ts'
+import type { QueueNotice } from '../../share/contract.ts'
 import type { TierReport } from '../../tier/contract.ts'
 import type { CleaningState } from '../../upkeep/cleaning.ts'
 import type { HeldState } from '../../upkeep/retention-holds.ts'
@@ -19,6 +20,8 @@ export interface ShardState {
   isDiskFull: boolean
   cleaning: CleaningState
   tier: TierReport
+  /** A long list is truncated. */
+  queueNotices: readonly QueueNotice[]
   /** The transaction markers that a partition rejects. A long list is truncated. */
   rejectedMarkers: readonly RejectedMarker[]
   /** The partitions where a long or hanging transaction blocks read_committed consumers. A long list is truncated. */

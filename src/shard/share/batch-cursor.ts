@@ -32,6 +32,8 @@ export class BatchCursor {
   /** The aborted transactions from an offset on. Those below the last stable offset never change. */
   #stable: (StableRead & { readonly from: number }) | null = null
   #isReading = false
+  /** The end of the run that was read last, which may be forgotten already. */
+  #readEnd = -1
   #error: number = ErrorCode.None
   #isClosed = false
   #inMemory: AppendedBatch<unknown> | null = null
@@ -52,6 +54,10 @@ export class BatchCursor {
 
   get isInFile(): boolean {
     return this.#inMemory === null
+  }
+
+  get hasGaps(): boolean {
+    return this.#log.hasGaps
   }
 
   /** Returns the error of a failed read once. */
@@ -182,7 +188,10 @@ export class BatchCursor {
 
   async #readRun(offset: number, withBytes: boolean): Promise<Run | null> {
     const { runs } = this.#options
-    const run = await runs.read(this.#log, offset, withBytes)
+    // Delayed records come due anywhere in the log. Only a reader that goes on where a run has ended gets a long one.
+    const isLone = withBytes && ![...this.#runs].some(({ from, to }) => offset >= to && offset < 2 * to - from)
+    const run = await runs.read(this.#log, offset, withBytes, isLone && offset !== this.#readEnd)
+    this.#readEnd = run?.to ?? -1
     if (run === null || this.#isClosed) return run
     if (this.#runs.size >= RUNS_MAX) runs.forget(this.#runs.values().next().value!)
     runs.keep(run, this.#runs)

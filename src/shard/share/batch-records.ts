@@ -4,7 +4,13 @@ import { decompressedBatch } from '../../compression/record-batches.ts'
 import { LIMITS } from '../../config/limits.ts'
 import { Codec } from '../../model/codec.ts'
 import { DecodeError } from '../../wire/errors.ts'
-import { batchBaseOffset, batchCompression } from '../../wire/record-batch.ts'
+import {
+  batchBaseOffset,
+  batchCompression,
+  batchIsControl,
+  batchLastOffsetDelta,
+  batchRecordCount,
+} from '../../wire/record-batch.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
 
 export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
@@ -19,20 +25,40 @@ export function forEachRecord(
   batch: Uint8Array,
   visit: (offset: number, record: RecordCursor, bytes: Uint8Array) => void,
 ): boolean {
-  const view = viewOf(batch)
+  const bytes = plainBatch(batch)
+  if (bytes === null) return false
+  const view = viewOf(bytes)
   const baseOffset = batchBaseOffset(view, 0)
   try {
-    const isCompressed = batchCompression(view, 0) !== Codec.None
-    const bytes = isCompressed ? decompressedBatch(batch, LIMITS.decompressedBatchBytesMax) : batch
     const cursor = new RecordCursor()
-    cursor.reset(bytes, isCompressed ? viewOf(bytes) : view, 0, bytes.length)
+    cursor.reset(bytes, view, 0, bytes.length)
     while (cursor.next()) visit(baseOffset + cursor.offsetDelta, cursor, bytes)
     return true
   } catch (error) {
-    const isUnreadable = [DecodeError, CorruptCompressionError, DecompressedTooLongError].some(
-      (kind) => error instanceof kind,
-    )
-    if (isUnreadable) return false
+    if (error instanceof DecodeError) return false
     throw error
   }
+}
+
+/** Returns the batch without compression, or null if it cannot be decompressed. */
+export function plainBatch(batch: Uint8Array): Uint8Array | null {
+  if (batchCompression(viewOf(batch), 0) === Codec.None) return batch
+  try {
+    return decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
+  } catch (error) {
+    if (error instanceof CorruptCompressionError || error instanceof DecompressedTooLongError) return null
+    throw error
+  }
+}
+
+/** Whether compaction has removed records of a producer from the batch. */
+export function isCompacted(batch: Uint8Array): boolean {
+  const view = viewOf(batch)
+  return !batchIsControl(view, 0) && batchRecordCount(view, 0) <= batchLastOffsetDelta(view, 0)
+}
+
+/** Returns the offsets that have a record, or null if one cannot be read. */
+export function offsetsIn(batch: Uint8Array): Set<number> | null {
+  const offsets = new Set<number>()
+  return forEachRecord(batch, (offset) => offsets.add(offset)) ? offsets : null
 }

@@ -1,4 +1,7 @@
 // Builds the records of a dead-letter topic, with the headers and messages of Apache Kafka 4.4 (KIP-1191). Owner: the shard.
+
+import { type FetchedRecord, recordAt } from '../../client/records.ts'
+import { DEAD_LETTER_HEADER } from '../../config/groups/dead-letter-topics.ts'
 import type { DeadLetter } from '../../share/contract.ts'
 import { BATCH_HEADER_BYTES, batchLastOffset } from '../../wire/record-batch.ts'
 import type { RecordToAppend } from '../../wire/record-batch-builder.ts'
@@ -7,7 +10,7 @@ import { forEachRecord, viewOf } from './batch-records.ts'
 
 /** The lengths and deltas of a record, and the lengths of a header, take no more. */
 const RECORD_OVERHEAD_BYTES = 32
-const HEADER_OVERHEAD_BYTES = 4
+const HEADER_OVERHEAD_BYTES = 8
 const RECORDS_MAX = 2000
 
 export interface Origin {
@@ -21,12 +24,12 @@ export interface Origin {
   readBatch(offset: number): Promise<Uint8Array | null>
 }
 
-type Copy = Pick<RecordToAppend, 'key' | 'value'>
+type Copy = Pick<FetchedRecord, 'key' | 'value' | 'headers'>
 
 export interface DeadLetterBatch {
   /** They stand for the first offsets of the letters. There is at least one. */
   readonly records: RecordToAppend[]
-  /** An offset whose key and value were left out, because they do not fit into a batch. */
+  /** An offset whose copy was left out, because it does not fit into a batch. */
   oversizedOffset: number | null
 }
 
@@ -42,7 +45,8 @@ export async function deadLetterBatch(
   for (const letter of letters.slice(0, RECORDS_MAX)) {
     for (let offset = letter.firstOffset; offset <= letter.lastOffset; offset++) {
       const bare = { timestampMs, headers: headersOf(origin, letter, offset) }
-      const whole = copies === null ? bare : { ...bare, ...(await copies.of(offset)) }
+      const copy = await copies?.of(offset)
+      const whole = copy === undefined ? bare : { ...bare, ...copy, headers: [...copy.headers, ...bare.headers] }
       const record = whole !== bare && BATCH_HEADER_BYTES + bytesOf(whole) > bytesMax ? bare : whole
       bytes += bytesOf(record)
       if (batch.records.length === RECORDS_MAX || (batch.records.length > 0 && bytes > bytesMax)) return batch
@@ -53,7 +57,7 @@ export async function deadLetterBatch(
   return batch
 }
 
-/** Keeps the keys and values of the letters that lie in the batch which it has read last. */
+/** Keeps the records of the letters that lie in the batch which it has read last. */
 class Copies {
   readonly #origin: Origin
   readonly #letters: readonly DeadLetter[]
@@ -79,32 +83,29 @@ class Copies {
     this.#lastOffset = batch === null ? from : batchLastOffset(viewOf(batch), 0)
     if (batch === null) return
     let at = 0
-    forEachRecord(batch, (offset, { keyOffset, keyLength, valueOffset, valueLength }, bytes) => {
+    forEachRecord(batch, (offset, cursor, bytes) => {
       while (at < letters.length && letters[at]!.lastOffset < offset) at++
       if (offset < from || offset > this.#lastOffset || offset < (letters[at]?.firstOffset ?? offset + 1)) return
       if (this.#copies.size === RECORDS_MAX) this.#lastOffset = offset - 1
-      else
-        this.#copies.set(offset, {
-          key: partOf(bytes, keyOffset, keyLength),
-          value: partOf(bytes, valueOffset, valueLength),
-        })
+      else this.#copies.set(offset, copyOf(recordAt(bytes, viewOf(bytes), cursor)))
     })
   }
 }
 
-/** It is a copy, so that a small record does not keep its whole batch in memory. */
-function partOf(bytes: Uint8Array, offset: number, length: number): Uint8Array | null {
-  return length < 0 ? null : new Uint8Array(bytes.subarray(offset, offset + length))
+/** A record's own headers cannot pass for those that say where it comes from. */
+function copyOf({ key, value, headers }: FetchedRecord): Copy {
+  return { key, value, headers: headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER)) }
 }
 
 function headersOf({ topic, partition, groupId }: Origin, { deliveryCount, isRejected }: DeadLetter, offset: number) {
   const message = isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'
   const texts = { topic, partition, offset, group: groupId, 'delivery.count': deliveryCount, message }
-  return Object.entries(texts).map(([name, text]) => ({ key: `__dlq.errors.${name}`, value: encodeText(`${text}`) }))
+  return Object.entries(texts).map(([name, text]) => ({ key: DEAD_LETTER_HEADER + name, value: encodeText(`${text}`) }))
 }
 
 function bytesOf({ key, value, headers = [] }: RecordToAppend): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
-  for (const header of headers) bytes += HEADER_OVERHEAD_BYTES + header.key.length + header.value!.length
+  for (const header of headers)
+    bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0)
   return bytes
 }

@@ -1,15 +1,19 @@
 // Appends rejected records, and those at the delivery count limit, to their group's dead-letter topic (KIP-1191). It
-// retries for as long as it takes, so a record may arrive twice. Meanwhile the record stays open, and the log says why.
+// retries for as long as it takes, so a record may arrive twice. Meanwhile the record stays open, and a notice says why.
 //
 // Owner: the shard. Each share partition has one append in flight.
 
+import { missingRight } from '../../api/dead-letter-rights.ts'
+import { DEAD_LETTERS_ENABLE, settersOf, takesDeadLetters } from '../../config/groups/dead-letter-topics.ts'
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import type { Clock } from '../../lib/env.ts'
+import { RESOURCE_GROUP } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
 import type { Log } from '../../observe/log.ts'
-import { DEAD_LETTERS_ENABLE, type DeadLetter, type OffsetRange } from '../../share/contract.ts'
+import { type Authorizer, allowAll } from '../../security/authorizer.ts'
+import type { DeadLetter, OffsetRange } from '../../share/contract.ts'
 import type { Routes } from '../../storage/routes.ts'
 import type { InternalProducer } from '../produce/internal-producer.ts'
 import { deadLetterBatch, type Origin } from './dead-letter-records.ts'
@@ -27,13 +31,16 @@ export interface DeadLetterSource extends Origin {
   target(): { readonly topic: string; readonly copiesRecords: boolean } | null
   /** Once the share partition is dropped, its letters are forgotten. */
   isDropped(): boolean
+  /** It is called after each failed attempt, once the failures have lasted. */
+  onStuck(topic: string, problem: string): void
   /** It is called outside a tick. */
   onAppended(ranges: readonly OffsetRange[]): void
 }
 
 export interface DeadLettersOptions {
   settings: Readonly<{ [PREFIX]: string; [AUTO_CREATE]: boolean; 'millrace.log.client.lines.max': number }>
-  image: { readonly configs: Pick<MetadataImage['configs'], 'ofTopic'> }
+  image: { readonly configs: Pick<MetadataImage['configs'], 'of' | 'ofTopic'> }
+  authorizer: Authorizer | undefined
   routes: Pick<Routes, 'topicByName'>
   settingsOf: (topic: string) => Pick<TopicSettings, 'maxMessageBytes'>
   producer: Pick<InternalProducer, 'produce'>
@@ -70,12 +77,7 @@ export class DeadLetters {
         source.onAppended(takeFirst(queue, result))
         continue
       }
-      if (retryMs >= QUIET_MS)
-        this.#warn(
-          'dead letters',
-          source,
-          `records stay open, because their dead letters cannot be appended: ${result}`,
-        )
+      if (retryMs >= QUIET_MS) source.onStuck(source.target()?.topic ?? '', result)
       await this.#options.clock.sleep(retryMs)
       retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)
     }
@@ -84,7 +86,7 @@ export class DeadLetters {
 
   /** Resolves to the number of offsets that are done, or to the problem. */
   async #attempt(source: DeadLetterSource, queue: readonly DeadLetter[]): Promise<number | string> {
-    const { settings, image, routes, settingsOf, producer, clock } = this.#options
+    const { settings, image, routes, settingsOf, producer, clock, authorizer = allowAll } = this.#options
     const target = source.target()
     if (target === null)
       return queue.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
@@ -92,9 +94,13 @@ export class DeadLetters {
     if (topic.startsWith('__')) return 'the name of a dead-letter topic must not begin with two underscores'
     if (!topic.startsWith(settings[PREFIX]))
       return `the topic's name does not begin with ${PREFIX}, which is ${settings[PREFIX]}`
+    if (topic === source.topic) return 'the group reads that topic, so the letters would come back for ever'
+    for (const caller of settersOf(image.configs.of(RESOURCE_GROUP, source.groupId))) {
+      const missing = missingRight({ authorizer, caller }, source.topic, topic, copiesRecords)
+      if (missing !== null) return missing
+    }
     if (routes.topicByName(topic) === undefined) return this.#create(topic)
-    const takesDeadLetters = image.configs.ofTopic(topic)?.get(DEAD_LETTERS_ENABLE)?.trim().toLowerCase() === 'true'
-    if (!takesDeadLetters) return `the topic does not have ${DEAD_LETTERS_ENABLE}=true`
+    if (!takesDeadLetters(image.configs.ofTopic(topic))) return `the topic does not have ${DEAD_LETTERS_ENABLE}=true`
     const rules = { copiesRecords, bytesMax: settingsOf(topic).maxMessageBytes, timestampMs: clock.wallMs() }
     const { records, oversizedOffset } = await deadLetterBatch(source, queue, rules)
     const partitions = routes.topicByName(topic)?.partitions ?? []
@@ -102,8 +108,14 @@ export class DeadLetters {
     const error = await producer.produce(partitions[source.partition % partitions.length]!, records)
     if (error !== ErrorCode.None) return errorName(error)
     if (oversizedOffset !== null) {
-      const message = `the dead letter of offset ${oversizedOffset} has no key and value, because they exceed the max.message.bytes of its topic`
-      this.#warn('oversized dead letter', source, message)
+      const message = `the dead letter of offset ${oversizedOffset} has no copy of its record, which exceeds the max.message.bytes of its topic`
+      const fields = () => ({
+        group: source.groupId,
+        topic: source.topic,
+        partition: source.partition,
+        deadLetterTopic: topic,
+      })
+      this.#log.writeSeldom('oversized dead letter', 'warn', fields, message)
     }
     return records.length
   }
@@ -117,16 +129,6 @@ export class DeadLetters {
     return error === ErrorCode.None
       ? 'the topic is being created'
       : `the topic could not be created: ${errorName(error)}`
-  }
-
-  #warn(kind: string, source: DeadLetterSource, message: string): void {
-    const { groupId: group, topic, partition } = source
-    this.#log.writeSeldom(
-      kind,
-      'warn',
-      () => ({ group, topic, partition, deadLetterTopic: source.target()?.topic }),
-      message,
-    )
   }
 }
 

@@ -1,5 +1,5 @@
 // Reads runs of batch headers from segment files, and keeps the latest. A fetch needs only the place where it begins, but a share fetch
-// must know each batch before it sends it. The records are read only for groups that open batches.
+// must know each batch before it sends it. The records are read only where batches are opened.
 //
 // Owner: the shard.
 
@@ -12,12 +12,14 @@ import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { SliceTables } from '../../memory/slices.ts'
+import { BATCH_HEADER_BYTES } from '../../wire/record-batch.ts'
 import type { Lease, TierReads } from '../fetch/tier-reads.ts'
 
 /** A run ends after this many batches or bytes. */
 const RUN_BATCHES = 2048
 const RUN_BYTES = 2 << 20
-const OPENED_RUN_BYTES = 256 << 10
+const OPENED_RUN_BYTES = 512 << 10
+const LONE_RUN_BYTES = 16 << 10
 /** The limit on the memory of a shard's runs, and the estimate for one header. */
 const KEPT_BYTES_MAX = 32 << 20
 const HEADER_BYTES = 128
@@ -35,7 +37,7 @@ export interface Run {
   readonly headers: readonly RunHeader[]
   /** The batches themselves, from the first one's position on. */
   readonly bytes: Uint8Array | null
-  /** The run after this one has been asked for. */
+  /** The run after this one has been asked for, or is not wanted. */
   isFollowed: boolean
 }
 
@@ -85,8 +87,8 @@ export class FileRuns {
     else tables.addFile(files.fileOf(segment)!.descriptor, files.holderOf(segment), position, length)
   }
 
-  /** `offset` must be drained. Resolves to null if the segment is gone, or if slow readers hold too many files. */
-  async read(log: PartitionLog, offset: number, withBytes: boolean): Promise<Run | null> {
+  /** `offset` must be drained. Resolves to null if the segment is gone, or if slow readers hold too many files. A lone run is short. */
+  async read(log: PartitionLog, offset: number, withBytes: boolean, isLone: boolean): Promise<Run | null> {
     if (offset < log.localStartOffset && log.tier !== null) return this.#readEvicted(log, offset, withBytes)
     const { files, holds } = this.#options
     const segment = log.segmentOf(offset)
@@ -97,18 +99,24 @@ export class FileRuns {
     try {
       const next = log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)
       const segmentEnd = Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, log.drainedOffset)
-      const headers = await this.#headers(log, segment, file, offset, withBytes ? OPENED_RUN_BYTES : RUN_BYTES)
+      const start = await this.#positionOf(log, segment, file, offset)
+      const chunk = withBytes ? await chunkOf(segment, file, start, isLone ? LONE_RUN_BYTES : OPENED_RUN_BYTES) : null
+      const inChunk = chunk === null ? [] : (await runHeaders(segment, chunk.headers, offset, RUN_BYTES)).headers
+      // A batch that the chunk does not hold is read alone.
+      const headers =
+        inChunk.length > 0 ? inChunk : await fileHeaders(segment, file, start, offset, withBytes ? 0 : RUN_BYTES)
       const [first, last] = [headers[0], headers.at(-1)]
       if (segment.isGone) return null
       if (first === undefined || last === undefined) {
         if (!log.hasGaps) throw new Error(`${segment.path}: no batch holds offset ${offset}`)
         return { segment, from: offset, to: segmentEnd, headers, bytes: null, isFollowed: false }
       }
-      const bytes = withBytes ? new Uint8Array(last.position + last.length - first.position) : null
-      if (bytes !== null && (await file.read(bytes, first.position)) < bytes.length)
+      const known = headers === inChunk ? chunk!.bytes.subarray(first.position - start) : null
+      const bytes = known ?? (withBytes ? new Uint8Array(last.position + last.length - first.position) : null)
+      if (bytes !== known && (await file.read(bytes!, first.position)) < bytes!.length)
         throw new Error(`${segment.path}: ends within the batches from ${first.position} on`)
       const from = Math.min(offset, first.baseOffset)
-      return { segment, from, to: last.lastOffset + 1, headers, bytes, isFollowed: false }
+      return { segment, from, to: last.lastOffset + 1, headers, bytes, isFollowed: isLone }
     } finally {
       holds.release(holder)
     }
@@ -138,28 +146,50 @@ export class FileRuns {
     }
   }
 
-  /** The headers end before bytes that are known to be corrupt. Rejects if the first batch cannot be reached. */
-  async #headers(log: PartitionLog, segment: Segment, file: DiskFile, offset: number, bytesMax: number) {
+  /** Resolves to the position of a batch that begins at or before the offset. */
+  async #positionOf(log: PartitionLog, segment: Segment, file: DiskFile, offset: number): Promise<number> {
     const { disk, indexes } = this.#options
     const offsetIndex =
       segment.offsetIndex ?? (await indexes.load(disk, segment, file, log.config.indexIntervalBytes)).offsets
-    const { drainedBytes } = segment
-    const headers: BatchHeader[] = []
-    let end = offsetIndex.floorPosition(offset - segment.baseOffset)
-    for await (const header of batchHeaders(file, end, drainedBytes)) {
-      const { position, length, lastOffset } = header
-      if (
-        lastOffset >= offset &&
-        segment.corruptRanges?.some(({ from, to }) => from < position + length && to > position)
-      )
-        break
-      end = position + length
-      if (lastOffset < offset) continue
-      if (headers.push(header) >= RUN_BATCHES || end - headers[0]!.position >= bytesMax) break
-    }
-    if (headers.length === 0 && end < drainedBytes) throw new CorruptSegmentError(segment.path)
-    return headers
+    return offsetIndex.floorPosition(offset - segment.baseOffset)
   }
+}
+
+/** One read brings both the records and the headers of the whole batches among these bytes. */
+async function chunkOf({ drainedBytes }: Segment, file: DiskFile, start: number, bytesMax: number) {
+  const bytes = new Uint8Array(Math.max(0, Math.min(bytesMax, drainedBytes - start)))
+  const end = start + (await file.read(bytes, start))
+  const read = async (into: Uint8Array, position: number) => {
+    into.set(bytes.subarray(position - start, position - start + into.length))
+    return into.length
+  }
+  return { bytes, headers: batchHeaders({ read }, start, end, BATCH_HEADER_BYTES) }
+}
+
+/** Rejects if the first batch cannot be reached. */
+async function fileHeaders(segment: Segment, file: DiskFile, start: number, offset: number, bytesMax: number) {
+  const { drainedBytes } = segment
+  const { headers, end = start } = await runHeaders(segment, batchHeaders(file, start, drainedBytes), offset, bytesMax)
+  if (headers.length === 0 && end < drainedBytes) throw new CorruptSegmentError(segment.path)
+  return headers
+}
+
+/** The headers end before bytes that are known to be corrupt. `end` is the position after the last batch that was passed or taken. */
+async function runHeaders(segment: Segment, all: AsyncIterable<BatchHeader>, offset: number, bytesMax: number) {
+  const headers: BatchHeader[] = []
+  let end: number | undefined
+  for await (const header of all) {
+    const { position, length, lastOffset } = header
+    if (
+      lastOffset >= offset &&
+      segment.corruptRanges?.some(({ from, to }) => from < position + length && to > position)
+    )
+      break
+    end = position + length
+    if (lastOffset < offset) continue
+    if (headers.push(header) >= RUN_BATCHES || end - headers[0]!.position >= bytesMax) break
+  }
+  return { headers, end }
 }
 
 function isLease(source: Segment | Lease): source is Lease {
@@ -167,5 +197,5 @@ function isLease(source: Segment | Lease): source is Lease {
 }
 
 function bytesOf({ headers, bytes }: Run): number {
-  return (headers.length + 1) * HEADER_BYTES + (bytes?.length ?? 0)
+  return (headers.length + 1) * HEADER_BYTES + (bytes?.buffer.byteLength ?? 0)
 }

@@ -3,16 +3,15 @@
 // Owner: the shard of the log. Whatever may have changed something marks the driver, and `step` follows once: it serves the waiting fetches,
 // starts the write and the dead letters, and sets the timer.
 //
-// A driver ends when no member with a session has fetched from it and its work is done. An empty group's offsets may be altered, and only
-// a new load shows that.
+// A driver ends when no member with a session has fetched from it, and no record waits. Nothing tells it that the group has been reset or
+// deleted, so it asks the coordinator before it serves a new member, and whenever it has not heard from it for a while.
 import type { AcquiredPart, Room } from '../../api/share/contract.ts'
-import type { ShareCounts } from '../../client/share-requests.ts'
 import type { Timed } from '../../lib/deadlines.ts'
 import type { Clock } from '../../lib/env.ts'
 import { GrowthWatcher } from '../../log/growth-watchers.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { ACKNOWLEDGE_TYPES, COUNTER, type Counters } from '../../observe/counters.ts'
+import { COUNTER, type Counters } from '../../observe/counters.ts'
 import { type AcknowledgementBatch, AcknowledgeType } from '../../share/contract.ts'
 import { SharePartition } from '../../share/share-partition.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
@@ -20,6 +19,7 @@ import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
 import type { Acquirer, Source } from './acquire.ts'
 import { BatchCursor, type BatchCursorOptions } from './batch-cursor.ts'
 import type { DeadLetterSource, DeadLetters } from './dead-letters.ts'
+import type { PartitionReports } from './partition-reports.ts'
 import { StateStore, type StateStoreOptions } from './stored-state.ts'
 
 const LOAD_RETRY_MS = 100
@@ -28,16 +28,12 @@ const SHORT_PAUSE_MS = 10
 const BUDGET_PAUSE_MS = 1
 /** A driver that nobody has asked for this long ends, even if its members still have sessions. */
 const UNUSED_MS = 300_000
-/** While the shard has too many open records, a partition with this many pages takes in no more. */
-const WIDE_PAGES = 256
-
-/** The counters of acknowledgements, in the order of their types. */
-const ACKNOWLEDGED = ACKNOWLEDGE_TYPES.map((type) => COUNTER[`shareAcknowledgements:${type}`])
-
-export interface Totals {
-  redeliveryCount: number
-  deadLetterCount: number
-}
+/** With waiting records it stays longer, since a load must read them all again. */
+const WAITING_UNUSED_MS = 3_600_000
+/** The loaded state counts as current for this long after the coordinator has said so. */
+const TRUSTED_MS = 5000
+/** While the shard has too many open records, a partition with this many takes in no more. */
+const WIDE_RECORDS = 8192
 
 /** A fetch that waits. It leaves `waits` when it is served. */
 export interface Waiting {
@@ -54,13 +50,13 @@ export interface DriverOptions extends BatchCursorOptions, StateStoreOptions {
 
 /** The shard's share partitions, as one of them uses them. */
 export interface DriverOwner {
-  /** The pages of all share partitions exceed their limit. */
+  /** The open records of all share partitions exceed their limit. */
   readonly isCrowded: boolean
   /** Schedules `step`. */
   mark(driver: PartitionDriver): void
   /** `step` has run, and is due again at the driver's deadline. */
-  onStepped(driver: PartitionDriver, addedPages: number): void
-  onEnded(driver: PartitionDriver, addedPages: number): void
+  onStepped(driver: PartitionDriver, addedCount: number): void
+  onEnded(driver: PartitionDriver, addedCount: number): void
 }
 
 export class PartitionDriver extends GrowthWatcher implements Timed, Source {
@@ -79,25 +75,31 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   readonly #log: PartitionLog
   readonly #leaderEpoch: number
   readonly #store: StateStore
-  readonly #totals: Totals
+  readonly #reports: PartitionReports
   readonly #members = new Set<string>()
   /** The callbacks of the acknowledgements that wait for their write. */
   readonly #acknowledging = new Set<(error: number) => void>()
   /** It is null until the state is loaded. */
   #machine: SharePartition | null = null
-  #isLoading = false
+  /** The settings under which the machine's records have entered. */
+  #loadedSettings: ShareGroupConfigs
+  /** A load or a check of the state is in flight. */
+  #isAsking = false
+  /** Nothing is acquired until a check has succeeded that began after the last doubt. */
+  #doubtCount = 0
+  #trustedUntilMs = 0
   #nowMs = 0
   #usedMs = 0
   /** Nothing is loaded or acquired before this time. */
   #pausedUntilMs = 0
-  #pageCount = 0
+  #openCount = 0
   #letterSource: DeadLetterSource | null = null
 
   constructor(
     groupId: string,
     route: PartitionRoute,
     log: PartitionLog,
-    totals: Totals,
+    reports: PartitionReports,
     owner: DriverOwner,
     options: DriverOptions,
   ) {
@@ -108,7 +110,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     this.#options = options
     this.#owner = owner
     this.#log = log
-    this.#totals = totals
+    this.#reports = reports
+    this.#loadedSettings = this.settings
     this.#leaderEpoch = log.partition.leaderEpoch
     this.#store = new StateStore(groupId, route, this.#leaderEpoch, options)
     this.cursor = new BatchCursor(log, options, (hasProgress) => {
@@ -124,13 +127,14 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   }
 
   get limit(): number {
-    const limit = this.settings.isReadCommitted ? this.#log.lastStableOffset : this.#log.highWatermark
-    return this.#pageCount >= WIDE_PAGES && this.#owner.isCrowded ? Math.min(limit, this.#machine!.endOffset) : limit
+    return this.settings.isReadCommitted ? this.#log.lastStableOffset : this.#log.highWatermark
   }
 
   /** Records are on their way, so that even a fetch that does not wait should not be answered empty. */
   get isBusy(): boolean {
-    return this.#machine !== null && (this.cursor.isWaiting || this.#nowMs < this.#pausedUntilMs)
+    return (
+      this.#machine !== null && (this.#doubtCount > 0 || this.cursor.isWaiting || this.#nowMs < this.#pausedUntilMs)
+    )
   }
 
   /** `begin` must have been called. */
@@ -140,9 +144,13 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     return nextOffset >= 0 && nextOffset < this.limit
   }
 
-  get counts(): ShareCounts {
+  get counts(): { inFlightCount: number; waitingCount: number } {
     const machine = this.#machine
-    return { inFlightCount: machine?.acquiredCount ?? 0, waitingCount: machine?.waitingCount ?? -1, ...this.#totals }
+    return { inFlightCount: machine?.acquiredCount ?? 0, waitingCount: machine?.waitingCount ?? -1 }
+  }
+
+  get #isCrowdedOut(): boolean {
+    return (this.#machine?.openCount ?? 0) >= WIDE_RECORDS && this.#owner.isCrowded
   }
 
   /** Estimates the bytes that could be acquired, up to `bytesMax`. */
@@ -167,7 +175,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     const machine = this.#machine
     if (machine === null) return true
     const { acquiredCount } = machine
-    machine.begin(this.#nowMs, this.settings)
+    const settings = this.#isCrowdedOut ? { ...this.settings, openRecordsMax: WIDE_RECORDS } : this.settings
+    machine.begin(this.#nowMs, clock.wallMs(), settings)
     counters.add(COUNTER.shareLockTimeouts, acquiredCount - machine.acquiredCount)
     machine.onLogStart(this.#log.logStartOffset)
     return true
@@ -175,27 +184,24 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
 
   /** The member fetches, and the driver stays until `release`. */
   join(memberId: string): void {
-    this.#members.add(memberId)
     this.#usedMs = this.#options.clock.nowMs()
+    if (this.#members.has(memberId) && (this.#usedMs < this.#trustedUntilMs || this.#doubtCount > 0)) return
+    this.#members.add(memberId)
+    this.#doubtCount++
+    this.#owner.mark(this)
   }
 
   /** `begin` must have been called. Returns null if there is nothing now. */
   acquire(memberId: string, room: Room, isExact: boolean): AcquiredPart | null {
     if (!this.hasRecords) return null
-    const { acquirer, counters } = this.#options
+    const { acquirer } = this.#options
     const part = acquirer.acquire(this.#machine!.acquire(memberId, room.recordsMax, isExact), this, room)
     this.#owner.mark(this)
     if (part === null) {
       if (room.isEmpty && this.hasRecords) this.#pause(BUDGET_PAUSE_MS)
       return null
     }
-    let redeliveryCount = 0
-    for (const { firstOffset, lastOffset, deliveryCount } of part.acquired) {
-      if (deliveryCount > 1) redeliveryCount += lastOffset + 1 - firstOffset
-    }
-    this.#totals.redeliveryCount += redeliveryCount
-    counters.add(COUNTER.shareRedeliveries, redeliveryCount)
-    counters.add(COUNTER.shareAcquiredRecords, part.recordCount)
+    this.#reports.onAcquired(part)
     this.#log.writes.onRead(this.cursor.isInFile)
     return part
   }
@@ -213,7 +219,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
       this.#acknowledging.add(resolve)
       machine.acknowledge(memberId, batches, (error) => {
         this.#acknowledging.delete(resolve)
-        if (error === ErrorCode.None) this.#countAcknowledged(batches, startOffset)
+        if (error === ErrorCode.None) this.#reports.onAcknowledged(batches, startOffset)
         resolve(error)
       })
     })
@@ -227,6 +233,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
 
   step(): void {
     if (!this.begin()) return
+    const isOutdated = this.#store.hasOtherFormat || !haveSameWaits(this.settings, this.#loadedSettings)
+    if (isOutdated && this.#machine?.isIdle) this.#unload(ErrorCode.InvalidRecordState)
     for (const wait of this.waits) {
       if (!this.hasRecords) break
       wait.attempt()
@@ -234,43 +242,86 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     if (this.error !== ErrorCode.None) return
     const machine = this.#machine
     if (machine !== null) this.#carryOut(machine)
-    const isUnused = this.waits.size === 0 && (this.#members.size === 0 || this.#nowMs >= this.#usedMs + UNUSED_MS)
-    if (isUnused && !this.#isLoading && machine?.isIdle !== false) {
+    const hasWaiting = machine !== null && machine.waitingCount + machine.doomedCount > 0
+    const unusedMs = hasWaiting ? WAITING_UNUSED_MS : this.#members.size > 0 ? UNUSED_MS : 0
+    const isUnused = this.waits.size === 0 && this.#nowMs >= this.#usedMs + unusedMs
+    if (isUnused && !this.#isAsking && machine?.isIdle !== false) {
       this.end(ErrorCode.NotLeaderOrFollower)
       return
     }
     const isPaused = this.#nowMs < this.#pausedUntilMs
-    if (machine === null && !this.#isLoading && !isPaused) void this.#load()
-    const dueMs = isPaused ? this.#pausedUntilMs : this.#nowMs + UNUSED_MS
-    const addedPages = (machine?.pageCount ?? 0) - this.#pageCount
-    this.#pageCount += addedPages
+    const mustAsk = machine === null || this.#doubtCount > 0 || (hasWaiting && this.#nowMs >= this.#trustedUntilMs)
+    if (mustAsk && !this.#isAsking && !isPaused) void this.#ask()
+    const dueMs = isPaused ? this.#pausedUntilMs : this.#nowMs + (hasWaiting ? TRUSTED_MS : UNUSED_MS)
+    const addedCount = (machine?.openCount ?? 0) - this.#openCount
+    this.#openCount += addedCount
     this.deadlineMs = Math.min(dueMs, machine?.deadlineMs ?? dueMs)
-    this.#owner.onStepped(this, addedPages)
+    this.#owner.onStepped(this, addedCount)
   }
 
-  /** The locks are lost. An acknowledgement that is being written may be stored all the same. */
   end(error: number): void {
     if (this.error !== ErrorCode.None) return
     this.error = error
     this.leave()
     this.cursor.close()
-    this.#owner.onEnded(this, -this.#pageCount)
-    for (const resolve of this.#acknowledging) resolve(error)
+    this.#owner.onEnded(this, -this.#openCount)
+    this.#unload(error)
     for (const wait of this.waits) wait.attempt()
   }
 
-  async #load(): Promise<void> {
-    this.#isLoading = true
-    const state = await this.#store.load(this.settings.autoOffsetReset)
-    this.#isLoading = false
+  /** The locks are lost. An acknowledgement that is being written gets the error, and may be stored all the same. */
+  #unload(error: number): void {
+    this.#machine = null
+    this.#letterSource = null
+    this.#reports.onUnloaded()
+    for (const resolve of this.#acknowledging) resolve(error)
+    this.#acknowledging.clear()
+  }
+
+  async #ask(): Promise<void> {
+    const doubtCount = this.#doubtCount
+    this.#isAsking = true
+    const isAnswered = await (this.#machine === null ? this.#load() : this.#check())
+    this.#isAsking = false
+    if (!this.begin()) return
+    this.#onCoordinatorResult('read', isAnswered)
     // Java's consumer throws on a coordinator's error, so the fetches wait instead.
-    if (state === ErrorCode.CoordinatorNotAvailable) this.#pause(LOAD_RETRY_MS)
-    else if (typeof state === 'number') this.end(state)
-    else this.#machine = new SharePartition(state, this.settings)
+    if (isAnswered) this.#doubtCount -= doubtCount
+    else this.#pause(LOAD_RETRY_MS)
     this.step()
   }
 
+  async #load(): Promise<boolean> {
+    const state = await this.#store.load(this.settings.autoOffsetReset)
+    if (state === ErrorCode.CoordinatorNotAvailable) return false
+    if (typeof state === 'number') this.end(state)
+    else this.#machine = new SharePartition(state, this.settings)
+    this.#loadedSettings = this.settings
+    return true
+  }
+
+  async #check(): Promise<boolean> {
+    const isCurrent = await this.#store.isCurrent()
+    if (isCurrent === false && this.error === ErrorCode.None) this.#unload(ErrorCode.InvalidRecordState)
+    return isCurrent !== null
+  }
+
+  #report(machine: SharePartition): void {
+    const limit = this.#isCrowdedOut ? 'shard' : machine.reachedLimit
+    if (limit !== null) this.#reports.onLimit(limit, machine.openCount)
+    if (machine.waitingCount > 0) this.#reports.onWaiting(this.settings.delayMsMax, this.#log.config)
+    const isReading = this.#members.size > 0 && machine.waitingCount > 0 && machine.nextOffset === machine.endOffset
+    this.#reports.onReading(isReading ? this.limit - machine.endOffset : 0, this.#nowMs)
+    this.#reports.onLost(machine.takeLostCount())
+  }
+
+  #onCoordinatorResult(call: 'read' | 'write', isAvailable: boolean): void {
+    if (isAvailable) this.#trustedUntilMs = this.#nowMs + TRUSTED_MS
+    this.#reports.onCoordinatorResult(call, isAvailable)
+  }
+
   #carryOut(machine: SharePartition): void {
+    this.#report(machine)
     const letters = machine.takeDeadLetters()
     if (letters.length > 0) {
       this.#letterSource ??= this.#newLetterSource(machine)
@@ -280,7 +331,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     const write = machine.takeWrite()
     if (write === null) return
     void this.#store.write(write).then((error) => {
-      if (!this.begin()) return
+      if (!this.begin() || machine !== this.#machine) return
+      this.#onCoordinatorResult('write', error !== ErrorCode.CoordinatorNotAvailable)
       machine.onWritten(error)
       // The state is another leader's by now, or has been altered or deleted.
       if (error !== ErrorCode.None && error !== ErrorCode.CoordinatorNotAvailable) this.end(error)
@@ -294,13 +346,12 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
       ...{ groupId, topic: route.topic.image.name, partition: route.partition },
       readBatch: (offset) => this.cursor.copyOf(offset),
       target: () => this.#options.settingsOf(groupId).deadLetters,
-      isDropped: () => this.error !== ErrorCode.None,
+      isDropped: () => machine !== this.#machine,
+      onStuck: (topic, problem) => this.#reports.onDeadLettersStuck(machine.doomedCount, topic, problem),
       onAppended: (ranges) => {
         if (!this.begin()) return
         for (const range of ranges) {
-          const count = this.settings.hasDeadLetters ? range.lastOffset + 1 - range.firstOffset : 0
-          this.#totals.deadLetterCount += count
-          this.#options.counters.add(COUNTER.shareDeadLetters, count)
+          this.#reports.onDeadLettered(this.settings.hasDeadLetters ? range.lastOffset + 1 - range.firstOffset : 0)
           machine.onDeadLettered(range)
         }
         this.step()
@@ -311,16 +362,16 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   #pause(ms: number): void {
     this.#pausedUntilMs = this.#options.clock.nowMs() + ms
   }
+}
 
-  /** Offsets before the start are not counted, since any number of them may be named. */
-  #countAcknowledged(batches: readonly AcknowledgementBatch[], startOffset: number): void {
-    const { counters } = this.#options
-    for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
-      const first = Math.max(firstOffset, startOffset)
-      if (types.length === 1) counters.add(ACKNOWLEDGED[types[0]!]!, Math.max(0, lastOffset + 1 - first))
-      else for (let i = first - firstOffset; i < types.length; i++) counters.add(ACKNOWLEDGED[types[i]!]!, 1)
-    }
-  }
+/** A record gets its key and its time as it enters, so only a new load applies a change of these to the open ones. */
+function haveSameWaits(a: ShareGroupConfigs, b: ShareGroupConfigs): boolean {
+  return (
+    a.isOrderedByKey === b.isOrderedByKey &&
+    a.delayMsMax === b.delayMsMax &&
+    a.retryBackoffMs === b.retryBackoffMs &&
+    a.retryBackoffMsMax === b.retryBackoffMsMax
+  )
 }
 
 function hasRenew({ acknowledgeTypes }: AcknowledgementBatch): boolean {

@@ -26,6 +26,7 @@ export function recordFactsOf(
   { isOrderedByKey, delayMsMax }: Pick<ShareSettings, 'isOrderedByKey' | 'delayMsMax'>,
   nowMs: number,
   wallMs: number,
+  keySeed = 0,
 ): RecordFacts {
   const facts = new Facts()
   const view = viewOf(batch)
@@ -34,7 +35,8 @@ export function recordFactsOf(
   const isAppendTime = (batchAttributes(view, 0) & LOG_APPEND_TIME) !== 0
   const baseTimeMs = isAppendTime ? batchMaxTimestamp(view, 0) : batchBaseTimestamp(view, 0)
   forEachRecord(batch, (offset, record, bytes) => {
-    const key = isOrderedByKey && record.keyLength >= 0 ? hashOf(bytes, record.keyOffset, record.keyLength) : Number.NaN
+    const key =
+      isOrderedByKey && record.keyLength >= 0 ? hashOf(bytes, record.keyOffset, record.keyLength, keySeed) : Number.NaN
     const timeMs = baseTimeMs + (isAppendTime ? 0 : record.timestampDelta)
     // A record cannot lengthen its delay by claiming no time, or a future one.
     const latestMs = (timeMs === NO_TIMESTAMP ? wallMs : Math.min(timeMs, wallMs)) + delayMsMax
@@ -100,8 +102,8 @@ function decimalOf(bytes: Uint8Array, offset: number, length: number): number {
 }
 
 /** Returns 52 bits, from two multiplicative hashes. */
-function hashOf(bytes: Uint8Array, offset: number, length: number): number {
-  let low = 0x811c9dc5
+function hashOf(bytes: Uint8Array, offset: number, length: number, seed: number): number {
+  let low = 0x811c9dc5 ^ seed
   let high = length
   for (let at = offset; at < offset + length; at++) {
     low = Math.imul(low ^ bytes[at]!, 0x01000193)

@@ -14,12 +14,13 @@ import type { ShareCounts } from '../../client/share-requests.ts'
 import { Deadlines } from '../../lib/deadlines.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
-import { type DriverOptions, type DriverOwner, PartitionDriver, type Totals } from './partition-driver.ts'
+import type { Notices, Subject } from './notices.ts'
+import { type DriverOptions, type DriverOwner, PartitionDriver } from './partition-driver.ts'
+import { NO_TOTALS, PartitionReports, type Totals } from './partition-reports.ts'
 import { ShareWait } from './share-wait.ts'
 
-/** The limits of a shard: on share partitions, on the pages of their open records, and on the totals that outlive them. */
+/** The limits of a shard: on share partitions, and on the totals that outlive them. */
 const DRIVERS_MAX = 50_000
-const PAGES_MAX = 65_536
 const TOTALS_MAX = 10_000
 
 const NOTHING: Served = { parts: [], isInterrupted: false }
@@ -28,6 +29,9 @@ const INTERRUPTED: Served = { parts: [], isInterrupted: true }
 export interface SharePartitionsOptions extends DriverOptions {
   shardIndex: number
   routes: Routes
+  notices: Notices
+  /** The limit on the open records of all share partitions. */
+  openRecordsMax: number
   /** Schedules a tick, unless one is running. */
   wake: () => void
 }
@@ -43,7 +47,7 @@ export class SharePartitions implements DriverOwner {
   /** These outlive their drivers. The one whose driver began longest ago is first. */
   readonly #totals = new Map<string, Totals>()
   #driverCount = 0
-  #pageCount = 0
+  #openCount = 0
   #isClosed = false
 
   constructor(options: SharePartitionsOptions) {
@@ -76,14 +80,25 @@ export class SharePartitions implements DriverOwner {
 
   /** Without a driver nothing is in flight, and only a load could tell what waits. */
   counts({ groupId, handle }: { groupId: string; handle: number }): ShareCounts {
-    const totals = this.#totals.get(totalsKey(groupId, handle)) ?? { redeliveryCount: 0, deadLetterCount: 0 }
-    return this.#groups.get(groupId)?.get(handle)?.counts ?? { inFlightCount: 0, waitingCount: -1, ...totals }
+    const { routes, notices } = this.#options
+    const [driver, route] = [this.#groups.get(groupId)?.get(handle), routes.byHandle(handle)]
+    driver?.step()
+    // The totals have the losses for longer than their notices last.
+    const shown =
+      route === undefined
+        ? []
+        : notices.of(subjectOf(groupId, route)).filter(({ cause }) => cause !== 'lost' && cause !== 'overtaken')
+    return {
+      ...(driver?.counts ?? { inFlightCount: 0, waitingCount: -1 }),
+      ...(this.#totals.get(totalsKey(groupId, handle)) ?? NO_TOTALS),
+      notices: shown.map(({ text }) => text).join('\n') || null,
+    }
   }
 
   // --- for the drivers -----------------------------------------------------------------------------------------------
 
   get isCrowded(): boolean {
-    return this.#pageCount > PAGES_MAX
+    return this.#openCount > this.#options.openRecordsMax
   }
 
   mark(driver: PartitionDriver): void {
@@ -91,9 +106,9 @@ export class SharePartitions implements DriverOwner {
     this.#marked.add(driver)
   }
 
-  onStepped(driver: PartitionDriver, addedPages: number): void {
+  onStepped(driver: PartitionDriver, addedCount: number): void {
     const nextMs = this.#timers.nextMs()
-    this.#pageCount += addedPages
+    this.#openCount += addedCount
     this.#marked.delete(driver)
     this.#timers.remove(driver)
     this.#timers.add(driver)
@@ -101,12 +116,12 @@ export class SharePartitions implements DriverOwner {
     if (driver.deadlineMs < nextMs) this.#options.wake()
   }
 
-  onEnded(driver: PartitionDriver, addedPages: number): void {
+  onEnded(driver: PartitionDriver, addedCount: number): void {
     const drivers = this.#groups.get(driver.groupId)!
     drivers.delete(driver.handle)
     if (drivers.size === 0) this.#groups.delete(driver.groupId)
     this.#driverCount--
-    this.#pageCount += addedPages
+    this.#openCount += addedCount
     this.#marked.delete(driver)
     this.#timers.remove(driver)
   }
@@ -181,7 +196,12 @@ export class SharePartitions implements DriverOwner {
     const error = log.partition.checkLeaderEpoch(-1)
     if (error !== ErrorCode.None) return error
     if (this.#driverCount >= DRIVERS_MAX) return ErrorCode.UnknownServerError
-    const driver = new PartitionDriver(groupId, route, log, this.#totalsOf(groupId, route.handle), this, this.#options)
+    const reports = new PartitionReports(
+      subjectOf(groupId, route),
+      this.#totalsOf(groupId, route.handle),
+      this.#options,
+    )
+    const driver = new PartitionDriver(groupId, route, log, reports, this, this.#options)
     this.#groups.set(groupId, (this.#groups.get(groupId) ?? new Map()).set(route.handle, driver))
     this.#driverCount++
     return driver
@@ -189,12 +209,16 @@ export class SharePartitions implements DriverOwner {
 
   #totalsOf(groupId: string, handle: number): Totals {
     const key = totalsKey(groupId, handle)
-    const totals = this.#totals.get(key) ?? { redeliveryCount: 0, deadLetterCount: 0 }
+    const totals = this.#totals.get(key) ?? { ...NO_TOTALS }
     this.#totals.delete(key)
     if (this.#totals.size >= TOTALS_MAX + this.#driverCount) this.#totals.delete(this.#totals.keys().next().value!)
     this.#totals.set(key, totals)
     return totals
   }
+}
+
+function subjectOf(group: string, { topic, partition }: PartitionRoute): Subject {
+  return { group, topic: topic.image.name, partition }
 }
 
 function totalsKey(groupId: string, handle: number): string {

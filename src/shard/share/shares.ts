@@ -16,12 +16,16 @@ import { shareSettingsOf } from '../coordinators/group-settings.ts'
 import { ShardCalls, type ShardCallsOptions } from '../cross-shard/shard-calls.ts'
 import { Acquirer, type AcquirerOptions } from './acquire.ts'
 import { FileRuns, type FileRunsOptions } from './file-runs.ts'
+import { Notices } from './notices.ts'
 import { SharePartitions, type SharePartitionsOptions } from './share-partitions.ts'
 
 type PartsOptions = SharePartitionsOptions & AcquirerOptions & FileRunsOptions & ShardCallsOptions
 
 export interface SharesOptions
-  extends Omit<PartsOptions, 'pieces' | 'runs' | 'acquirer' | 'settingsOf' | 'limitedLog'> {
+  extends Omit<
+    PartsOptions,
+    'pieces' | 'runs' | 'acquirer' | 'settingsOf' | 'limitedLog' | 'notices' | 'openRecordsMax'
+  > {
   log: Log
   nodeId: number
   shardCount: number
@@ -37,6 +41,7 @@ export class Shares implements ShareContext {
   readonly fetchBytesMax: number
   readonly sessions: ShareSessions
   readonly shards: ShardCalls<ShareShard>
+  readonly notices: Notices
   readonly partitions: SharePartitions
   readonly #options: SharesOptions
   readonly #settingsOf: SharePartitionsOptions['settingsOf']
@@ -50,10 +55,14 @@ export class Shares implements ShareContext {
     this.routes = options.routes
     this.fetchBytesMax = settings['fetch.max.bytes']
     this.#settingsOf = shareSettingsOf(settings, image)
+    const limitedLog = new LimitedLog(options.log, settings['millrace.log.client.lines.max'], () => this.nowMs())
+    this.notices = new Notices(options.clock, limitedLog)
     const partitions = new SharePartitions({
       ...options,
       settingsOf: this.#settingsOf,
-      limitedLog: new LimitedLog(options.log, settings['millrace.log.client.lines.max'], () => this.nowMs()),
+      limitedLog,
+      notices: this.notices,
+      openRecordsMax: 2 * settings['millrace.share.partition.open.records.max'],
       runs: new FileRuns(options),
       acquirer: new Acquirer({ ...options, pieces: new Pieces(arena) }),
     })

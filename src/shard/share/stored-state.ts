@@ -6,8 +6,11 @@ import type { Clock } from '../../lib/env.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import type { LimitedLog } from '../../observe/limited-log.ts'
-import type { StateWrite, StoredState } from '../../share/contract.ts'
+import type { StateWrite } from '../../share/contract.ts'
+import type { LoadedState } from '../../share/records.ts'
+import { StateBatches } from '../../share/state-batches.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
+import type { PartitionResult as Page } from '../../wire/generated/84-read-share-group-state.ts'
 import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
 import type { SharePartitionKey, ShareStates } from '../inter-broker/share-state.ts'
 
@@ -23,7 +26,11 @@ export class StateStore {
   readonly #route: PartitionRoute
   readonly #key: SharePartitionKey
   readonly #leaderEpoch: number
+  /** These name the state that was loaded. */
   #stateEpoch = 0
+  #createdMs = -1
+  /** The state has moved to a coordinator that stores more, or less, than the one that it was loaded from. */
+  hasOtherFormat = false
 
   constructor(groupId: string, route: PartitionRoute, leaderEpoch: number, options: StateStoreOptions) {
     this.#options = options
@@ -36,22 +43,53 @@ export class StateStore {
    * Resolves to the state, or to the error for a client. A start that `reset` decides is stored first: otherwise the records between two
    * idle sessions would be skipped.
    */
-  async load(reset: ShareGroupConfigs['autoOffsetReset']): Promise<StoredState | number> {
-    const stored = await this.#options.shareStates.read(this.#key, { leaderEpoch: this.#leaderEpoch })
-    if (stored.errorCode !== ErrorCode.None) return this.#errorOf(stored)
-    this.#stateEpoch = stored.stateEpoch
-    if (stored.startOffset >= 0) return stored
-    const { error, offset } = await this.#resolve(reset)
+  async load(reset: ShareGroupConfigs['autoOffsetReset']): Promise<LoadedState | number> {
+    let page = await this.#read(0)
+    if (page.errorCode !== ErrorCode.None) return this.#errorOf(page)
+    this.#stateEpoch = page.stateEpoch
+    this.#createdMs = page.createdMs
+    this.hasOtherFormat = false
+    const batches = new StateBatches().merge(page.stateBatches, page.startOffset)
+    while (page.nextOffset >= 0) {
+      page = await this.#read(page.nextOffset)
+      if (!this.#isLoaded(page)) return ErrorCode.CoordinatorNotAvailable
+      batches.merge(page.stateBatches, page.startOffset)
+    }
+    const state = { startOffset: page.startOffset, batches, isExtended: page.createdMs >= 0 }
+    if (state.startOffset >= 0) return state
+    const { error, offset: startOffset } = await this.#resolve(reset)
     if (error !== ErrorCode.None) return clientError(error)
-    const state = { startOffset: offset, stateBatches: [], deliveryCompleteCount: 0 }
-    return (await this.write(state)) || state
+    return (await this.write({ startOffset, stateBatches: [], deliveryCompleteCount: 0 })) || { ...state, startOffset }
+  }
+
+  /** Resolves to false if the loaded state has been reset or deleted, and to null if the coordinator does not tell. */
+  async isCurrent(): Promise<boolean | null> {
+    const page = await this.#read(Number.MAX_SAFE_INTEGER)
+    if (page.errorCode === ErrorCode.None) this.hasOtherFormat = page.createdMs < 0 !== this.#createdMs < 0
+    return clientError(page.errorCode) === ErrorCode.CoordinatorNotAvailable ? null : this.#isLoaded(page)
   }
 
   /** Resolves to the error for a client. */
   async write({ startOffset, stateBatches, deliveryCompleteCount }: StateWrite): Promise<number> {
     const [stateEpoch, leaderEpoch] = [this.#stateEpoch, this.#leaderEpoch]
-    const write = { stateEpoch, leaderEpoch, startOffset, stateBatches, deliveryCompleteCount }
+    const write = {
+      stateEpoch,
+      leaderEpoch,
+      startOffset,
+      stateBatches,
+      deliveryCompleteCount,
+      createdMs: this.#createdMs,
+    }
     return this.#errorOf(await this.#options.shareStates.write(this.#key, write))
+  }
+
+  #read(fromOffset: number): Promise<Page> {
+    return this.#options.shareStates.read(this.#key, { leaderEpoch: this.#leaderEpoch, fromOffset })
+  }
+
+  #isLoaded({ errorCode, stateEpoch, createdMs, startOffset }: Page): boolean {
+    const isSame = createdMs === this.#createdMs || createdMs < 0 || this.#createdMs < 0
+    return errorCode === ErrorCode.None && stateEpoch === this.#stateEpoch && isSame && startOffset >= 0
   }
 
   /** The client learns no cause with UNKNOWN_SERVER_ERROR, so the log has it. */

@@ -1,5 +1,5 @@
 // Copies the acquired records of a batch into one that compaction could have left: it keeps its offsets, producer and
-// sequence. With key order or delays, a member would otherwise get a whole batch for each record of it. Owner: the shard.
+// sequence. A member would otherwise get a whole batch for each record of it. Owner: the shard.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { OffsetRange } from '../../share/contract.ts'
 import {

@@ -6,6 +6,7 @@
 // The tags from 10000 on are millrace's own. With `onlyLoad` it returns the broker's traffic counters.
 // With `probe` it says whether the broker's store has that object, which `millrace tier restore` has just written.
 // `tiers` has the state of tiered storage.
+// `queueNotices` says what holds up share groups, and what they have lost.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -109,6 +110,7 @@ export interface DescribeLogDirsResponse {
   tiers: BrokerTier[] | null
   seesProbe?: boolean
   tierAdvice?: string[]
+  queueNotices: string[]
 }
 
 export function readDescribeLogDirsResponse(reader: Reader, version: number): DescribeLogDirsResponse {
@@ -119,6 +121,7 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
     results: [],
     loads: null,
     tiers: null,
+    queueNotices: [],
   }
   into.throttleTimeMs = reader.readInt32()
   if (version >= 3) into.errorCode = reader.readInt16()
@@ -137,6 +140,8 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
         into.seesProbe = reader.readBool()
       } else if (tag === 10011) {
         into.tierAdvice = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+      } else if (tag === 10012) {
+        into.queueNotices = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -188,6 +193,13 @@ export function writeDescribeLogDirsResponse(
       const mark = writer.beginTag(10011)
       writer.writeArrayCount(value.tierAdvice.length, true)
       writer.writeStrings(value.tierAdvice, true)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.queueNotices.length > 0) {
+      const mark = writer.beginTag(10012)
+      writer.writeArrayCount(value.queueNotices.length, true)
+      writer.writeStrings(value.queueNotices, true)
       writer.endTag(mark)
       tags++
     }

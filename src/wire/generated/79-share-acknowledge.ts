@@ -2,7 +2,7 @@
 // ShareAcknowledge (KIP-932): acknowledges records in a share session.
 //
 // The tags from 10000 on are millrace's own. With `onlyCounts` it needs no session, and describes the group's records
-// on the partitions that this broker leads. A count of -1 is unknown.
+// on the partitions that this broker leads. A count of -1 is unknown. `notices` has a line for each.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -285,7 +285,7 @@ export class ShareAcknowledgeTopicResponse implements Row {
 
 function readShareAcknowledgeTopicResponse(reader: Reader, version: number, into: ShareAcknowledgeTopicResponse): void {
   into.topicId = reader.readUuid()
-  for (let count = reader.readArrayCount(true, 17, 176); count > 0; count--) {
+  for (let count = reader.readArrayCount(true, 17, 208); count > 0; count--) {
     readPartitionData(reader, version, into.partitions.add())
   }
   reader.skipTaggedFields()
@@ -313,6 +313,8 @@ export class PartitionData implements Row {
   waitingCount = -1
   redeliveryCount = -1
   deadLetterCount = -1
+  lostCount = -1
+  notices: string | null = null
 
   reset(): void {
     this.partitionIndex = 0
@@ -323,6 +325,8 @@ export class PartitionData implements Row {
     this.waitingCount = -1
     this.redeliveryCount = -1
     this.deadLetterCount = -1
+    this.lostCount = -1
+    this.notices = null
   }
 }
 
@@ -346,6 +350,11 @@ function readPartitionData(reader: Reader, version: number, into: PartitionData)
     } else if (tag === 10003) {
       const at = reader.take(8)
       into.deadLetterCount = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+    } else if (tag === 10004) {
+      const at = reader.take(8)
+      into.lostCount = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+    } else if (tag === 10005) {
+      into.notices = reader.readNullableString(true)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -385,6 +394,20 @@ function writePartitionData(writer: Writer, version: number, value: PartitionDat
     const at = writer.reserve(8)
     writer.view.setInt32(at, Math.min(Math.floor(value.deadLetterCount / TWO_32), 0x7fffffff))
     writer.view.setUint32(at + 4, value.deadLetterCount)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.lostCount !== -1) {
+    const mark = writer.beginTag(10004)
+    const at = writer.reserve(8)
+    writer.view.setInt32(at, Math.min(Math.floor(value.lostCount / TWO_32), 0x7fffffff))
+    writer.view.setUint32(at + 4, value.lostCount)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.notices !== null) {
+    const mark = writer.beginTag(10005)
+    writer.writeNullableString(value.notices, true)
     writer.endTag(mark)
     tags++
   }

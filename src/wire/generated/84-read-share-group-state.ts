@@ -1,5 +1,8 @@
 // Generated from schema/84-read-share-group-state.schema by scripts/generate-codecs.mjs: change that.
 // ReadShareGroupState (KIP-932): a partition's leader loads a share partition, and fences earlier leaders.
+//
+// The tags from 10000 on are millrace's own. With `fromOffset` the response has one page of the ranges, and
+// `nextOffset` if there are more. It then has `createdMs` too, which every initialization changes.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -55,7 +58,7 @@ function readReadStateData(reader: Reader, version: number): ReadStateData {
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 9, 56), readPartitionData)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 9, 80), readPartitionData)
   reader.skipTaggedFields()
   return into
 }
@@ -70,18 +73,28 @@ function writeReadStateData(writer: Writer, version: number, value: ReadStateDat
 export interface PartitionData {
   partition: number
   leaderEpoch: number
+  fromOffset: number
 }
 
 function readPartitionData(reader: Reader, _version: number): PartitionData {
   const into: PartitionData = {
     partition: 0,
     leaderEpoch: 0,
+    fromOffset: -1,
   }
   const { view } = reader
   const at = reader.take(8)
   into.partition = view.getInt32(at)
   into.leaderEpoch = view.getInt32(at + 4)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.fromOffset = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -89,7 +102,16 @@ function writePartitionData(writer: Writer, _version: number, value: PartitionDa
   const at = writer.reserve(8)
   writer.view.setInt32(at, value.partition)
   writer.view.setInt32(at + 4, value.leaderEpoch)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.fromOffset !== -1) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.fromOffset)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface ReadShareGroupStateResponse {
@@ -126,7 +148,7 @@ function readReadStateResult(reader: Reader, version: number): ReadStateResult {
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 21, 136), readPartitionResult)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 21, 184), readPartitionResult)
   reader.skipTaggedFields()
   return into
 }
@@ -145,6 +167,8 @@ export interface PartitionResult {
   stateEpoch: number
   startOffset: number
   stateBatches: StateBatch[]
+  nextOffset: number
+  createdMs: number
 }
 
 function readPartitionResult(reader: Reader, version: number): PartitionResult {
@@ -155,6 +179,8 @@ function readPartitionResult(reader: Reader, version: number): PartitionResult {
     stateEpoch: 0,
     startOffset: 0,
     stateBatches: [],
+    nextOffset: -1,
+    createdMs: -1,
   }
   const { view } = reader
   const at = reader.take(6)
@@ -164,8 +190,19 @@ function readPartitionResult(reader: Reader, version: number): PartitionResult {
   const at2 = reader.take(12)
   into.stateEpoch = view.getInt32(at2)
   into.startOffset = getInt64(view, at2 + 4)
-  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 104), readStateBatch)
-  reader.skipTaggedFields()
+  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 128), readStateBatch)
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.nextOffset = getInt64(view, at)
+    } else if (tag === 10001) {
+      const at = reader.take(8)
+      into.createdMs = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -180,7 +217,23 @@ function writePartitionResult(writer: Writer, version: number, value: PartitionR
   writer.writeArrayCount(value.stateBatches.length, true)
   for (const item of value.stateBatches) writeStateBatch(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.nextOffset !== -1) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.nextOffset)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.createdMs !== -1) {
+    const mark = writer.beginTag(10001)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.createdMs)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface StateBatch {
@@ -188,6 +241,7 @@ export interface StateBatch {
   lastOffset: number
   deliveryState: number
   deliveryCount: number
+  retryAtMs: number
 }
 
 function readStateBatch(reader: Reader, _version: number): StateBatch {
@@ -196,6 +250,7 @@ function readStateBatch(reader: Reader, _version: number): StateBatch {
     lastOffset: 0,
     deliveryState: 0,
     deliveryCount: 0,
+    retryAtMs: 0,
   }
   const { view } = reader
   const at = reader.take(19)
@@ -203,7 +258,15 @@ function readStateBatch(reader: Reader, _version: number): StateBatch {
   into.lastOffset = getInt64(view, at + 8)
   into.deliveryState = view.getInt8(at + 16)
   into.deliveryCount = view.getInt16(at + 17)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.retryAtMs = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -213,5 +276,14 @@ function writeStateBatch(writer: Writer, _version: number, value: StateBatch): v
   setInt64(writer.view, at + 8, value.lastOffset)
   writer.view.setInt8(at + 16, value.deliveryState)
   writer.view.setInt16(at + 17, value.deliveryCount)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.retryAtMs !== 0) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.retryAtMs)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }

@@ -1,5 +1,7 @@
 // Generated from schema/85-write-share-group-state.schema by scripts/generate-codecs.mjs: change that.
 // WriteShareGroupState (KIP-932): a partition's leader stores a change of a share partition.
+//
+// The tags from 10000 on are millrace's own. `createdMs` is that of the state which the leader has read.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -55,7 +57,7 @@ function readWriteStateData(reader: Reader, version: number): WriteStateData {
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 22, 136), readPartitionData)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 22, 160), readPartitionData)
   reader.skipTaggedFields()
   return into
 }
@@ -74,6 +76,7 @@ export interface PartitionData {
   startOffset: number
   deliveryCompleteCount: number
   stateBatches: StateBatch[]
+  createdMs: number
 }
 
 function readPartitionData(reader: Reader, version: number): PartitionData {
@@ -84,6 +87,7 @@ function readPartitionData(reader: Reader, version: number): PartitionData {
     startOffset: 0,
     deliveryCompleteCount: -1,
     stateBatches: [],
+    createdMs: -1,
   }
   const { view } = reader
   const at = reader.take(20)
@@ -92,8 +96,16 @@ function readPartitionData(reader: Reader, version: number): PartitionData {
   into.leaderEpoch = view.getInt32(at + 8)
   into.startOffset = getInt64(view, at + 12)
   if (version >= 1) into.deliveryCompleteCount = reader.readInt32()
-  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 104), readStateBatch)
-  reader.skipTaggedFields()
+  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 128), readStateBatch)
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.createdMs = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -106,7 +118,16 @@ function writePartitionData(writer: Writer, version: number, value: PartitionDat
   if (version >= 1) writer.writeInt32(value.deliveryCompleteCount)
   writer.writeArrayCount(value.stateBatches.length, true)
   for (const item of value.stateBatches) writeStateBatch(writer, version, item)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.createdMs !== -1) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.createdMs)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface StateBatch {
@@ -114,6 +135,7 @@ export interface StateBatch {
   lastOffset: number
   deliveryState: number
   deliveryCount: number
+  retryAtMs: number
 }
 
 function readStateBatch(reader: Reader, _version: number): StateBatch {
@@ -122,6 +144,7 @@ function readStateBatch(reader: Reader, _version: number): StateBatch {
     lastOffset: 0,
     deliveryState: 0,
     deliveryCount: 0,
+    retryAtMs: 0,
   }
   const { view } = reader
   const at = reader.take(19)
@@ -129,7 +152,15 @@ function readStateBatch(reader: Reader, _version: number): StateBatch {
   into.lastOffset = getInt64(view, at + 8)
   into.deliveryState = view.getInt8(at + 16)
   into.deliveryCount = view.getInt16(at + 17)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.retryAtMs = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -139,7 +170,16 @@ function writeStateBatch(writer: Writer, _version: number, value: StateBatch): v
   setInt64(writer.view, at + 8, value.lastOffset)
   writer.view.setInt8(at + 16, value.deliveryState)
   writer.view.setInt16(at + 17, value.deliveryCount)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.retryAtMs !== 0) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.retryAtMs)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface WriteShareGroupStateResponse {

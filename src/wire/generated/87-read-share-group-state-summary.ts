@@ -1,5 +1,7 @@
 // Generated from schema/87-read-share-group-state-summary.schema by scripts/generate-codecs.mjs: change that.
 // ReadShareGroupStateSummary (KIP-932): the start offsets of share partitions, without their ranges.
+//
+// The tag 10000 is millrace's own: the pace of the start offset.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -132,7 +134,7 @@ function readReadStateSummaryResult(reader: Reader, version: number): ReadStateS
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 24, 112), readPartitionResult)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 24, 136), readPartitionResult)
   reader.skipTaggedFields()
   return into
 }
@@ -152,6 +154,7 @@ export interface PartitionResult {
   leaderEpoch: number
   startOffset: number
   deliveryCompleteCount: number
+  recordsPerHour: number
 }
 
 function readPartitionResult(reader: Reader, version: number): PartitionResult {
@@ -163,6 +166,7 @@ function readPartitionResult(reader: Reader, version: number): PartitionResult {
     leaderEpoch: 0,
     startOffset: 0,
     deliveryCompleteCount: -1,
+    recordsPerHour: 0,
   }
   const { view } = reader
   const at = reader.take(6)
@@ -174,7 +178,15 @@ function readPartitionResult(reader: Reader, version: number): PartitionResult {
   into.leaderEpoch = view.getInt32(at2 + 4)
   into.startOffset = getInt64(view, at2 + 8)
   if (version >= 1) into.deliveryCompleteCount = reader.readInt32()
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.recordsPerHour = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -189,5 +201,14 @@ function writePartitionResult(writer: Writer, version: number, value: PartitionR
   setInt64(writer.view, at2 + 8, value.startOffset)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (version >= 1) writer.writeInt32(value.deliveryCompleteCount)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.recordsPerHour !== 0) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.recordsPerHour)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }

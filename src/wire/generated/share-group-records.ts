@@ -2,6 +2,7 @@
 // Records of __consumer_offsets for share groups (KIP-932). They are framed as those of group-records.schema.
 //
 // A key has the group id. For a member, a second string names it.
+// The tag 10000 is millrace's own. Without it, the first added partition is the one after all that are listed.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -215,8 +216,8 @@ export function readShareGroupStatePartitionMetadataValue(
     initializedTopics: [],
     deletingTopics: [],
   }
-  into.initializingTopics = readItems(reader, version, reader.readArrayCount(true, 19, 96), readTopicPartitionsInfo)
-  into.initializedTopics = readItems(reader, version, reader.readArrayCount(true, 19, 96), readTopicPartitionsInfo)
+  into.initializingTopics = readItems(reader, version, reader.readArrayCount(true, 19, 104), readTopicPartitionsInfo)
+  into.initializedTopics = readItems(reader, version, reader.readArrayCount(true, 19, 104), readTopicPartitionsInfo)
   into.deletingTopics = readItems(reader, version, reader.readArrayCount(true, 18, 56), readTopicInfo)
   reader.skipTaggedFields()
   return into
@@ -240,6 +241,7 @@ export interface TopicPartitionsInfo {
   topicId: string
   topicName: string
   partitions: number[]
+  firstAdded: number
 }
 
 function readTopicPartitionsInfo(reader: Reader, _version: number): TopicPartitionsInfo {
@@ -247,11 +249,19 @@ function readTopicPartitionsInfo(reader: Reader, _version: number): TopicPartiti
     topicId: ZERO_UUID,
     topicName: '',
     partitions: [],
+    firstAdded: -1,
   }
   into.topicId = reader.readUuid()
   into.topicName = reader.readString(true)
   into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 16))
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.firstAdded = reader.readInt32()
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -260,7 +270,15 @@ function writeTopicPartitionsInfo(writer: Writer, _version: number, value: Topic
   writer.writeString(value.topicName, true)
   writer.writeArrayCount(value.partitions.length, true)
   writer.writeInt32s(value.partitions)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.firstAdded !== -1) {
+    const mark = writer.beginTag(10000)
+    writer.writeInt32(value.firstAdded)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface TopicInfo {

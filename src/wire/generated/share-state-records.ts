@@ -3,6 +3,9 @@
 //
 // A key begins with an int16 that is 0 for a snapshot and 1 for an update, a value with its version. Both keys have the
 // same fields. A snapshot's null value is a tombstone.
+//
+// The tags from 10000 on are millrace's own. A state that is too large for a snapshot is stored anew as updates, which
+// then have the snapshot's `stateEpoch` and `createTimestamp`.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -63,7 +66,7 @@ export function readShareSnapshotValue(reader: Reader, version: number): ShareSn
   into.startOffset = getInt64(view, at + 12)
   into.createTimestamp = getInt64(view, at + 20)
   into.writeTimestamp = getInt64(view, at + 28)
-  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 104), readSnapshotBatch)
+  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 128), readSnapshotBatch)
   for (let tags = reader.readTagCount(); tags > 0; tags--) {
     const tag = reader.readUnsignedVarint()
     const tagEnd = reader.readTagEnd()
@@ -101,6 +104,7 @@ export interface SnapshotBatch {
   lastOffset: number
   deliveryState: number
   deliveryCount: number
+  retryAtMs: number
 }
 
 function readSnapshotBatch(reader: Reader, _version: number): SnapshotBatch {
@@ -109,6 +113,7 @@ function readSnapshotBatch(reader: Reader, _version: number): SnapshotBatch {
     lastOffset: 0,
     deliveryState: 0,
     deliveryCount: 0,
+    retryAtMs: 0,
   }
   const { view } = reader
   const at = reader.take(19)
@@ -116,7 +121,15 @@ function readSnapshotBatch(reader: Reader, _version: number): SnapshotBatch {
   into.lastOffset = getInt64(view, at + 8)
   into.deliveryState = view.getInt8(at + 16)
   into.deliveryCount = view.getInt16(at + 17)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.retryAtMs = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -126,7 +139,16 @@ function writeSnapshotBatch(writer: Writer, _version: number, value: SnapshotBat
   setInt64(writer.view, at + 8, value.lastOffset)
   writer.view.setInt8(at + 16, value.deliveryState)
   writer.view.setInt16(at + 17, value.deliveryCount)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.retryAtMs !== 0) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.retryAtMs)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface ShareUpdateValue {
@@ -135,6 +157,8 @@ export interface ShareUpdateValue {
   startOffset: number
   deliveryCompleteCount: number
   stateBatches: UpdateBatch[]
+  stateEpoch: number
+  createTimestamp: number
 }
 
 export function readShareUpdateValue(reader: Reader, version: number): ShareUpdateValue {
@@ -144,18 +168,25 @@ export function readShareUpdateValue(reader: Reader, version: number): ShareUpda
     startOffset: 0,
     deliveryCompleteCount: -1,
     stateBatches: [],
+    stateEpoch: -1,
+    createTimestamp: -1,
   }
   const { view } = reader
   const at = reader.take(16)
   into.snapshotEpoch = view.getInt32(at)
   into.leaderEpoch = view.getInt32(at + 4)
   into.startOffset = getInt64(view, at + 8)
-  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 104), readUpdateBatch)
+  into.stateBatches = readItems(reader, version, reader.readArrayCount(true, 20, 128), readUpdateBatch)
   for (let tags = reader.readTagCount(); tags > 0; tags--) {
     const tag = reader.readUnsignedVarint()
     const tagEnd = reader.readTagEnd()
     if (tag === 0) {
       into.deliveryCompleteCount = reader.readInt32()
+    } else if (tag === 10000) {
+      into.stateEpoch = reader.readInt32()
+    } else if (tag === 10001) {
+      const at = reader.take(8)
+      into.createTimestamp = getInt64(view, at)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -177,6 +208,19 @@ export function writeShareUpdateValue(writer: Writer, version: number, value: Sh
     writer.endTag(mark)
     tags++
   }
+  if (value.stateEpoch !== -1) {
+    const mark = writer.beginTag(10000)
+    writer.writeInt32(value.stateEpoch)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.createTimestamp !== -1) {
+    const mark = writer.beginTag(10001)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.createTimestamp)
+    writer.endTag(mark)
+    tags++
+  }
   writer.endTags(tagsMark, tags)
 }
 
@@ -185,6 +229,7 @@ export interface UpdateBatch {
   lastOffset: number
   deliveryState: number
   deliveryCount: number
+  retryAtMs: number
 }
 
 function readUpdateBatch(reader: Reader, _version: number): UpdateBatch {
@@ -193,6 +238,7 @@ function readUpdateBatch(reader: Reader, _version: number): UpdateBatch {
     lastOffset: 0,
     deliveryState: 0,
     deliveryCount: 0,
+    retryAtMs: 0,
   }
   const { view } = reader
   const at = reader.take(19)
@@ -200,7 +246,15 @@ function readUpdateBatch(reader: Reader, _version: number): UpdateBatch {
   into.lastOffset = getInt64(view, at + 8)
   into.deliveryState = view.getInt8(at + 16)
   into.deliveryCount = view.getInt16(at + 17)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.retryAtMs = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -210,5 +264,14 @@ function writeUpdateBatch(writer: Writer, _version: number, value: UpdateBatch):
   setInt64(writer.view, at + 8, value.lastOffset)
   writer.view.setInt8(at + 16, value.deliveryState)
   writer.view.setInt16(at + 17, value.deliveryCount)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.retryAtMs !== 0) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.retryAtMs)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }

@@ -22,7 +22,7 @@ export const JOBS = '4t1XwX0ZTsO2Mh-96hV2oA'
 export const INTERVAL_MS = 300_000
 
 export function range(firstOffset: number, lastOffset: number, deliveryState = 2, deliveryCount = 1): StateBatch {
-  return { firstOffset, lastOffset, deliveryState, deliveryCount }
+  return { firstOffset, lastOffset, deliveryState, deliveryCount, retryAtMs: 0 }
 }
 
 export class Stage implements ShareStateEffects {
@@ -67,8 +67,8 @@ export class Stage implements ShareStateEffects {
     return this.call(initializeState, { partition, stateEpoch, startOffset })()?.errorCode
   }
 
-  read(partition: number, leaderEpoch = -1) {
-    return this.call(readState, { partition, leaderEpoch })()
+  read(partition: number, leaderEpoch = -1, fromOffset = -1) {
+    return this.call(readState, { partition, leaderEpoch, fromOffset })()
   }
 
   write(partition: number, stateBatches: StateBatch[], fields = {}) {
@@ -76,7 +76,7 @@ export class Stage implements ShareStateEffects {
   }
 
   beginWrite(partition: number, stateBatches: StateBatch[], fields = {}) {
-    const defaults = { stateEpoch: -1, leaderEpoch: -1, startOffset: -1, deliveryCompleteCount: 0 }
+    const defaults = { stateEpoch: -1, leaderEpoch: -1, startOffset: -1, deliveryCompleteCount: 0, createdMs: -1 }
     return this.call(writeState, { partition, stateBatches, ...defaults, ...fields })
   }
 

@@ -55,7 +55,7 @@ test('responses wait for the commit, and the writes that arrive meanwhile share 
   for (const partition of [0, 1, 2]) stage.initialize(partition)
   stage.commitsAtOnce = false
   const writes = [0, 1, 2].map((partition) => stage.beginWrite(partition, [range(1, 1)]))
-  const read = stage.call(readState, { partition: 2, leaderEpoch: -1 })
+  const read = stage.call(readState, { partition: 2, leaderEpoch: -1, fromOffset: -1 })
   const errors = () => [...writes, read].map((result) => result()?.errorCode)
   stage.settle()
   expect(errors()).toEqual([None, undefined, undefined, undefined])
@@ -86,7 +86,7 @@ test('loaded records that the ISR may lack are not served before they are commit
   before.initialize(0)
   const stage = new Stage({}, { log: before.log, isCommitted: false })
   stage.commitsAtOnce = false
-  const read = stage.call(readState, { partition: 0, leaderEpoch: -1 })
+  const read = stage.call(readState, { partition: 0, leaderEpoch: -1, fromOffset: -1 })
   expect(read()).toBe(undefined)
   stage.settle()
   expect(read()).toMatchObject({ errorCode: None, startOffset: 0 })
@@ -125,17 +125,60 @@ test('a deleted topic leaves tombstones, also if the coordinator missed the dele
   }
 })
 
-test('a state of 40,000 ranges fits, and one that would outgrow a batch is rejected until it shrinks', () => {
+test('a state of many batches is read in pages, and stored anew so that every prefix of the pruned log has it', () => {
+  const stage = new Stage({ batchBytesMax: 100_000 })
+  stage.pass(7)
+  stage.initialize(0, 3)
+  const ranges = Array.from({ length: 10_000 }, (_, i) => ({ ...range(2 * i, 2 * i, 0), retryAtMs: 1e12 + i }))
+  expect(stage.write(0, ranges)).toBe(None)
+  const first = stage.read(0, -1, 0)!
+  const second = stage.read(0, -1, first.nextOffset)!
+  expect([[...first.stateBatches, ...second.stateBatches], second.nextOffset]).toEqual([ranges, -1])
+  for (let i = 0; i < 100; i++) stage.write(0, [])
+  const end = stage.log.length
+  for (const _ of [1, 2]) stage.pass(INTERVAL_MS)
+  expect([stage.logStart, typesOf(stage)]).toEqual([end, Array(4).fill('update')])
+  expect(stage.log.every(({ value }) => value!.length < 100_000)).toBe(true)
+  for (const loaded of [stage.reloaded(end + 1, 0), stage.reloaded()]) {
+    expect(loaded.read(0)!.stateBatches).toEqual(ranges)
+    expect(loaded.read(0, -1, 0)).toMatchObject({ stateEpoch: 3, createdMs: 7 })
+  }
+})
+
+test('a reset while a large state is stored anew brings none of its ranges back', () => {
   const stage = new Stage()
   stage.initialize(0)
-  const everyOther = (from: number, length: number) =>
-    Array.from({ length }, (_, i) => range(from + 2 * i, from + 2 * i))
-  expect(stage.write(0, everyOther(1, 40_000))).toBe(None)
-  expect(stage.write(0, everyOther(80_001, 20_000))).toBe(ErrorCode.UnknownServerError)
-  expect(stage.write(0, everyOther(80_001, 20_000), { startOffset: 40_000 })).toBe(None)
-  for (const _ of [1, 2]) stage.pass(INTERVAL_MS)
-  expect(typesOf(stage)).toEqual(['snapshot'])
-  expect(stage.reloaded().read(0)!.stateBatches).toHaveLength(40_000)
+  stage.write(
+    0,
+    Array.from({ length: 60_000 }, (_, i) => range(2 * i, 2 * i)),
+  )
+  for (let i = 0; i < 600; i++) stage.write(0, [])
+  stage.commitsAtOnce = false
+  stage.pass(INTERVAL_MS)
+  expect(stage.inFlight).toHaveLength(1)
+  stage.commitsAtOnce = true
+  stage.initialize(0, 2)
+  expect(stage.reloaded().read(0)).toMatchObject({ stateEpoch: 2, stateBatches: [] })
+})
+
+test('a leader with the state of a deleted group cannot write into that of its successor', () => {
+  const stage = new Stage()
+  stage.initialize(0, 5)
+  const { createdMs } = stage.read(0, 0, 0)!
+  stage.delete(0)
+  stage.pass(1)
+  stage.initialize(0, 1)
+  expect(stage.reloaded().write(0, [], { stateEpoch: 5, createdMs, startOffset: 99 })).toBe(FencedStateEpoch)
+})
+
+test('the summary has the pace of the start offset', () => {
+  const stage = new Stage()
+  stage.initialize(0)
+  for (const startOffset of [1000, 1010, 1020]) {
+    stage.pass(1000)
+    stage.write(0, [], { startOffset })
+  }
+  expect(stage.summary(0)!.recordsPerHour).toBe(36_000)
 })
 
 test('at the memory limit new states are rejected, and existing ones go on', () => {
@@ -153,7 +196,9 @@ test('at the memory limit new states are rejected, and existing ones go on', () 
 test.each([1, 2, 3])('every prefix of the log loads what was served, whatever was pruned, seed %i', (seed) => {
   const random = new Random(seed)
   const stage = new Stage({ updatesPerSnapshot: 5 })
-  const viewOf = (each: Stage) => [0, 1, 2].map((partition) => [each.read(partition), each.summary(partition)])
+  // The pace is not stored.
+  const viewOf = (each: Stage) =>
+    [0, 1, 2].map((partition) => [each.read(partition), { ...each.summary(partition), recordsPerHour: 0 }])
   let view = viewOf(stage)
   for (let round = 0; round < 200; round++) {
     const [partition, offset, end] = [random.below(3), round + random.below(20), stage.log.length]

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { StateBatches } from '../../../src/coordinator/share/state-batches.ts'
 import type { StateBatch } from '../../../src/share/contract.ts'
+import { StateBatches } from '../../../src/share/state-batches.ts'
 import { Random } from '../../kit/random.ts'
 import { range } from './harness.ts'
 
@@ -36,6 +36,7 @@ test.each([1, 2, 3])('random writes over many pages give what merging each offse
       if (rank >= 0) expected.push(range(first, at, rank % 8, rank >> 3))
     }
     expect([batches.count, batches.all()]).toEqual([expected.length, expected])
+    expect(batches.settledCount).toBe(ranks.subarray(start).filter((rank) => rank % 8 > 0).length)
   }
   expect(countMax).toBeGreaterThan(800)
 })

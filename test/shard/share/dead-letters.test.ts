@@ -17,6 +17,7 @@ function setUp(changes: object = {}) {
     ...{
       topic: 'dlq.jobs' as string | null,
       copiesRecords: true,
+      sourceTopic: 'jobs',
       exists: true,
       takesDeadLetters: true,
       createsTopics: false,
@@ -35,9 +36,13 @@ function setUp(changes: object = {}) {
     { baseOffset: 10 },
   )
   const source: DeadLetterSource = {
-    ...{ groupId: 'workers', topic: 'jobs', partition: 3 },
+    ...{ groupId: 'workers', partition: 3 },
+    get topic() {
+      return state.sourceTopic
+    },
     readBatch: async (offset) => (offset < 10 || offset > 19 ? null : batch),
     target: () => (state.topic === null ? null : { topic: state.topic, copiesRecords: state.copiesRecords }),
+    onStuck: (_, problem) => seen.warnings.push(problem),
     isDropped: () => state.isDropped,
     onAppended: (ranges) =>
       seen.done.push(...ranges.map(({ firstOffset, lastOffset }) => `${firstOffset}-${lastOffset}`)),
@@ -53,8 +58,12 @@ function setUp(changes: object = {}) {
         state.exists ? ({ partitions: [{ partition: 0 }, { partition: 1 }] } as TopicRoute) : undefined,
     },
     image: {
-      configs: { ofTopic: () => new Map([['errors.deadletterqueue.group.enable', `${state.takesDeadLetters}`]]) },
+      configs: {
+        of: () => undefined,
+        ofTopic: () => new Map([['errors.deadletterqueue.group.enable', `${state.takesDeadLetters}`]]),
+      },
     },
+    authorizer: undefined,
     settingsOf: () => state,
     producer: {
       async produce({ partition }, records) {
@@ -135,22 +144,23 @@ test("batches keep to the topic's limit, and a record beyond it goes without its
       .map(({ key }) => textOf(key) ?? '-')
       .join(''),
   ).toBe('k0k1k2k3k4-k6k7k8k9')
-  expect(seen.done).toEqual(['10-13', '14-17', '18-19'])
-  expect(seen.warnings).toEqual([expect.stringContaining('offset 15 has no key and value')])
+  expect(seen.done).toEqual(['10-12', '13-15', '16-18', '19-19'])
+  expect(seen.warnings).toEqual([expect.stringContaining('offset 15 has no copy')])
 })
 
 test.each([
   [{ exists: false }, 'does not exist, and errors.deadletterqueue.auto.create.topics.enable is false'],
   [{ takesDeadLetters: false }, 'does not have errors.deadletterqueue.group.enable=true'],
+  [{ sourceTopic: 'dlq.jobs' }, 'the group reads that topic'],
   [{ topic: 'payments' }, 'does not begin with errors.deadletterqueue.topic.name.prefix, which is dlq.'],
   [{ topic: '__consumer_offsets' }, 'two underscores'],
   [{ error: ErrorCode.NotEnoughReplicas }, 'NOT_ENOUGH_REPLICAS'],
-])('with %j the records wait, and the log says why', async (changes, words) => {
+])('with %j the records wait, and their source learns why', async (changes, words) => {
   const { state, seen, append, retry } = setUp(changes)
   await append('10')
   await append('12')
   await retry(8)
-  expect([seen.done, seen.batches, seen.warnings]).toEqual([[], [], [expect.stringContaining(words)]])
+  expect([seen.done, seen.batches, [...new Set(seen.warnings)]]).toEqual([[], [], [expect.stringContaining(words)]])
   Object.assign(state, setUp().state)
   await retry()
   expect(seen.done).toEqual(['10-10', '12-12'])

@@ -2,23 +2,22 @@
 import { PartitionStates } from '../../../src/coordinator/share/partition-states.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { Acquisition } from '../../../src/share/acquisition.ts'
-import { type StateWrite, UNCHANGED } from '../../../src/share/contract.ts'
+import { REJECTED, type StateWrite, UNCHANGED } from '../../../src/share/contract.ts'
 import { KeyOrder } from '../../../src/share/key-order.ts'
 import { Records } from '../../../src/share/records.ts'
 import { SharePartition } from '../../../src/share/share-partition.ts'
 import { StateWrites } from '../../../src/share/state-writes.ts'
-import { PAGE_OFFSETS, type Page, State, Window } from '../../../src/share/window.ts'
+import { State, Window } from '../../../src/share/window.ts'
 import { around, together } from '../replace-method.ts'
 import { recordsOf } from './recount.ts'
 
 /** `install` returns the function that removes the bug. */
 type Canary = readonly [harm: RegExp, install: () => () => void]
 
-function placesOf(partition: SharePartition, ...states: number[]): [Page, number][] {
-  const places = Array.from({ length: PAGE_OFFSETS }, (_, at) => at)
-  return [...recordsOf(partition).window.pages()].flatMap((page) =>
-    places.filter((at) => states.includes(page.states[at]!)).map((at): [Page, number] => [page, at]),
-  )
+function placesOf(partition: SharePartition, ...states: number[]): [Window, number][] {
+  const { window } = recordsOf(partition)
+  const places = Array.from({ length: window.slotCount }, (_, slot): [Window, number] => [window, slot])
+  return places.filter(([, slot]) => states.includes(window.states[slot]!))
 }
 
 export const CANARIES: Record<string, Canary> = {
@@ -37,7 +36,9 @@ export const CANARIES: Record<string, Canary> = {
     () =>
       around(SharePartition.prototype, 'onWritten', (original, partition, error) => {
         const places = placesOf(partition, State.Settling, State.Returning)
-        original(places.length > 0 && places.every(([page, at]) => page.holders[at] === 0) ? ErrorCode.None : error)
+        original(
+          places.length > 0 && places.every(([window, slot]) => window.holders[slot] === 0) ? ErrorCode.None : error,
+        )
       }),
   ],
   'a rejected record is archived before its topic has it': [
@@ -48,6 +49,20 @@ export const CANARIES: Record<string, Canary> = {
         return []
       }),
   ],
+  'a retry time is stored as past': [
+    /forgets the backoff/,
+    () =>
+      around(StateWrites.prototype, 'take', (original) => {
+        const write: StateWrite | null = original()
+        const early = (ms: number) => (ms === REJECTED ? ms : 1)
+        return (
+          write && {
+            ...write,
+            stateBatches: write.stateBatches.map((each) => ({ ...each, retryAtMs: early(each.retryAtMs) })),
+          }
+        )
+      }),
+  ],
   'a record overtakes the one before it with its key': [
     /out of order/,
     () => around(KeyOrder.prototype, 'add', () => false),
@@ -55,9 +70,9 @@ export const CANARIES: Record<string, Canary> = {
   'a record that its key has blocked forgets its delay': [
     /is early/,
     () =>
-      around(Window.prototype, 'set', (original, _, page, at, state) => {
-        if (state === State.Blocked) page.timesMs[at] = 0
-        original(page, at, state)
+      around(Window.prototype, 'set', (original, window, slot, state) => {
+        if (state === State.Blocked) window.timesMs[slot] = 0
+        original(slot, state)
       }),
   ],
 }
@@ -77,8 +92,8 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
     /two holders/,
     () =>
       around(SharePartition.prototype, 'acquire', (original, partition, ...given) => {
-        for (const [page, at] of placesOf(partition, State.Returning))
-          if (page.holders[at] !== 0) recordsOf(partition).window.set(page, at, State.Available)
+        for (const [window, slot] of placesOf(partition, State.Returning))
+          if (window.holders[slot] !== 0) window.set(slot, State.Available)
         return original(...given)
       }),
   ],
@@ -86,14 +101,14 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
     /start passes|stored as settled|out of order/,
     () =>
       around(Records.prototype, 'enter', (original, records: Records, facts) => {
-        const { window, aheadCount } = records
-        const offset = window.end
-        original(facts)
-        const page = window.pageOf(offset)!
-        const at = offset - page.firstOffset
-        if (aheadCount === 0 || page.states[at] !== State.Available || page.deliveryCounts[at]! > 0) return
-        records.settle(page, at)
-        window.advanceStart()
+        const { window } = records
+        const aheadCount = records.ahead.count
+        const slot = original(facts)
+        if (aheadCount > 0 && window.states[slot] === State.Available && window.deliveryCounts[slot] === 0) {
+          records.settle(slot)
+          window.advanceStart()
+        }
+        return slot
       }),
   ],
   'KAFKA-19436: the start passes records whose write may still fail': [
@@ -107,8 +122,10 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
     /never settled|taken wrongly/,
     () =>
       around(SharePartition.prototype, 'onWritten', (original, partition, error) => {
-        for (const [page, at] of error === ErrorCode.None ? [] : placesOf(partition, State.Settling, State.Returning))
-          if (page.timesMs[at]! <= recordsOf(partition).nowMs) page.timesMs[at] = Number.POSITIVE_INFINITY
+        for (const [window, slot] of error === ErrorCode.None
+          ? []
+          : placesOf(partition, State.Settling, State.Returning))
+          if (window.timesMs[slot]! <= recordsOf(partition).nowMs) window.timesMs[slot] = Number.POSITIVE_INFINITY
         original(error)
       }),
   ],
@@ -143,8 +160,8 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
       around(SharePartition.prototype, 'releaseAll', (original, partition, member) => {
         const acquired = placesOf(partition, State.Acquired)
         original(member)
-        for (const [page, at] of acquired)
-          if (page.states[at] === State.Returning && --page.deliveryCounts[at]! === 0)
+        for (const [window, slot] of acquired)
+          if (window.states[slot] === State.Returning && --window.deliveryCounts[slot]! === 0)
             recordsOf(partition).deliveredCount--
       }),
   ],

@@ -80,7 +80,8 @@ export class Coordinator {
         updatesPerSnapshot: random.oneOf([2, 20]),
         snapshotIntervalMs: 700,
         pruneIntervalMs: 400,
-        batchBytesMax: 1 << 20,
+        // With the first, a state of a few ranges is too large for a snapshot.
+        batchBytesMax: random.oneOf([500, 1 << 20]),
       },
       memory: new CoordinatorMemory(1 << 30),
       partitionCountOf: () => 1,

@@ -4,6 +4,7 @@ import { readState, writeState } from '../../../src/coordinator/share/state-apis
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import type { AcknowledgementBatch, AcquiredRecords } from '../../../src/share/contract.ts'
 import type { SharePartition } from '../../../src/share/share-partition.ts'
+import { StateBatches } from '../../../src/share/state-batches.ts'
 import type { Coordinator } from './coordinator.ts'
 import type { Log } from './log.ts'
 import { newPartition, recount } from './recount.ts'
@@ -87,7 +88,7 @@ export class Leader {
     const { stage, log, truth } = this.#world
     const partition = this.#partition
     if (partition === null || this.isDropped) return
-    partition.begin(stage.nowMs, stage.settings)
+    partition.begin(stage.nowMs, stage.nowMs, stage.settings)
     partition.onLogStart(log.start)
     action?.(partition)
     truth.onStart(this.#term, partition.startOffset)
@@ -114,9 +115,15 @@ export class Leader {
 
   #load(): void {
     const { stage, coordinator } = this.#world
-    coordinator.request(readState, { partition: 0, leaderEpoch: this.epoch }, (result) => {
+    coordinator.request(readState, { partition: 0, leaderEpoch: this.epoch, fromOffset: -1 }, (result) => {
+      const { startOffset, stateBatches } = result
+      const state = {
+        startOffset,
+        batches: new StateBatches().merge(stateBatches, startOffset),
+        isExtended: stage.isExtended,
+      }
       if (result.errorCode === ErrorCode.FencedLeaderEpoch) this.drop()
-      else if (result.errorCode === ErrorCode.None) this.#partition = newPartition(result, stage.settings)
+      else if (result.errorCode === ErrorCode.None) this.#partition = newPartition(state, stage.settings)
       else if (!this.isDropped) this.#load()
       this.step()
     })
@@ -129,7 +136,7 @@ export class Leader {
       const batch = log.batchAt(offset)
       if (batch === undefined) break
       if (batch.isAborted) acquisition.skipTo(batch.lastOffset + 1)
-      else if (acquisition.take(batch, acquisition.needsFacts(batch) ? log : null) > 0) sent++
+      else if (acquisition.take(batch, acquisition.needsFacts(batch) ? log : null, log.keptIn(batch)) > 0) sent++
     }
     check(!isExact || acquisition.count <= recordsMax, () => `${acquisition.count} records exceed an exact limit`)
     for (const { firstOffset, lastOffset, deliveryCount } of acquisition.acquired)
@@ -147,7 +154,8 @@ export class Leader {
       stage.seen.wideWrites++
     const row = {
       ...write,
-      stateBatches: [...write.stateBatches],
+      stateBatches: write.stateBatches.map((each) => (stage.isExtended ? each : { ...each, retryAtMs: 0 })),
+      createdMs: -1,
       partition: 0,
       stateEpoch: 1,
       leaderEpoch: this.epoch,

@@ -68,6 +68,10 @@ export class Log implements RecordFacts {
     return this.#batches.find(({ lastOffset }) => lastOffset >= offset)
   }
 
+  keptIn(batch: Batch): Set<number> {
+    return new Set(this.within(batch).flatMap(({ offset, isGone }) => (isGone ? [] : offset)))
+  }
+
   within({ firstOffset, lastOffset }: OffsetRange): LogRecord[] {
     const count = lastOffset - firstOffset + 1
     if (count > this.records.size)

@@ -10,6 +10,8 @@ export class Stage {
   readonly random: Random
   readonly settings: ShareSettings
   readonly isReadCommitted: boolean
+  /** Otherwise the coordinator drops retry times, as that of Apache Kafka does. */
+  readonly isExtended: boolean
   readonly seen = {
     ...{ deliveries: 0, redeliveries: 0, confirmedAccepts: 0, renewals: 0, deadLetters: 0 },
     ...{ loads: 0, failedWrites: 0, fencedWrites: 0, wideWrites: 0, coordinatorLoads: 0, prunings: 0 },
@@ -22,10 +24,12 @@ export class Stage {
     this.random = random
     this.#calm = random.oneOf([1, 1, 2, 5])
     this.isReadCommitted = random.chance(2)
+    this.isExtended = !random.chance(5)
     this.settings = {
       lockMs: random.oneOf([60, 150, 400]),
       deliveryCountLimit: random.oneOf([2, 3, 5, 10]),
       recordLocksMax: random.oneOf([8, 40, 2000]),
+      openRecordsMax: random.oneOf([30, 1000, 1000]),
       retryBackoffMs: random.oneOf([0, 0, 30]),
       retryBackoffMsMax: 100,
       isOrderedByKey: random.chance(3),

@@ -4,7 +4,7 @@
 import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
 import { readRecord } from '../../../src/coordinator/share/state-records.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { AcknowledgeType, DeliveryState, type OffsetRange } from '../../../src/share/contract.ts'
+import { AcknowledgeType, DeliveryState, type OffsetRange, REJECTED } from '../../../src/share/contract.ts'
 import type { Log, LogRecord } from './log.ts'
 import type { Stage } from './stage.ts'
 
@@ -29,12 +29,14 @@ class Fate {
   readonly deliveries = new Map<number, Delivery>()
   acceptedTerm = Number.POSITIVE_INFINITY
   released = { term: 0, count: 0 }
+  /** After a confirmed release or reject, no later leader delivers the record before this time. */
+  withheld = { term: 0, untilMs: 0 }
   /** A leader has taken an accept or a gap, even if it never confirmed that. */
   mayBeAccepted = false
   /** A leader has taken a reject, or has delivered the record for the last time. */
   mayBeArchived = false
   isDeadLettered = false
-  stored = { deliveryCount: 0, deliveryState: DeliveryState.Available as number }
+  stored = { deliveryCount: 0, deliveryState: DeliveryState.Available as number, retryAtMs: 0 }
 }
 
 export type Acknowledged = readonly (readonly [offset: number, type: number])[]
@@ -64,6 +66,10 @@ export class Truth {
     check(term < fate.acceptedTerm, () => `${offset} returns after a confirmed accept`)
     check(last === undefined || (last.lockEndMs <= nowMs && !last.isInWrite), () => `${offset} has two holders`)
     check(nowMs >= (last?.earliestNextMs ?? 0), () => `${offset} comes within its backoff, or after its reject`)
+    check(
+      term < fate.withheld.term || nowMs >= fate.withheld.untilMs,
+      () => `a leader forgets the backoff or the reject of ${offset}`,
+    )
     check(nowMs >= this.#log.dueMsOf(offset), () => `${offset} is early`)
     const isCounted =
       last === undefined ? term < fate.released.term || count > fate.released.count : count === last.count + 1
@@ -91,7 +97,7 @@ export class Truth {
 
   /** The leader takes these. Returns the function that takes its response. */
   onAcknowledged(term: number, acknowledged: Acknowledged, start: number): (error: number) => void {
-    const { settings, seen } = this.#stage
+    const { settings, seen, nowMs: takenMs } = this.#stage
     const taken: [Fate, Delivery, number][] = []
     for (const [offset, type] of acknowledged.filter(([offset]) => offset >= start)) {
       const fate = this.#fateOf(offset)
@@ -107,7 +113,7 @@ export class Truth {
     return (error) => {
       for (const [, delivery] of taken) delivery.isInWrite = false
       if (error !== ErrorCode.None) return
-      for (const [fate, delivery, type] of taken) this.#onConfirmed(term, fate, delivery, type)
+      for (const [fate, delivery, type] of taken) this.#onConfirmed(term, fate, delivery, type, takenMs)
       for (const [offset] of acknowledged.filter(([, type]) => type === Accept)) {
         this.#fateOf(offset).acceptedTerm = Math.min(term, this.#fateOf(offset).acceptedTerm)
         seen.confirmedAccepts++
@@ -146,7 +152,7 @@ export class Truth {
       for (const each of this.#log.within(batch)) {
         const fate = this.#fateOf(each.offset)
         const order = batch.deliveryCount - fate.stored.deliveryCount || batch.deliveryState - fate.stored.deliveryState
-        if (order > 0) fate.stored = batch
+        if ((order || batch.retryAtMs - fate.stored.retryAtMs) > 0) fate.stored = batch
         if (batch.deliveryState !== DeliveryState.Available) this.#checkCause(each)
       }
     }
@@ -157,11 +163,12 @@ export class Truth {
     this.storedStart = startOffset
   }
 
-  #onConfirmed(term: number, fate: Fate, delivery: Delivery, type: number): void {
-    const { nowMs, settings } = this.#stage
+  #onConfirmed(term: number, fate: Fate, delivery: Delivery, type: number, takenMs: number): void {
+    const { nowMs, settings, isExtended } = this.#stage
     const backoffMs = Math.min(settings.retryBackoffMsMax, settings.retryBackoffMs * 2 ** (delivery.count - 1))
     delivery.lockEndMs = 0
     delivery.earliestNextMs = type === Release ? nowMs + backoffMs : Number.POSITIVE_INFINITY
+    if (isExtended) fate.withheld = { term, untilMs: type === Release ? takenMs + backoffMs : Number.POSITIVE_INFINITY }
     if (type === Release) fate.released = { term, count: delivery.count }
   }
 
@@ -170,7 +177,7 @@ export class Truth {
       if (other.key !== key || other.isGone || other.offset === offset) continue
       const isInOrder =
         other.offset < offset
-          ? this.#isSettled(other)
+          ? this.#isSettled(other) || this.#isDoomed(other)
           : ![...this.#fateOf(other.offset).deliveries.keys()].some((each) => each <= term)
       check(isInOrder, () => `${offset} and ${other.offset} have one key, and are out of order`)
     }
@@ -181,6 +188,13 @@ export class Truth {
     if (isGone || isAborted || mayBeAccepted) return
     check(mayBeArchived, () => `${offset} is stored as settled, and is open`)
     check(isDeadLettered || !this.#stage.settings.hasDeadLetters, () => `${offset} is archived without a dead letter`)
+  }
+
+  /** No leader will deliver the record again, so its key may go on. */
+  #isDoomed({ offset }: LogRecord): boolean {
+    const { hasDeadLetters, deliveryCountLimit } = this.#stage.settings
+    const { retryAtMs, deliveryCount } = this.#fateOf(offset).stored
+    return hasDeadLetters && (retryAtMs === REJECTED || deliveryCount >= deliveryCountLimit)
   }
 
   #isSettled({ offset, isGone, isAborted }: LogRecord): boolean {

@@ -27,6 +27,7 @@ interface BrokerFacts {
   readonly openListeners: readonly string[]
   readonly fullDirectories: readonly string[]
   readonly failedDirectories: readonly string[]
+  readonly queueNotices?: readonly string[]
   /** It is missing without tiered topics. */
   readonly tier?: BrokerTier | undefined
   readonly tierAdvice?: readonly string[] | undefined
@@ -64,6 +65,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     openListeners: itemsOf(OPEN_LISTENERS),
     fullDirectories: pathsOf(directories.results.filter(({ usableBytes }) => usableBytes === 0)),
     failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
+    queueNotices: directories.queueNotices,
     isElrOn: elr,
     tier: directories.tiers?.[0],
     tierAdvice: directories.tierAdvice,

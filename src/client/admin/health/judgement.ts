@@ -8,6 +8,7 @@ import { nameOf } from '../partitions.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
+import { queueAdvice } from './queues.ts'
 import type { NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
 import { judgeTier, tierAdvice } from './tier.ts'
 import { DENIED, type StuckTransaction } from './transactions.ts'
@@ -50,6 +51,7 @@ export function judge(survey: Survey): Status {
     ...tierProblems,
   ]
   const advice = [
+    ...queueAdvice(brokers),
     ...openListenerAdvice(brokers),
     ...tierAdvice(brokers),
     ...elrAdvice(brokers),

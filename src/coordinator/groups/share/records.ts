@@ -11,6 +11,7 @@ import { filter, fromList, has, type Partitions, toList } from '../modern/partit
 import { keyOf, type ModernRecord, openValue, type ReadRecord, recordOf, VERSION } from '../modern/records.ts'
 import type { Member, ShareGroup } from './group.ts'
 import type { StateTopics } from './state-topics.ts'
+import { listedEnd } from './state-topics.ts'
 
 const SUBSCRIPTION = 10
 const EPOCH = 11
@@ -74,9 +75,18 @@ function readStateTopics(): StateTopics {
   )
   const all = [...initializingTopics, ...initializedTopics, ...deletingTopics]
   const initialized = fromList(initializedTopics)
+  // Kafka also lists an initialized partition here while its offset is altered.
+  const initializing = filter(
+    fromList(initializingTopics),
+    (topicId, partition) => !has(initialized, topicId, partition),
+  )
+  const firstAdded = [...initializingTopics, ...initializedTopics].map(
+    ({ topicId, firstAdded }) =>
+      [topicId, firstAdded < 0 ? listedEnd({ initializing, initialized }, topicId) : firstAdded] as const,
+  )
   return {
-    // Kafka also lists an initialized partition here while its offset is altered.
-    initializing: filter(fromList(initializingTopics), (topicId, partition) => !has(initialized, topicId, partition)),
+    firstAdded: new Map(firstAdded),
+    initializing,
     initialized,
     deleting: new Set(deletingTopics.map(({ topicId }) => topicId)),
     names: new Map(all.map(({ topicId, topicName }) => [topicId, topicName])),
@@ -114,7 +124,12 @@ export function currentRecord(groupId: string, { id, current }: Member): Coordin
 
 export function stateTopicsRecord({ id, stateTopics }: ShareGroup): CoordinatorRecord {
   const { initializing, initialized, deleting, names } = stateTopics
-  const named = (all: Partitions) => toList(all).map((topic) => ({ ...topic, topicName: names.get(topic.topicId)! }))
+  const named = (all: Partitions) =>
+    toList(all).map(({ topicId, partitions }) => {
+      const first = stateTopics.firstAdded.get(topicId)!
+      const firstAdded = first === listedEnd(stateTopics, topicId) ? -1 : first
+      return { topicId, partitions, topicName: names.get(topicId)!, firstAdded }
+    })
   return recordOf(keyOf(STATE_TOPICS, id), values.writeShareGroupStatePartitionMetadataValue, {
     initializingTopics: named(initializing),
     initializedTopics: named(initialized),

@@ -43,6 +43,8 @@ interface Agenda {
   readonly tasks: Task[]
   readonly retry: Timer
   retryMs: number
+  /** The subscribed topics that did not exist, and have no state yet. All their partitions count as added. */
+  awaited: ReadonlySet<string>
 }
 
 /** `error` is that of the group's own log. Without one, `failed` has the error of each partition that a share coordinator has refused. */
@@ -69,10 +71,11 @@ export class StateChanges {
     if (this.#agendaOf(group).tasks.push(task) === 1) this.#runNext(group)
   }
 
-  /** Initializes the subscribed partitions that have no state, or else finishes the deletions that have begun. */
+  /** Initializes the subscribed and the added partitions that have no state, or else finishes the deletions that have begun. */
   tend(group: ShareGroup): void {
     const { turn, groups, membership, options } = this.#parts
     const agenda = this.#agendaOf(group)
+    this.#noteAwaited(group, [])
     if (agenda.tasks.length > 0 || agenda.retry.heapIndex >= 0 || groups.find(group.id) !== group) return
     const missing = this.#missingOf(group)
     const { deleting, initializing } = group.stateTopics
@@ -105,7 +108,12 @@ export class StateChanges {
     const { group } = edit
     const stateEpoch = group.epoch
     this.#change(edit, starts, onOutcome, {
-      intent: withInitializing(group.stateTopics, starts, (topicId) => options.topics.nameOf(topicId)!),
+      intent: withInitializing(
+        group.stateTopics,
+        starts,
+        (topicId) => options.topics.nameOf(topicId)!,
+        (topicId) => this.#firstAddedOf(group, topicId),
+      ),
       call: (ticket, [topicId, partition, startOffset]) =>
         turn.effects.initializeShareState(ticket, { groupId: group.id, topicId, partition }, stateEpoch, startOffset),
       result: (failed) =>
@@ -131,8 +139,12 @@ export class StateChanges {
   /** Drops topics that no longer exist. If the record cannot be written now, the next check for expired offsets drops them. */
   forgetTopics(group: ShareGroup, isGone: (topicId: Uuid) => boolean): void {
     const gone = new Set([...group.stateTopics.names.keys()].filter(isGone))
-    if (gone.size > 0)
-      this.#commit(this.#parts.membership.edit(group), withoutTopics(group.stateTopics, gone), () => {})
+    if (gone.size === 0) return
+    this.#noteAwaited(
+      group,
+      Array.from(gone, (topicId) => group.stateTopics.names.get(topicId)!),
+    )
+    this.#commit(this.#parts.membership.edit(group), withoutTopics(group.stateTopics, gone), () => {})
   }
 
   #change(
@@ -174,10 +186,40 @@ export class StateChanges {
     else writes.whenCommitted(edit.group.id, settled)
   }
 
+  /** An added partition begins at its first record. It gets its state even without a member, so that its lag shows. */
   #missingOf(group: ShareGroup): Partitions {
+    const { topics } = this.#parts.options
     const { initialized } = group.stateTopics
-    const all = this.#partitionsOf(group.incompleteTopics)
-    return partitionsOf(all.filter(([topicId, partition]) => !has(initialized, topicId, partition)))
+    const grown = [...initialized].flatMap(([topicId, { size }]) => {
+      const name = topics.nameOf(topicId)
+      return name !== undefined && size < topics.shapeOf(name)!.partitionCount ? name : []
+    })
+    const missing = this.#partitionsOf([...new Set([...group.incompleteTopics, ...grown])]).flatMap(
+      ([topicId, partition]): Partition[] => {
+        if (has(initialized, topicId, partition)) return []
+        if (partition >= this.#firstAddedOf(group, topicId)) return [[topicId, partition, 0]]
+        return group.isSubscribedTo(topics.nameOf(topicId)!) ? [[topicId, partition, NO_START]] : []
+      },
+    )
+    return partitionsOf(missing)
+  }
+
+  #firstAddedOf(group: ShareGroup, topicId: Uuid): number {
+    const { topics } = this.#parts.options
+    const name = topics.nameOf(topicId)!
+    const known = group.stateTopics.firstAdded.get(topicId)
+    return known ?? (this.#agendaOf(group).awaited.has(name) ? 0 : topics.shapeOf(name)!.partitionCount)
+  }
+
+  /** A deleted topic may have a successor of its name already. */
+  #noteAwaited(group: ShareGroup, deleted: readonly string[]): void {
+    const agenda = this.#agendaOf(group)
+    const isAwaited = (name: string) => {
+      const topicId = this.#parts.options.topics.idOf(name)
+      if (topicId === undefined) return true
+      return !group.stateTopics.names.has(topicId) && (agenda.awaited.has(name) || deleted.includes(name))
+    }
+    agenda.awaited = new Set([...group.topicNames()].filter(isAwaited))
   }
 
   #partitionsOf(names: readonly string[]): Partition[] {
@@ -198,7 +240,7 @@ export class StateChanges {
 
   #agendaOf(group: ShareGroup): Agenda {
     if (!this.#agendas.has(group))
-      this.#agendas.set(group, { tasks: [], retry: new Timer(() => this.tend(group)), retryMs: 0 })
+      this.#agendas.set(group, { tasks: [], retry: new Timer(() => this.tend(group)), retryMs: 0, awaited: new Set() })
     return this.#agendas.get(group)!
   }
 }

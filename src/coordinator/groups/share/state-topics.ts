@@ -13,6 +13,8 @@ export interface StateTopics {
   readonly deleting: ReadonlySet<Uuid>
   /** The name of each listed topic. */
   readonly names: ReadonlyMap<Uuid, string>
+  /** A topic's partitions from this one on were created after the group had begun with the topic. */
+  readonly firstAdded: ReadonlyMap<Uuid, number>
 }
 
 export const NO_STATE: StateTopics = {
@@ -20,6 +22,7 @@ export const NO_STATE: StateTopics = {
   initialized: NO_PARTITIONS,
   deleting: new Set(),
   names: new Map(),
+  firstAdded: new Map(),
 }
 
 /** An initialization overwrites whatever an unfinished deletion has left, so it ends that deletion. */
@@ -27,6 +30,7 @@ export function withInitializing(
   state: StateTopics,
   partitions: Partitions,
   nameOf: (topicId: Uuid) => string,
+  firstAddedOf: (topicId: Uuid) => number,
 ): StateTopics {
   const added = filter(partitions, (topicId, partition) => !has(state.initialized, topicId, partition))
   return {
@@ -34,6 +38,7 @@ export function withInitializing(
     initializing: union(state.initializing, added),
     deleting: new Set([...state.deleting].filter((topicId) => !added.has(topicId))),
     names: new Map([...state.names, ...Array.from(added.keys(), (topicId) => [topicId, nameOf(topicId)] as const)]),
+    firstAdded: new Map([...state.firstAdded, ...Array.from(added.keys(), (id) => [id, firstAddedOf(id)] as const)]),
   }
 }
 
@@ -59,7 +64,19 @@ export function withoutTopics(state: StateTopics, topicIds: ReadonlySet<Uuid>): 
     initialized: filter(state.initialized, stays),
     deleting: new Set([...state.deleting].filter(stays)),
     names: new Map([...state.names].filter(([topicId]) => stays(topicId))),
+    firstAdded: new Map([...state.firstAdded].filter(([topicId]) => stays(topicId))),
   }
+}
+
+/** Returns the partition after all of the topic that are listed. */
+export function listedEnd(
+  { initializing, initialized }: Pick<StateTopics, 'initializing' | 'initialized'>,
+  topicId: Uuid,
+): number {
+  let end = 0
+  for (const listed of [initializing, initialized])
+    for (const partition of listed.get(topicId)?.keys() ?? []) end = Math.max(end, partition + 1)
+  return end
 }
 
 export function areSameStates(one: StateTopics, other: StateTopics): boolean {

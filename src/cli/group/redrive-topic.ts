@@ -1,0 +1,69 @@
+// One topic as `group redrive` reads it or writes to it. Both go on with another leader.
+import { fetch } from '../../client/apis.ts'
+import { throwIfError } from '../../client/client.ts'
+import { type FetchedBatches, readBatches } from '../../client/fetched-batches.ts'
+import { fetchRequest } from '../../client/record-requests.ts'
+import type { FetchedRecord } from '../../client/records.ts'
+import { Codec } from '../../model/codec.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { RecordSender } from '../records/record-sender.ts'
+import { Failures } from '../records/retries.ts'
+import type { TopicLeaders } from '../records/topic-leaders.ts'
+
+/** An evicted segment takes a while to come from its store. */
+const FETCH_BOUNDS = { maxWaitMs: 5000, maxBytes: 1 << 20 }
+
+export class RedriveTopic {
+  readonly leaders: TopicLeaders
+  readonly #failing = new AbortController()
+  #sender: RecordSender | null = null
+  #last: (FetchedBatches & { readonly partition: number; readonly offset: number }) | null = null
+
+  constructor(leaders: TopicLeaders) {
+    this.leaders = leaders
+  }
+
+  open(): Promise<void> {
+    return this.leaders.open((error) => this.#failing.abort(error))
+  }
+
+  /** Resolves to null if the log does not have the offset. The first batch may begin before it. */
+  read(partition: number, offset: number): Promise<FetchedBatches | null> {
+    const { leaders } = this
+    return new Failures(`${leaders.topic}-${partition}`, leaders.notify).retry(this.#failing.signal, () =>
+      leaders.atLeader(leaders.leadershipOf(partition).leaderId, async (leader) => {
+        const { bytes, response } = await leader.request(
+          fetch,
+          fetchRequest(leaders.topic, [[partition, offset]], FETCH_BOUNDS),
+        )
+        throwIfError(response.errorCode)
+        const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)
+        if (errorCode === ErrorCode.OffsetOutOfRange) return null
+        throwIfError(errorCode)
+        const batches = readBatches(bytes.subarray(recordsOffset, recordsOffset + Math.max(0, recordsLength)), [])
+        if (batches === null && offset < highWatermark) throwIfError(ErrorCode.RequestTimedOut)
+        return batches
+      }),
+    )
+  }
+
+  async recordAt(partition: number, offset: number): Promise<FetchedRecord | undefined> {
+    const last = this.#last
+    if (last?.partition !== partition || offset < last.offset || offset >= last.nextOffset) {
+      const batches = await this.read(partition, offset)
+      this.#last = batches && { ...batches, partition, offset }
+    }
+    return this.#last?.records.find((record) => record.offset === offset)
+  }
+
+  /** The record gets the present time, or retention might delete it at once. */
+  async add(partition: number, { key, value, headers }: FetchedRecord): Promise<void> {
+    this.#sender ??= await RecordSender.start(this.leaders, this.#failing, Codec.None)
+    this.#sender.add({ key, value, headers, partition })
+    await this.#sender.send()
+  }
+
+  async flush(): Promise<void> {
+    await this.#sender?.end()
+  }
+}
