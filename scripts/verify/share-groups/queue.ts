@@ -34,6 +34,15 @@ export function shareSettings(replicationFactor: number): NodeSettings {
   }
 }
 
+export async function configureGroup(cluster: Cluster, group: string, given: NodeSettings): Promise<void> {
+  const configs = Object.entries(given).map(([name, value]) => ({ name, configOperation: 0, value: `${value}` }))
+  const request = { resources: [{ resourceType: RESOURCE_GROUP, resourceName: group, configs }], validateOnly: false }
+  const { responses } = await cluster.withClient(cluster.brokers[0]!, (client) =>
+    client.request(apis.incrementalAlterConfigs, request),
+  )
+  throwIfError(responses[0]!.errorCode, responses[0]!.errorMessage)
+}
+
 export interface QueueOptions extends Pick<Work, 'fetching' | 'workMs' | 'decide'> {
   /** The replicas of each partition. */
   readonly replicas: readonly (readonly number[])[]
@@ -62,12 +71,7 @@ export class Queue {
       'share.delivery.count.limit': DELIVERY_COUNT_LIMIT,
       ...options.configs,
     }
-    const configs = Object.entries(given).map(([name, value]) => ({ name, configOperation: 0, value: `${value}` }))
-    const request = { resources: [{ resourceType: RESOURCE_GROUP, resourceName: GROUP, configs }], validateOnly: false }
-    const { responses } = await cluster.withClient(cluster.brokers[0]!, (client) =>
-      client.request(apis.incrementalAlterConfigs, request),
-    )
-    throwIfError(responses[0]!.errorCode, responses[0]!.errorMessage)
+    await configureGroup(cluster, GROUP, given)
     await createTopic(cluster, cluster.brokers[0]!, TOPIC, options.replicas)
     const queue = new Queue(cluster, options, given['share.delivery.count.limit'])
     await queue.produce(options.replicas.length)
