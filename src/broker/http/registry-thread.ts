@@ -119,7 +119,8 @@ export class RegistryThread {
 
   #links(): RegistryLinks {
     const { options, certificates } = this.#security
-    const ofNode = ownRoute(options.settings, this.#node!.listeners, certificates.current)
+    const { listeners } = this.#node!
+    const ofNode = ownRoute(options.settings, listeners, certificates.current)
     if (ofNode === null) {
       throw new Error(
         'the schema registry reads _schemas as this node, which has no login of its own: set sasl.mechanism.inter.broker.protocol, ' +

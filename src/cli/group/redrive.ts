@@ -156,7 +156,7 @@ export class Redrive {
     const keeper = this.#keeper
     await new Failures(keeper, this.#notify).retry(this.#topics.get(where.topic)!.leaders.closed, async () => {
       const [result] = await this.#cluster.callGroupCoordinator(keeper, (broker) =>
-        commitOffsets(broker, keeper, [{ ...where, currentOffset: null, newOffset }]),
+        commitOffsets(broker, keeper, [{ ...where, newOffset }]),
       )
       throwIfError(result!.partitions[0]!.errorCode, `the group ${keeper} cannot keep its place in ${nameOf(where)}`)
     })
