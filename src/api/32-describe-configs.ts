@@ -3,6 +3,7 @@
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
 import { withoutListener } from '../config/given.ts'
+import { isSetterConfig } from '../config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS, groupConfigsOf } from '../config/groups/group-configs.ts'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { SUBSCRIPTION_CONFIGS } from '../config/metric-subscriptions.ts'
@@ -136,7 +137,10 @@ function describeGroup(
   const stored = context.image.configs.of(RESOURCE_GROUP, groupId)
   const settings = groupSettingsOf(context)
   const configOf = groupConfigsOf(stored, (setting) => settings[setting]!)
-  return Array.from(GROUP_CONFIGS, ([name, config]) => {
+  const setters = [...(stored ?? [])]
+    .filter(([name]) => isSetterConfig(name))
+    .map((each) => storedConfig(each, ConfigSource.group, 'STRING'))
+  const configs = Array.from(GROUP_CONFIGS, ([name, config]) => {
     const inherited = brokerConfigs.get(config.setting ?? '')
     const value = `${configOf(name)}`
     const own = stored?.has(name) ? [{ name, value, source: ConfigSource.group }] : []
@@ -147,6 +151,7 @@ function describeGroup(
       ...{ configType: typeNumbers[config.type], documentation: config.documentation ?? inherited!.documentation },
     }
   })
+  return [...configs, ...setters]
 }
 
 function unnamed(kind: string): ApiError {
@@ -190,11 +195,19 @@ function readConfig(config: BrokerConfig): DescribeConfigsResourceResult {
   }
 }
 
-function storedConfig([name, stored]: [string, string], source: number): DescribeConfigsResourceResult {
+function typeOfBrokerConfig(name: string): ValueType {
   const facts: KeyFacts | undefined =
     KAFKA_KEYS[withoutListener(name) as keyof typeof KAFKA_KEYS] ?? replicationRates.get(name)
-  const isSensitive = (facts?.type ?? 'PASSWORD') === 'PASSWORD'
-  const value = isSensitive ? null : canonicalText(stored, facts!.type)
+  return facts?.type ?? 'PASSWORD'
+}
+
+function storedConfig(
+  [name, stored]: [string, string],
+  source: number,
+  type = typeOfBrokerConfig(name),
+): DescribeConfigsResourceResult {
+  const isSensitive = type === 'PASSWORD'
+  const value = isSensitive ? null : canonicalText(stored, type)
   return {
     name,
     value,
@@ -202,14 +215,14 @@ function storedConfig([name, stored]: [string, string], source: number): Describ
     configSource: source,
     isSensitive,
     synonyms: [{ name, value, source }],
-    configType: typeNumbers[facts?.type ?? 'PASSWORD'],
+    configType: typeNumbers[type],
     documentation: null,
   }
 }
 
-/** An empty list of keys, like null, selects every config. */
+/** An empty list of keys, like null, selects every config but the hidden ones. */
 function isWanted({ configurationKeys }: DescribeConfigsResource): (config: DescribeConfigsResourceResult) => boolean {
-  if (configurationKeys === null || configurationKeys.length === 0) return () => true
+  if (configurationKeys === null || configurationKeys.length === 0) return ({ name }) => !isSetterConfig(name)
   const keys = new Set(configurationKeys)
   return ({ name }) => keys.has(name)
 }

@@ -4,12 +4,13 @@ import type { ApiError, ConfigChange, ConfigChanges } from '../controller/comman
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { allowAll } from '../security/authorizer.ts'
-import { type AuthorizationContext, isTopicAllowed, silently } from './permissions.ts'
+import { type AuthorizationContext, hasClusterWide, isTopicAllowed, silently } from './permissions.ts'
 
 /** Returns why the caller may not make these changes to a group's configs, or null. */
 export function authorizeDeadLetters(changes: readonly ConfigChange[], context: AuthorizationContext): ApiError | null {
   const hidden = changes.find(({ name }) => isSetterConfig(name))
-  if (hidden !== undefined)
+  // A restore names the old setter, or the letters would be written with the rights of whoever restores.
+  if (hidden !== undefined && !hasClusterWide(context, Operation.Alter))
     return { code: ErrorCode.InvalidConfig, message: `Unknown group config name: ${hidden.name}` }
   const topic = changes.find(({ name, operation }) => name === DEAD_LETTERS_TOPIC && operation === 'set')?.value.trim()
   if (!topic || isTopicAllowed(context, Operation.Write, topic)) return null
@@ -24,7 +25,8 @@ export function withSetters(group: ConfigChanges, { authorizer, caller }: Author
   const setters = group.changes.flatMap((change): ConfigChange[] => {
     const name = SETTER_CONFIGS.get(change.name)
     const operation = change.operation === 'delete' || authorizer === allowAll ? 'delete' : 'set'
-    return name === undefined ? [] : [{ name, operation, value: setterText(caller) }]
+    if (name === undefined || group.changes.some((each) => each.name === name)) return []
+    return [{ name, operation, value: setterText(caller) }]
   })
   return { ...group, changes: [...group.changes, ...setters] }
 }

@@ -4,6 +4,8 @@ import { errorLines } from '../client/admin/errors.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../client/apis.ts'
 import { type Client, throwIfError } from '../client/client.ts'
 import { changeableDefaults } from '../config/changeable-defaults.ts'
+import { SETTER_CONFIGS } from '../config/groups/dead-letter-topics.ts'
+import { GROUP_CONFIGS } from '../config/groups/group-configs.ts'
 import type { ServerProperty } from '../config/topic-configs.ts'
 import { chunksOf } from '../lib/chunks.ts'
 import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from '../metadata/configs.ts'
@@ -22,6 +24,8 @@ const KINDS: Readonly<Record<number, readonly [name: string, source: number]>> =
   [RESOURCE_GROUP]: ['group', 8],
 }
 const [SOURCE_ALL_BROKERS, SOURCE_DEFAULT] = [3, 5]
+/** A broker describes a hidden config only by name. */
+const GROUP_KEYS = [...GROUP_CONFIGS.keys(), ...SETTER_CONFIGS.values()]
 
 /** Unlike Metadata, this names also the topics that the user may not describe. */
 export async function listResources(client: Client, resourceTypes: number[]): Promise<Resource[]> {
@@ -38,7 +42,7 @@ export async function* describeEach(client: Client, all: readonly Resource[]): A
     const resources = some.map(({ resourceType, resourceName }) => ({
       resourceType,
       resourceName,
-      configurationKeys: null,
+      configurationKeys: resourceType === RESOURCE_GROUP ? GROUP_KEYS : null,
     }))
     for (const result of (
       await client.request(describeConfigs, { resources, includeSynonyms: false, includeDocumentation: false })

@@ -57,9 +57,6 @@ test('dead letters go only where the user who directs them could copy them', asy
     createAcls(admin, [aclOf('ANONYMOUS', operation, ResourceType.Topic, topic)])
   await allow(Operation.Read, 'dlq.foreign')
   await expect(configure({ 'errors.deadletterqueue.topic.name': 'dlq.foreign' })).rejects.toThrow('right to write')
-  await expect(configure({ 'millrace.setter.errors.deadletterqueue.topic.name': '|User:admin' })).rejects.toThrow(
-    'Unknown',
-  )
   await configure({ 'errors.deadletterqueue.topic.name': 'dlq.own', 'errors.deadletterqueue.copy.record.enable': true })
   await produce(1)
   const a = await member('a')
@@ -75,4 +72,9 @@ test('dead letters go only where the user who directs them could copy them', asy
   await allow(Operation.Read, name)
   await until(async () => (await storedStart()) === 1)
   expect(await fetchRecords(client, 'dlq.own', 0, 0)).toHaveLength(1)
+
+  await createAcls(admin, [aclOf('admin', Operation.Alter, ResourceType.Cluster, 'kafka-cluster')])
+  await expect(configure({ 'millrace.setter.errors.deadletterqueue.topic.name': '|User:admin' })).rejects.toThrow(
+    'Unknown',
+  )
 })

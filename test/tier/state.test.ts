@@ -8,6 +8,7 @@ import { storeOf } from '../kit/object-store.ts'
 import { freePort } from '../kit/ports.ts'
 import { setScramPassword } from '../kit/security.ts'
 import { retry } from '../kit/until.ts'
+import { fill } from './history.ts'
 import { scratch, start, startFilled } from './node.ts'
 
 const NO_STORE = { 'millrace.tier.url': '' }
@@ -61,6 +62,30 @@ test('an import says what it leaves out, and changes no default under topics tha
   writeFileSync(file, readFileSync(file, 'utf8').replace('brief', 'grief'))
   for (const verb of ['import', 'export'])
     expect(await node.command(`state ${verb} ${file}`)).toMatch(/^exit 1.*has been edited/s)
+})
+
+test('dead letters keep the rights of the user who directed them, and do not get those of the importer', async () => {
+  const settings = {
+    ...NO_STORE,
+    ...AUTHORIZER_SETTINGS,
+    'super.users': 'User:ANONYMOUS',
+    'offsets.topic.num.partitions': 1,
+    'share.coordinator.state.topic.num.partitions': 1,
+  }
+  const [old, node, file] = [await start(settings, null), await start(settings, null), `${scratch()}/state.json`]
+  const config = 'errors.deadletterqueue.topic.name'
+  for (const line of [
+    'topic create events',
+    'topic create dlq.own --config errors.deadletterqueue.group.enable=true',
+    `config set --group workers share.auto.offset.reset=earliest ${config}=dlq.own millrace.setter.${config}=10.0.0.1|User:carol`,
+    `state export ${file}`,
+  ])
+    expect(await old.command(line)).toMatch(/^exit 0/)
+  expect(await node.command(`state import ${file}`)).toMatch(/^exit 0/)
+  expect(await node.command('config describe --group workers --all')).not.toContain('carol')
+  await fill(node.client, 0, 10)
+  await node.command('consume events --share workers --count 1 --reject')
+  await node.untilStatus("User:carol has set the group's dead-letter configs, and lacks Describe on events")
 })
 
 test('a group that had read beyond the tier resumes at its end, and --state chooses among two clusters', async () => {

@@ -1,9 +1,10 @@
 // One topic as `group redrive` reads it or writes to it. Both go on with another leader.
-import { fetch } from '../../client/apis.ts'
+
 import { throwIfError } from '../../client/client.ts'
 import { type FetchedBatches, readBatches } from '../../client/fetched-batches.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
 import type { FetchedRecord } from '../../client/records.ts'
+import { fetchWithinQuota } from '../../client/within-quota.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { RecordSender } from '../records/record-sender.ts'
@@ -32,8 +33,8 @@ export class RedriveTopic {
     const { leaders } = this
     return new Failures(`${leaders.topic}-${partition}`, leaders.notify).retry(this.#failing.signal, () =>
       leaders.atLeader(leaders.leadershipOf(partition).leaderId, async (leader) => {
-        const { bytes, response } = await leader.request(
-          fetch,
+        const { bytes, response } = await fetchWithinQuota(
+          leader,
           fetchRequest(leaders.topic, [[partition, offset]], FETCH_BOUNDS),
         )
         throwIfError(response.errorCode)

@@ -1,5 +1,7 @@
 // Routes admin requests: those about a group go to its coordinator and those about a partition to its leader, whichever broker was the
 // bootstrap broker.
+
+import { chunksOf } from '../../lib/chunks.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../model/offset-marks.ts'
 import { type WritableTxnMarker, writeTxnMarkersApi } from '../../wire/generated/27-write-txn-markers.ts'
@@ -147,7 +149,10 @@ export class Cluster extends Brokers {
     const keyOf = (each: TopicPartition, broker: number) => `${broker} ${nameOf(each)}`
     const responding = new Set<number>()
     const calls = this.brokerIds.map(async (id) => {
-      for (const chunk of chunksOf(wanted.filter(({ replicas }) => replicas.includes(id)))) {
+      for (const chunk of chunksOf(
+        wanted.filter(({ replicas }) => replicas.includes(id)),
+        PARTITIONS_PER_REQUEST,
+      )) {
         const request = { replicaId: ANY_REPLICA, ...offsetsRequest(chunk, LOG_END_TIMESTAMP) }
         const { topics } = await this.call(id, (broker) => broker.request(listOffsets, request))
         responding.add(id)
@@ -236,7 +241,7 @@ export class Cluster extends Brokers {
       }
     }
     const calls = Array.from(byLeader, async ([leader, partitions]) => {
-      for (const chunk of chunksOf(partitions)) {
+      for (const chunk of chunksOf(partitions, PARTITIONS_PER_REQUEST)) {
         try {
           const results = await this.call(leader, (client) => send(client, chunk), { timeoutMs })
           for (const result of results) found.set(nameOf(result), result)
@@ -278,12 +283,6 @@ export function causeOf({ errorCode, connectionFailure }: PartitionResult): stri
 
 async function itself(client: Client): Promise<Client> {
   return client
-}
-
-function* chunksOf<Partition>(partitions: readonly Partition[]): Generator<Partition[]> {
-  for (let at = 0; at < partitions.length; at += PARTITIONS_PER_REQUEST) {
-    yield partitions.slice(at, at + PARTITIONS_PER_REQUEST)
-  }
 }
 
 function namedTopics(partitions: readonly TopicPartition[]) {

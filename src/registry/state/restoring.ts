@@ -1,4 +1,6 @@
 // Decides how the saved records of one registry go into another. Each list has the last record of each key. Pure.
+
+import { contextOf } from './contexts.ts'
 import { HIGHEST_ID_KEY, isSameDefinition, type StoredRecord, type Version } from './records.ts'
 
 /** Schemas may have been registered after the save. Their ids are skipped, so that their records are never read under a new schema. */
@@ -28,10 +30,6 @@ export function missingRecords(saved: readonly StoredRecord[], present: readonly
 
 export function versionCount(records: readonly StoredRecord[]): number {
   return versionsIn(records).length
-}
-
-function contextOf(subject: string): string {
-  return /^:\.[^:]+:/.exec(subject)?.[0] ?? ''
 }
 
 function highestIdIn(records: readonly StoredRecord[]): number {
