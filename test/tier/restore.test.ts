@@ -126,7 +126,9 @@ test("a restore refuses a store that is not the broker's", async () => {
 
 test('a topic is restored under another name beside itself, and its deletion spares the original', async () => {
   const node = await startFilled({ 'millrace.tier.delete.delay.ms': 0 })
-  expect(await node.restore('--topic events --as events')).toMatch(/^exit 1.*has a topic events already/s)
+  expect(await node.restore('--topic events --as events')).toMatch(
+    /^exit 1.*has a topic events already: this folder is its tier/s,
+  )
   expect(await node.restore('--topic events --as a/b')).toMatch(/^exit 1.*INVALID_TOPIC/s)
   expect(await node.restore('--topic events --as drill --dry-run')).toMatch(/^exit 0\nrestored drill.*dry run/)
   expect(await node.runs()).toBe(4)

@@ -76,15 +76,12 @@ async function topicFor(folder: Folder, pinned: Configs, restoring: Restoring) {
   if (errorCode !== ErrorCode.TopicAlreadyExists) throw new Error(errors.join())
   const [existing] = await configsOf(client, [{ topic: topic.name }], [TIER_FOLDER, TIER_FIRST_EPOCH])
   const configOf = (key: string) => existing!.configs.find((each) => each.name === key)?.value
-  if (configOf(TIER_FOLDER) !== name)
-    throw new Error(
-      `the cluster has a topic ${topic.name} already, which a client may have auto-created: delete it, or choose another name with --as`,
-    )
-  return {
-    topicId: (await topicsOf(client, [topic.name]))[0]!.topicId,
-    firstEpoch: Number(configOf(TIER_FIRST_EPOCH)),
-    isOld: true,
-  }
+  const { topicId } = (await topicsOf(client, [topic.name]))[0]!
+  if (configOf(TIER_FOLDER) === name) return { topicId, firstEpoch: Number(configOf(TIER_FIRST_EPOCH)), isOld: true }
+  const advice = name.endsWith(topicId)
+    ? 'this folder is its tier, so there is nothing to restore. --as makes a copy'
+    : 'choose another name with --as, or delete that topic if a client has only auto-created it'
+  throw new Error(`the cluster has a topic ${topic.name} already: ${advice}`)
 }
 
 async function requireServed({ topic, manifests }: Folder, { cluster }: Restoring): Promise<void> {
