@@ -27,7 +27,7 @@ export class RecordCodecs {
   }
 
   /** Resolves to null if this part of the record has no schema id. The topic tells the registry in which context the id is. */
-  async decode(topic: string, record: FetchedRecord, part: RecordPart): Promise<Decoded | null> {
+  async decode(topic: string, record: FetchedRecord, part: RecordPart, showsLogical = true): Promise<Decoded | null> {
     const found = schemaIdOf(record, part)
     if (found === null) return null
     const { id, payload } = found
@@ -37,7 +37,10 @@ export class RecordCodecs {
     )
     if (typeof parsed === 'string') return { id, problem: parsed }
     try {
-      return { id, json: withinSteps(() => parsed.schema.decode(payload), STEPS_PER_BYTE * payload.length) }
+      return {
+        id,
+        json: withinSteps(() => parsed.schema.decode(payload, showsLogical), STEPS_PER_BYTE * payload.length),
+      }
     } catch (error) {
       return { id, problem: (error as Error).message }
     }

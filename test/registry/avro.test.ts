@@ -120,6 +120,7 @@ test.each<[object, string, unknown, unknown?]>([
     hex,
   ])
   expect(JSON.parse(schema.decode(Buffer.from(hex, 'hex')))).toEqual({ a: shown })
+  expect(Buffer.from(schema.encode(schema.decode(Buffer.from(hex, 'hex'), false))).toString('hex')).toBe(hex)
 })
 
 test.each([

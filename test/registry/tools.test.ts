@@ -150,3 +150,10 @@ test('nothing is written in the clear under a rule that encrypts', async () => {
   expect(await post('produce', { topic: 'cards', value: '"4111"' })).toContain('hide (ENCRYPT)')
   expect(await run('produce cards --schema', '"4111"\n')).toEqual(['exit 1', expect.stringContaining('hide (ENCRYPT)')])
 })
+
+test('a pipe gets a date as a number, unless it asks for logical types', async () => {
+  await rest.register('days-value', '{"type":"int","logicalType":"date"}')
+  await run('produce days --schema', '"1970-01-03"\n')
+  expect(await run('consume days -e --decode')).toEqual(['exit 0', '2'])
+  expect(await run('consume days -e --logical-types')).toEqual(['exit 0', '"1970-01-03"'])
+})

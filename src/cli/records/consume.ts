@@ -21,6 +21,7 @@ import { TopicLeaders } from './topic-leaders.ts'
 
 interface ConsumeOptions extends RegistryOptions, OutputOptions {
   readonly decode?: boolean
+  readonly logicalTypes?: boolean
   readonly from?: Start
   readonly until?: Start
   readonly untilEnd?: boolean
@@ -79,6 +80,12 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
       'print keys and values that have a schema as JSON (default: on a terminal, without --json, --format and --encoding)',
     )
     .option('--no-decode', 'print them as they are stored')
+    .addOption(
+      new Option(
+        '--logical-types',
+        "decode, with Avro's dates and times as text and not as numbers (default: on a terminal)",
+      ).implies({ decode: true }),
+    )
     // These aliases are for users of kafka-console-consumer.
     .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
     .addOption(new Option('--max-messages <number>').argParser(parseOffset).hideHelp())
@@ -92,8 +99,9 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
   const { bootstrap, group, share, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
   validate(choices, options)
   const notify = (message: string) => terminal.writeError(`millrace: ${message}`)
-  const { decode = streams.isShown && !(options.json || options.format || options.encoding) } = options
-  const decoder = decode ? await decoderOf(options, options.decode === true, notify) : null
+  const isForPeople = streams.isShown && !(options.json || options.format || options.encoding)
+  const { decode = isForPeople, logicalTypes = isForPeople } = options
+  const decoder = decode ? await decoderOf({ ...options, logicalTypes }, options.decode === true, notify) : null
   const all = choices.map(({ topic }) => new TopicLeaders(bootstrap, topic, 'consumer', notify))
   const closeAll = () => {
     for (const leaders of all) leaders.close()

@@ -20,7 +20,7 @@ export interface EncodingOptions extends RegistryOptions {
 
 /** A key or value that cannot be decoded stays as it is, with a notice. A failure of the registry is an error if `isDemanded`. */
 export async function decoderOf(
-  options: RegistryOptions,
+  options: RegistryOptions & { readonly logicalTypes: boolean },
   isDemanded: boolean,
   notify: (line: string) => void,
 ): Promise<Decode> {
@@ -31,7 +31,7 @@ export async function decoderOf(
   const codecs = await codecsOf(isDemanded ? getSchema : tolerant)
   const noticed = new Set<string>()
   const partOf = async (topic: string, record: FetchedRecord, part: RecordPart) => {
-    const decoded = await codecs.decode(topic, record, part)
+    const decoded = await codecs.decode(topic, record, part, options.logicalTypes)
     if (decoded !== null && 'json' in decoded) return Buffer.from(decoded.json)
     if (decoded !== null && noticed.size < NOTICES_MAX && !noticed.has(decoded.problem)) {
       noticed.add(decoded.problem)

@@ -48,10 +48,11 @@ export class AvroSchema implements Schema {
   }
 
   /** Confluent's serializers write a value of the schema `"bytes"` without its length. */
-  decode(payload: Buffer): string {
+  decode(payload: Buffer, showsLogical = true): string {
     return decodeAvro(
       this.#root,
       this.#root.kind === 'bytes' ? Buffer.concat([varint(payload.length), payload]) : payload,
+      showsLogical,
     )
   }
 

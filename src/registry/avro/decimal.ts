@@ -12,6 +12,7 @@ export function decimal(properties: JsonObject, size: number | undefined): Logic
   const [precision, scale] = [integerOf(properties.precision ?? `${DIGITS_MAX}`), integerOf(properties.scale ?? '0')]
   return {
     wanted: `a decimal of at most ${precision} digits, ${scale} of them behind the point`,
+    isOnlyForm: true,
     show: (bytes) => textOf(bytes, scale),
     read(json) {
       const given = partsOf(json)
@@ -29,6 +30,7 @@ export function decimal(properties: JsonObject, size: number | undefined): Logic
 /** Each value has its own scale. */
 export const bigDecimal: Logical<Buffer> = {
   wanted: 'a decimal',
+  isOnlyForm: true,
   show(bytes) {
     const input = new Input(bytes)
     return textOf(input.take(input.count()), input.count())

@@ -8,7 +8,7 @@ import { nameOf, type Type } from './types.ts'
 
 const PIECES_MAX = 1 << 21
 
-export function decodeAvro(root: Type, payload: Buffer): string {
+export function decodeAvro(root: Type, payload: Buffer, showsLogical: boolean): string {
   const input = new Input(payload)
   const pieces: string[] = []
   let length = 0
@@ -29,7 +29,7 @@ export function decodeAvro(root: Type, payload: Buffer): string {
         read(field.type, depth + 1)
       }
       write('}')
-    } else write(scalar(type, input))
+    } else write(scalar(type, input, showsLogical))
   }
 
   /** An optional value is plain. Among several types, the value is wrapped in the name of its own. */
@@ -60,7 +60,7 @@ export function decodeAvro(root: Type, payload: Buffer): string {
   return pieces.join('')
 }
 
-function scalar(type: Type, input: Input): string {
+function scalar(type: Type, input: Input, showsLogical: boolean): string {
   switch (type.kind) {
     case 'null':
       return 'null'
@@ -69,7 +69,7 @@ function scalar(type: Type, input: Input): string {
     case 'int':
     case 'long': {
       const value = input.long()
-      const shown = logicalNumberOf(type)?.show(value)
+      const shown = showsLogical && logicalNumberOf(type)?.show(value)
       return shown ? JSON.stringify(shown) : `${value}`
     }
     case 'float': {
@@ -84,9 +84,9 @@ function scalar(type: Type, input: Input): string {
     default: {
       const bytes = input.take(type.kind === 'fixed' ? type.size : input.count())
       if (bytes.length > DECODED_CHARACTERS_MAX) invalid('its JSON is too long')
-      return JSON.stringify(
-        logicalBytesOf(type)?.show(bytes) ?? bytes.toString(type.kind === 'string' ? 'utf8' : 'latin1'),
-      )
+      const logical = logicalBytesOf(type)
+      const shown = showsLogical || logical?.isOnlyForm ? logical?.show(bytes) : null
+      return JSON.stringify(shown ?? bytes.toString(type.kind === 'string' ? 'utf8' : 'latin1'))
     }
   }
 }

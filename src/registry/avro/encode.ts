@@ -46,8 +46,10 @@ function wantedBy(type: Type): string {
 /** Returns null if the value has another type. */
 function bytesOf(type: Type, value: unknown, place: Place): Buffer | null {
   step(typeof value === 'string' ? 5 + (value.length >> 4) : 5)
-  const logical = place.isDefault ? undefined : logicalBytesOf(type)?.read(value)
-  if (logical !== undefined) return logical === null || type.kind === 'fixed' ? logical : sized(logical)
+  const logical = place.isDefault ? undefined : logicalBytesOf(type)
+  const converted = logical?.read(value)
+  if (converted) return type.kind === 'fixed' ? converted : sized(converted)
+  if (logical?.isOnlyForm) return null
   switch (type.kind) {
     case 'null':
       return value === null ? NOTHING : null

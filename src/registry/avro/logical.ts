@@ -77,6 +77,7 @@ const DATE: Logical<bigint> = {
 function uuid(isBinary: boolean): Logical<Buffer> {
   return {
     wanted: 'a UUID',
+    isOnlyForm: !isBinary,
     show: (bytes) => (isBinary ? guidText(bytes.toString('hex')) : bytes.toString()),
     read(json) {
       if (typeof json !== 'string' || !UUID.test(json)) return null

@@ -40,6 +40,8 @@ export type Type =
 export interface Logical<Underlying, Shown = unknown> {
   /** It says in words what `read` takes. */
   readonly wanted: string
+  /** The JSON of the underlying value could be mistaken for this one's, so it is neither read nor shown. */
+  readonly isOnlyForm?: boolean
   show(value: Underlying): Shown
   read(json: unknown): Underlying | null
 }

@@ -53,8 +53,8 @@ export interface Schema {
   serialized?(): string
   /** The writer has the same format. */
   problemsReading(writer: this, isLenient: boolean): Problem[]
-  /** Returns the JSON of a record's bytes behind its schema id. */
-  decode(payload: Buffer): string
+  /** Returns the JSON of a record's bytes behind its schema id. Unless `showsLogical`, Avro's times are numbers. */
+  decode(payload: Buffer, showsLogical?: boolean): string
   /** `message` chooses among the messages of a Protobuf file. */
   encode(json: string, message?: string): Uint8Array
 }
