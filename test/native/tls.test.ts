@@ -76,17 +76,20 @@ async function namedAuthorities({ port }: TlsShard, version = '-tls1_3'): Promis
   return output.match(/(?<=^CN ?= ?)\S.*/gm) ?? []
 }
 
-test("the add-on names the issuer of a client's own certificate, and none of more authorities than Java reads", async () => {
-  const named = (ca: string) =>
-    namedAuthorities(
-      new TlsShard(loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }), { peerCertificate: 'requested', ca }),
-    )
-  expect(await named(issueCertificate(authority, { subject: 'alice', hosts: [], days: 1 }).cert)).toEqual([
-    'test authority',
-  ])
-  const many = Array.from({ length: 33 }, (_, i) => createAuthority(`${i}`.padEnd(1000, 'x'), 1).cert)
-  expect(await named(many.join(''))).toEqual([])
-})
+test.runIf(hasProgram('openssl'))(
+  "the add-on names the issuer of a client's own certificate, and none of more authorities than Java reads",
+  async () => {
+    const named = (ca: string) =>
+      namedAuthorities(
+        new TlsShard(loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }), { peerCertificate: 'requested', ca }),
+      )
+    expect(await named(issueCertificate(authority, { subject: 'alice', hosts: [], days: 1 }).cert)).toEqual([
+      'test authority',
+    ])
+    const many = Array.from({ length: 33 }, (_, i) => createAuthority(`${i}`.padEnd(1000, 'x'), 1).cert)
+    expect(await named(many.join(''))).toEqual([])
+  },
+)
 
 describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
   const native = loadNative({ ...process.env, MILLRACE_NATIVE: mode })
@@ -288,10 +291,13 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     expect(output.match(/<<< .*KeyUpdate/g)).toHaveLength(2)
   })
 
-  test.each(['-tls1_2', '-tls1_3'])('with %s a request for a certificate names the authorities', async (version) => {
-    const shard = new TlsShard(native, { peerCertificate: 'requested' })
-    expect(await namedAuthorities(shard, version)).toEqual(['test authority'])
-  })
+  test.runIf(hasProgram('openssl')).each(['-tls1_2', '-tls1_3'])(
+    'with %s a request for a certificate names the authorities',
+    async (version) => {
+      const shard = new TlsShard(native, { peerCertificate: 'requested' })
+      expect(await namedAuthorities(shard, version)).toEqual(['test authority'])
+    },
+  )
 
   test('one token may be shorter than a request', async () => {
     const shard = new TlsShard(native)
