@@ -17,6 +17,7 @@ import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../../test/ti
 import { append, createTopic, initProducerId, recordBatch } from './lib/records.ts'
 import { installRelease, RELEASES, unpackRelease } from './lib/releases.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
+import { checkFeatures } from './releases/features.ts'
 
 const CONTENTS = join(ROOT, 'scripts/verify/data-directory/Contents.java')
 const ENGINE = join(ROOT, 'scripts/verify/releases/engine.mjs')
@@ -47,10 +48,11 @@ await verify('releases', {}, async ({ small }, report) => {
     for (const end of small ? [ENDS[i % 2]!] : ENDS) {
       await checkBroker(release, join(directory, `${format}-${end}`), end, report)
       await checkEngine(release, join(directory, `${format}-engine-${end}`), end, report)
+      if (format >= 3) await checkFeatures(release, join(directory, `${format}-features-${end}`), end, report)
     }
-    if (small && i < RELEASES.length - 1) continue
     if (format === 2)
       for (const end of ENDS) await checkDowngrade(release, join(directory, `${format}-tiered-${end}`), end, report)
+    if (small && i < RELEASES.length - 1) continue
     const folder = join(directory, `${format}-tests`)
     unpackRelease(commit, folder)
     copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))

@@ -20,6 +20,7 @@ const PHRASES = {
 const HEADINGS = { ISR: 'IN SYNC', 'REPLICATION FACTOR': 'REPLICAS', 'RETENTION HOLD': 'WAITED FOR', SOURCE: 'FROM' }
 
 function inEarlierWords(output) {
+  if (process.env.MILLRACE_TESTS_FORMAT >= 3) return output.split('\n')
   let lines = Object.entries(PHRASES)
     .reduce((rest, [now, earlier]) => rest.replaceAll(now, earlier), output)
     .split('\n')
