@@ -38,8 +38,9 @@ async function startNode(directory: string, isProxied: boolean, given: NodeSetti
   return { minio, data, start, get, metric, broker: await start() }
 }
 
+/** The requests of each task interval are left out, because their number depends on the time. */
 function takeRequests({ requests }: Minio): string {
-  const sent = requests.splice(0)
+  const sent = requests.splice(0).filter((each) => !/\/\.cluster\/|list-type=/.test(each))
   return ['PUT', 'GET', 'DELETE']
     .map((method) => `${sent.filter((each) => each.startsWith(method)).length} ${method}`)
     .join(', ')
