@@ -1,4 +1,4 @@
-// What a cluster needs beside its records, as plain JSON. Pure.
+// A state has all that a cluster needs beside its records, as plain JSON. Pure.
 import type { TopicPartition } from '../client/admin/partitions.ts'
 import type { Acl } from '../model/acl.ts'
 import type { QuotaEntity } from '../model/quota.ts'

@@ -69,7 +69,7 @@ export interface DeadLetter extends AcquiredRecords {
   readonly isRejected: boolean
 }
 
-/** What holds up a share partition, or has taken records from it. Plain data: it crosses threads. */
+/** A notice says what holds up a share partition, or has taken records from it. It is plain data, and crosses threads. */
 export interface QueueNotice {
   readonly group: string
   readonly topic: string

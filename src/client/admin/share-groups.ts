@@ -34,7 +34,7 @@ export interface ShareRecordCounts {
   readonly lost?: number
   /** Up to this many more have been deleted since the group's last fetch. It is absent if none have. */
   readonly overtaken?: number
-  /** What holds up the partition. It is absent if nothing does. */
+  /** This says what holds up the partition. It is absent if nothing does. */
   readonly notices?: readonly string[]
 }
 

@@ -1,4 +1,4 @@
-// What a route's handler gets, and the form in which it returns a version.
+// Defines the argument of a route's handler, and the form in which it returns a version.
 import type { RegistryStart } from '../contract.ts'
 import type { Version } from '../state/records.ts'
 import type { State } from '../state/state.ts'

@@ -17,7 +17,7 @@ export function extraOf(value: unknown, name: string): object | undefined {
   return invalid(`"${name}" must be an object of at most ${EXTRAS_CHARACTERS_MAX} characters`)
 }
 
-/** What is not given comes from the latest version. The config's defaults lie below that, and its overrides above. */
+/** A part that is not given comes from the latest version. The config's defaults lie below that, and its overrides above. */
 export function inherited(given: Extras, latest: Extras | undefined, config: Config): Extras {
   const metadata = given.metadata ?? withVersion(latest?.metadata, undefined)
   return {
