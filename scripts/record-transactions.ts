@@ -29,9 +29,9 @@ import { withClient } from '../test/kit/admin.ts'
 import { Client } from '../test/kit/client.ts'
 import { KAFKA_VERSION } from '../test/kit/kafka.ts'
 import { startKafka } from '../test/kit/kafka-process.ts'
+import { createTopic } from '../test/verify/lib/records.ts'
+import { verify } from '../test/verify/lib/verify.ts'
 import { loadCodecs } from '../test/wire/support/messages.ts'
-import { createTopic } from './verify/lib/records.ts'
-import { verify } from './verify/lib/verify.ts'
 
 const RECORDING = new URL('../test/coordinator/transactions/recorded/responses.jsonl', import.meta.url)
 const STATE_TOPIC = '__transaction_state'

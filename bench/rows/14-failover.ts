@@ -4,12 +4,12 @@
 // fails unless every acknowledged record is there, once and in order. The killed node is back before the next sample.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Producer } from '../../scripts/verify/failover/producer.ts'
 import { describeQuorum } from '../../test/kit/admin.ts'
 import { Client, readAll } from '../../test/kit/client.ts'
 import { ClientHistory } from '../../test/kit/client-history.ts'
 import { seededFractions } from '../../test/kit/random.ts'
 import { until } from '../../test/kit/until.ts'
+import { Producer } from '../../test/verify/failover/producer.ts'
 import { isReady, withFirstNode } from '../compare/admin.ts'
 import type { Row } from '../compare/run.ts'
 import { ServerProcesses } from '../compare/server.ts'

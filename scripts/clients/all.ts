@@ -9,8 +9,8 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { forEachLine, numberLines, readCorpus } from '../verify/lib/corpus.ts'
-import { verify } from '../verify/lib/verify.ts'
+import { forEachLine, numberLines, readCorpus } from '../../test/verify/lib/corpus.ts'
+import { verify } from '../../test/verify/lib/verify.ts'
 import { openBroker } from './lib/brokers.ts'
 import { CLIENT_KEYS, installClient } from './lib/client.ts'
 import { checkGroup, SHORT_SESSIONS } from './lib/group-check.ts'

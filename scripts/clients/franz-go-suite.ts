@@ -6,7 +6,7 @@
 // Needs Go. The tests reach only the broker that this script starts.
 import { fileURLToPath } from 'node:url'
 import { run } from '../../test/kit/run.ts'
-import { verify } from '../verify/lib/verify.ts'
+import { verify } from '../../test/verify/lib/verify.ts'
 import { openBroker } from './lib/brokers.ts'
 
 const options = {

@@ -7,7 +7,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { verify } from '../verify/lib/verify.ts'
+import { verify } from '../../test/verify/lib/verify.ts'
 import apacheKafka from './apache-kafka/client.ts'
 import type { OpenBroker } from './lib/brokers.ts'
 import { openBroker } from './lib/brokers.ts'

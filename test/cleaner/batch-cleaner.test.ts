@@ -1,4 +1,4 @@
-// What compaction retains of record batches. scripts/verify/compaction.ts compares the same rules with Apache Kafka.
+// What compaction retains of record batches. test/verify/compaction.ts compares the same rules with Apache Kafka.
 import { expect, test } from 'vitest'
 import { BatchCleaner, type CleaningRules } from '../../src/cleaner/batch-cleaner.ts'
 import { OffsetMap } from '../../src/cleaner/offset-map.ts'

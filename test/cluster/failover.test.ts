@@ -1,11 +1,11 @@
 // Idempotent producers that send on while the nodes of their cluster go, as Apache Kafka's Java client would. The full form, with all other
-// faults, is scripts/verify/failover.ts.
+// faults, is test/verify/failover.ts.
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { World } from '../../scripts/verify/failover/world.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { killNodes } from '../kit/node-process.ts'
 import { seededFractions } from '../kit/random.ts'
+import { World } from '../verify/failover/world.ts'
 
 /** With Kafka's default times nine seconds pass before silence alone has others lead. */
 const SESSION_MS = 9000

@@ -1,5 +1,5 @@
 // Runs the file and the commands of docs/cluster.md on three named hosts with equal ports: 127.0.0.1, .2 and .3, with
-// two shards each. scripts/verify/hosts.ts runs the whole page, in network namespaces.
+// two shards each. test/verify/hosts.ts runs the whole page, in network namespaces.
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -12,7 +12,7 @@ function untaken(blocks: readonly Block[]): string[] {
   return blocks.flatMap((block) => {
     const { page, heading, nth } = block
     const runner = runnerOf(block)
-    if (runner.startsWith('test/')) return []
+    if (runner.endsWith('.test.ts')) return []
     const source = readPage(runner) + (page === 'docs/cluster.md' ? readPage('test/kit/cluster-page.ts') : '')
     const call = `.lines('${heading}'${nth === 0 ? '' : `, ${nth}`})`
     return source.includes(`'${page}'`) && source.includes(call) ? [] : [`${runner} lacks ${call} for ${page}`]
@@ -24,14 +24,14 @@ const blocks = PAGES.flatMap((page) => parseBlocks(page))
 test('each block that is assigned to a script is read from its page by that script', () => {
   expect(untaken(blocks)).toEqual([])
   const added = parseBlocks('docs/migration.md', '## New\n\n```sh\nmillrace status\n```\n')
-  expect(untaken(added)).toEqual(["scripts/verify/hosts/migration.ts lacks .lines('New') for docs/migration.md"])
+  expect(untaken(added)).toEqual(["test/verify/hosts/migration.ts lacks .lines('New') for docs/migration.md"])
 })
 
 test('the parser finds every fence, and only runners that exist get blocks', () => {
   const fences = PAGES.flatMap((page) => readPage(page).match(/^\s*(?:```|~~~)/gm) ?? [])
   expect(blocks.length + blocks.filter(({ output }) => output !== undefined).length).toBe(fences.length / 2)
   // A script does not compare output, so a page must not promise any for its blocks.
-  expect(blocks.filter((block) => block.output !== undefined && !runnerOf(block).startsWith('test/'))).toEqual([])
+  expect(blocks.filter((block) => block.output !== undefined && !runnerOf(block).endsWith('.test.ts'))).toEqual([])
 })
 
 const spans = PAGES.flatMap((page) => {

@@ -1,4 +1,4 @@
-// The telemetry of clients (KIP-714), without sockets. scripts/verify/telemetry.ts has a real client.
+// The telemetry of clients (KIP-714), without sockets. test/verify/telemetry.ts has a real client.
 import { expect, test } from 'vitest'
 import { compress } from '../../src/compression/codecs.ts'
 import { subscriptionOf } from '../../src/config/metric-subscriptions.ts'

@@ -53,7 +53,7 @@ export function looseDependencies(files: Files): string[] {
   const manifest = JSON.parse(files.get('package.json') ?? '{}') as Record<string, Record<string, string>>
   const reasons = files.get('docs/contributing.md') ?? ''
   return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies }).flatMap(([name, version]) => [
-    ...(/^\d+\.\d+\.\d+$/.test(version) ? [] : [`${name} ${version} is not pinned to one version`]),
+    ...(/^(npm:[\w-]+@)?\d+\.\d+\.\d+$/.test(version) ? [] : [`${name} ${version} is not pinned to one version`]),
     ...(reasons.includes(`\`${name}\``) ? [] : [`docs/contributing.md does not say why ${name}`]),
   ])
 }

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { KAFKA_VERSION, kafkaClassPath, kafkaCommand } from '../../../test/kit/kafka.ts'
 import { runToEnd } from '../../../test/kit/run.ts'
-import { CODECS } from '../../verify/lib/records.ts'
+import { CODECS } from '../../../test/verify/lib/records.ts'
 import { ALL_STRATEGIES, type ClientDriver, type ClientEvent } from '../lib/client.ts'
 import { compiled } from '../lib/java.ts'
 import { allowingUrl, javaProperties, type Security } from '../lib/security.ts'

@@ -25,7 +25,7 @@ type reader struct {
 	partition int32
 }
 
-// performReads performs the reads on stdin (see scripts/verify/transactions/reads.ts). Each must end before the log does.
+// performReads performs the reads on stdin (see test/verify/transactions/reads.ts). Each must end before the log does.
 func performReads(p parameters) {
 	requested := map[reader][]span{}
 	lines := bufio.NewScanner(os.Stdin)

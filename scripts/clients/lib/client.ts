@@ -2,7 +2,7 @@
 
 import type { Environment } from '../../../test/kit/run.ts'
 import { runToEnd } from '../../../test/kit/run.ts'
-import { CODECS } from '../../verify/lib/records.ts'
+import { CODECS } from '../../../test/verify/lib/records.ts'
 import { librdkafkaSettings, type Security } from './security.ts'
 
 export const CLIENT_KEYS = [

@@ -4,7 +4,7 @@
 import { createTopics, withClient } from '../../../test/kit/admin.ts'
 import { kafkaCommand } from '../../../test/kit/kafka.ts'
 import { run } from '../../../test/kit/run.ts'
-import { produceParts, splitLines } from '../../verify/lib/corpus.ts'
+import { produceParts, splitLines } from '../../../test/verify/lib/corpus.ts'
 import type { OpenBroker } from './brokers.ts'
 import type { ClientDriver, Installation } from './client.ts'
 import { Ledger } from './ledger.ts'

@@ -1,7 +1,7 @@
 // Checks that a client consumes what it has produced: every line once, byte for byte, in the order of its partition.
 
 import { Client } from '../../../test/kit/client.ts'
-import { createTopic, storedCodecs } from '../../verify/lib/records.ts'
+import { createTopic, storedCodecs } from '../../../test/verify/lib/records.ts'
 import type { OpenBroker } from './brokers.ts'
 import type { InstalledClient, ProduceParameters } from './client.ts'
 import { readBack } from './read-back.ts'

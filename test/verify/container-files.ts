@@ -1,0 +1,91 @@
+// Do the Dockerfile and the compose file of examples/container work? Their steps run without a container engine: each node is process 1 of
+// its own namespaces, with the user, variables, limits and host names that it would have.
+//
+//   npm run verify -- container-files     needs root
+import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { npmPackages } from '../../scripts/clients/lib/node-programs.ts'
+import { millraceCommand } from '../kit/broker-process.ts'
+import { NodeProcess } from '../kit/node-process.ts'
+import { type Environment, run, runToEnd } from '../kit/run.ts'
+import { retry } from '../kit/until.ts'
+import { currentNetwork, inNetwork } from './lib/test-network.ts'
+import { ROOT, requirePrograms, requireRoot, verify } from './lib/verify.ts'
+
+/** This is the user `node` of the official images. */
+const USER = 1000
+const TIMEOUT_MS = 60_000
+const EXAMPLE = join(ROOT, 'examples/container')
+
+interface Composition {
+  services: Record<string, { hostname: string; environment: Environment }>
+  'x-node': { ulimits: { nofile: number } }
+}
+
+requireRoot('it creates namespaces')
+requirePrograms('ip', 'unshare', 'setpriv')
+// The package is installed first, since the nodes' network does not reach a registry.
+const yaml = createRequire(join(npmPackages('yaml-2.9.1', { yaml: '2.9.1' }), 'package.json'))('yaml')
+const network = currentNetwork() ?? process.exit(await inNetwork(3, process.argv.slice(1)))
+
+await verify('container-files', {}, async (_, { directory, check }) => {
+  const compose = readFileSync(join(EXAMPLE, 'compose.yaml'), 'utf8')
+  const { services, 'x-node': shared }: Composition = yaml.parse(compose, { merge: true })
+  const image = parseDockerfile(readFileSync(join(EXAMPLE, 'Dockerfile'), 'utf8'))
+  const names = Object.keys(services)
+  const hosts = ['127.0.0.1 localhost', ...names.map((name, i) => `${network.hostOf(i + 1)} ${name}`)]
+  writeFileSync(join(directory, 'hosts'), hosts.join('\n'))
+  writeFileSync(join(directory, 'millrace'), `#!/bin/sh\nexec ${millraceCommand([]).join(' ')} "$@"\n`, { mode: 0o755 })
+  chmodSync(directory, 0o755)
+
+  /** Returns the command line that runs a command in the named container. */
+  const inside = (name: string, command: string[]) => {
+    const { hostname, environment } = services[name]!
+    const variables = { ...image.variables, ...environment, KAFKA_LOG_DIRS: join(directory, name) }
+    const script = [
+      `hostname ${hostname}`,
+      `mount --bind ${directory}/hosts /etc/hosts`,
+      `ulimit -n ${shared.ulimits.nofile} 2>/dev/null`,
+      `cd ${directory}/${name}`,
+      `exec setpriv --reuid=${USER} --regid=${USER} --clear-groups --no-new-privs env -i PATH=${directory}:/usr/bin:/bin "$@"`,
+    ]
+    return [
+      ...network.launch(names.indexOf(name) + 1).tracer,
+      ...['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child=KILL', '--mount-proc'],
+      ...['sh', '-c', script.join('; '), 'sh', ...Object.entries(variables).map((pair) => pair.join('=')), ...command],
+    ]
+  }
+  const start = (name: string) => {
+    mkdirSync(join(directory, name), { recursive: true })
+    chownSync(join(directory, name), USER, USER)
+    return new NodeProcess(inside(name, ['sh', join(EXAMPLE, 'start.sh')]), {
+      stderrPath: `${directory}/${name}.stderr`,
+    })
+  }
+  const untilHealthy = (name: string) => retry(() => runToEnd(inside(name, image.healthCheck)), TIMEOUT_MS)
+  const millrace = (...words: string[]) => inside(names[0]!, ['millrace', ...words, '--bootstrap', `${names[0]}:9092`])
+
+  const [, second] = names.map(start)
+  for (const name of names) await untilHealthy(name)
+  check(true, `${names.length} nodes are healthy`)
+  const created = await runToEnd(millrace('topic', 'create', 'orders'))
+  check(/replication factor 3/.test(created), `a topic has three replicas: ${created.trim()}`)
+  // A container engine signals process 1, which is the child of unshare.
+  process.kill(Number(await runToEnd(['pgrep', '-P', `${second!.pid}`])), 'SIGTERM')
+  check((await second!.exited) === 0, 'SIGTERM stops process 1 cleanly')
+  check((await run(millrace('status'))).code === 1, 'the others notice that a node is missing')
+  start(names[1]!)
+  await untilHealthy(names[1]!)
+  await retry(() => runToEnd(millrace('status')), TIMEOUT_MS)
+  check(true, 'it comes back, and the cluster is healthy')
+})
+
+function parseDockerfile(text: string): { variables: Environment; healthCheck: string[] } {
+  const joined = text.replaceAll('\\\n', ' ')
+  const assignments = [...joined.matchAll(/^ENV (.*)$/gm)].flatMap(([, words]) => words!.trim().split(/\s+/))
+  return {
+    variables: Object.fromEntries(assignments.map((word) => word.split(/=(.*)/s))),
+    healthCheck: JSON.parse(/^HEALTHCHECK .*?CMD (\[.*\])$/m.exec(joined)![1]!),
+  }
+}

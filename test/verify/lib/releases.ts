@@ -1,0 +1,38 @@
+// Earlier releases, each built once from this repository's history into the cache.
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { CACHE, install } from '../../kit/cache.ts'
+import { ROOT } from './verify.ts'
+
+/** The first release of each data format. A release that changes the format adds a line. */
+export const RELEASES = [
+  { format: 1, commit: '2056d52fae89f0660fa03e86dea11b5c53d359f6' },
+  { format: 2, commit: 'ea9eaae5d56f16f6971ea7813b23cd355b179937' },
+  { format: 3, commit: '927864c94d5974a1ee643613976b30b37a12a27d' },
+] as const
+
+/** Returns the folder of the built release. */
+export function installRelease(commit: string): string {
+  const folder = join(CACHE, `release-${commit.slice(0, 12)}`)
+  if (existsSync(folder)) return folder
+  // The rename makes a release appear complete or not at all.
+  const partial = `${folder}.${process.pid}`
+  try {
+    unpackRelease(commit, partial)
+    install(['npm', 'ci', '--no-audit', '--no-fund'], { cwd: partial })
+    // Another script may have finished first.
+    if (!existsSync(folder)) renameSync(partial, folder)
+  } finally {
+    rmSync(partial, { recursive: true, force: true })
+  }
+  return folder
+}
+
+/** Writes the release's sources, tests and examples to `folder`. */
+export function unpackRelease(commit: string, folder: string): void {
+  mkdirSync(folder, { recursive: true })
+  const { status, stdout, stderr } = spawnSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 1 << 30 })
+  if (status !== 0) throw new Error(`this clone has no commit ${commit}: git fetch --unshallow\n${stderr}`)
+  install(['tar', '-x'], { cwd: folder, input: stdout })
+}

@@ -1,0 +1,31 @@
+// Holds the verdicts and the printed forms of generated schemas against Apache Avro's Java library.
+import { join } from 'node:path'
+import { jarsOf } from '../../../scripts/clients/lib/java.ts'
+import { runToEnd } from '../../kit/run.ts'
+import { pairOf, parse, rulesOf } from '../../registry/generated.ts'
+import { listed } from '../lib/parts.ts'
+import type { Report } from '../lib/verify.ts'
+
+export async function avro({ check }: Report, count: number): Promise<void> {
+  const pairs = Array.from({ length: count }, (_, i) => pairOf('AVRO', i + 1))
+  const command = [
+    'java',
+    '-cp',
+    jarsOf(['org.apache.avro:avro:1.12.2']),
+    join(import.meta.dirname, 'AvroVerdicts.java'),
+  ]
+  const lines = (await runToEnd(command, { input: pairs.map((pair) => pair.join('\t')).join('\n') })).split('\n')
+  const [verdicts, forms] = [[] as string[], [] as string[]]
+  for (const [i, pair] of pairs.entries()) {
+    const [[verdict, printed], { text }] = [lines[i]!.split('\t'), parse('AVRO', pair[0])]
+    if ((rulesOf('AVRO', ...pair) === '') !== (verdict === 'COMPATIBLE'))
+      verdicts.push(`seed ${i + 1}, ${verdict}: ${pair.join(' ')}`)
+    if (text !== printed) forms.push(`seed ${i + 1}: ${text} ${printed}`)
+  }
+  const compatible = lines.filter((line) => line.startsWith('COMPATIBLE')).length
+  check(
+    verdicts.length === 0,
+    `${verdicts.length} of ${count} verdicts differ; ${compatible} pairs are compatible${listed(verdicts)}`,
+  )
+  check(forms.length === 0, `${forms.length} of ${count} schemas are printed otherwise${listed(forms)}`)
+}
