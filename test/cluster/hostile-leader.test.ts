@@ -8,6 +8,7 @@ import { ControllerPort } from '../../src/broker/control/controller-port.ts'
 import { realDisk } from '../../src/lib/real-env.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import type { FetchRequest, QuorumRequest, QuorumResponse } from '../../src/raft/machine/quorum-messages.ts'
+import { QUORUM_TIMES } from '../../src/raft/quorum-start.ts'
 import { MetadataEncoder } from '../../src/raft/store/record-codec.ts'
 import { snapshotName, writeSnapshot } from '../../src/raft/store/snapshot.ts'
 import { CLUSTER_ID } from '../kit/settings.ts'
@@ -96,7 +97,23 @@ test('corrupt, misplaced and truncated batches are not written, and intact ones 
   await node.start({ cluster: { staticVoters: null, bootstrap: endpoints, endpoints: [], isVoter: false } })
   await quorum.until(() => node.names.length === 3)
   expect(node.names).toEqual(['a', 'b', 'c'])
-  expect(node.problems.filter((what) => what.includes('sent')).length).toBeGreaterThanOrEqual(3)
+  await expect.poll(() => node.problems.filter((what) => what.includes('sent')).length).toBeGreaterThanOrEqual(3)
+  await node.kill()
+  await port.close()
+})
+
+test('during the backoff from its leader, a node does not fetch from the bootstrap server without a pause', async () => {
+  await using quorum = await TestQuorum.of(0)
+  const reply = (baseOffset: number) => () => ({ records: batch(baseOffset, 'a'), highWatermark: 1 })
+  const replies = [reply(5), ...Array(10).fill(reply(0))]
+  const { port, endpoints } = await startLeader(quorum, replies)
+  const node = quorum.add(2)
+  await node.start({
+    cluster: { staticVoters: null, bootstrap: endpoints, endpoints: [], isVoter: false },
+    times: { ...QUORUM_TIMES, retryMs: 200 },
+  })
+  await quorum.until(() => node.names.length > 0 || replies.length === 0)
+  expect(node.names).toEqual(['a'])
   await node.kill()
   await port.close()
 })

@@ -410,9 +410,10 @@ export class QuorumMachine {
         if (role.type === 'resigned' && error === ErrorCode.None) role.notified.add(from)
         return
       case 'fetch':
-        if (role.type === 'follower' && from === this.leaderId && error === ErrorCode.None) {
-          this.#following.onFetched(role, response)
-        }
+        if (role.type !== 'follower' || error !== ErrorCode.None) return
+        if (from === this.leaderId) this.#following.onFetched(role, response)
+        // The bootstrap server is the leader itself, and would send the same unused records again at once.
+        else this.#node.requests.backOff(from, this.#node.nowMs)
         return
       case 'fetch-snapshot':
         if (role.type === 'follower' && from === this.leaderId) this.#following.onSnapshotFetched(role, response)
