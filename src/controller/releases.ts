@@ -21,10 +21,6 @@ export function levelOfRelease(name: string): number | undefined {
   return served.findLast(([, each]) => each === name || each.startsWith(`${release}-`))?.[0]
 }
 
-export function releaseOfLevel(level: number): string {
-  return RELEASES.find(([each]) => each === level)?.[1] ?? `${level}`
-}
-
 export function knownReleases(): string {
   return served.map(([, name]) => name).join(', ')
 }

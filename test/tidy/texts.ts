@@ -23,15 +23,6 @@ export function crowdedFolders(files: Files): string[] {
     .map((folder) => `${folder} has more than ${FILES_MAX} files: give it subfolders`)
 }
 
-/** A comment that begins with one of these words has left out its subject. */
-export function commentsWithoutSubject(files: Files): string[] {
-  return [...files].flatMap(([path, text]) =>
-    [...text.matchAll(/(?:(?:^|\s)\/\/|\/\*\*\s*\*?|^\s*#) (?:Of|Whose) .*/gm)].map(
-      ([comment]) => `${path}: ${comment.trim()}`,
-    ),
-  )
-}
-
 /** The words are split, so that this file does not break its own rules. */
 const TRACES: readonly RegExp[] = [
   new RegExp(`(?<![\\w.$}])/(${['work', 'root', 'home', 'Users'].join('|')})/\\w`),

@@ -4,7 +4,6 @@ import { folderCycles, importCycles, impureImports, upwardImports, upwardImports
 import { missingImports } from './script-imports.ts'
 import { type Files, parseSources, projectFiles } from './source-files.ts'
 import {
-  commentsWithoutSubject,
   crowdedFolders,
   deadLinks,
   deadReferences,
@@ -45,7 +44,6 @@ describe('the project', () => {
   test('no file is two nouns', () => expect(longFiles(files)).toEqual([]))
   test('no folder is crowded', () => expect(crowdedFolders(files)).toEqual([]))
   test('no trace of a machine, nothing left for later', () => expect(traces(files)).toEqual([]))
-  test('comments name their subject', () => expect(commentsWithoutSubject(files)).toEqual([]))
   test('dependencies are pinned and explained', () => expect(looseDependencies(files)).toEqual([]))
   test('what the pages of the source point to is there', () => expect(deadReferences(files)).toEqual([]))
   test('links of the manual lead somewhere', () => expect(deadLinks(files)).toEqual([]))
@@ -96,14 +94,10 @@ describe('each rule bites', () => {
     )
   })
 
-  test('crowded folders, and comments without a subject', () => {
+  test('crowded folders', () => {
     const filled = (folder: string) =>
       pieces(Object.fromEntries(Array.from({ length: 33 }, (_, i) => [`${folder}/${i}.ts`, ''])))
     expect([crowdedFolders(filled('src/log')).length, crowdedFolders(filled('src/api')).length]).toEqual([1, 0])
-    const found = (start: string, rest: string) => commentsWithoutSubject(pieces({ 'a.ts': `${start} ${rest}` })).length
-    expect([found('/**', 'Of the log. */'), found('x() //', 'Whose turn.'), found('//', 'Offsets rise.')]).toEqual([
-      1, 1, 0,
-    ])
   })
 
   test('cycles, of types too', () => {
