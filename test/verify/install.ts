@@ -1,6 +1,6 @@
 // Does the packed package install in seconds without a compiler, and work afterwards? Some of the package managers run no install scripts.
 //
-//   npm run verify -- install [--only plain,npm,pnpm,yarn,arm64,musl] [--packed millrace-0.1.0.tgz] [--small]
+//   npm run verify -- install [--only plain,npm,pnpm,yarn,arm64,musl] [--packed FILE.tgz] [--small]
 //
 // `plain`, which is all that `--small` runs, packs a copy of this clone with nothing but `npm pack`. It installs that with npm, and once more
 // on a likeness of macOS. Without `--packed` the others pack this clone, and need what scripts/prebuild.mjs needs.
