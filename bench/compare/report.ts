@@ -71,16 +71,17 @@ export function summaryOf(results: Result[]): string {
   const repeats = results
     .flatMap(({ variants }) => variants.flatMap(({ measures, pairs }) => compare(measures, pairs)))
     .flatMap(({ repeat }) => repeat ?? [])
+  const repeated = `Of ${repeats.length} ratios that were measured again, ${repeats.filter(({ isWithin }) => isWithin).length} were within their 95 % prediction interval.`
   return [
     '# Results',
     '',
-    '`npm run bench:compare` writes this page from the latest result of each row. The results come from different machines and',
+    '`npm run bench:compare` writes this page from the latest result of each row. The results come from different',
     'commits, so compare figures only within a table. Each heading links to all measures and settings; [README.md](README.md) has',
     'the method.',
     '',
     LEGEND[0],
     `In an open loop, a latency ratio above ${RATIO_MAX} means that the peer did not keep up with the rate.`,
-    `Of ${repeats.length} ratios that were measured again, ${repeats.filter(({ isWithin }) => isWithin).length} were within their 95 % prediction interval.`,
+    ...(repeats.length === 0 ? [] : [repeated]),
     '',
     ...results.flatMap(summaryLines),
   ].join('\n')

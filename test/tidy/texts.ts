@@ -102,7 +102,7 @@ function anchorsOf(text: string): Set<string> {
 
 /**
  * Figures that no measurement has: each row of a table in docs/performance.md must agree with the result that it, or the row above it,
- * links to; README.md must agree with docs/performance.md.
+ * links to, also in the commit that it names; README.md must agree with docs/performance.md.
  */
 export function unmeasuredFigures(files: Files): string[] {
   const performance = files.get('docs/performance.md') ?? ''
@@ -111,8 +111,11 @@ export function unmeasuredFigures(files: Files): string[] {
     if (!line.startsWith('|')) result = ''
     result = /\]\(\.\.\/(bench\/results\/[^)]+)\)/.exec(line)?.[1] ?? result
     const figures = [...line.matchAll(/(?<=\| )\d[\d.,]*(?=( million)? \|)/g)].map(([figure]) => figure)
+    const commits = result === '' ? [] : (line.match(/(?<=\| `)[\da-f]{7,}(?=`)/g) ?? [])
+    const measured = files.get(result) ?? ''
     return figures
-      .filter((figure) => !hasFigure(files.get(result) ?? '', figure))
+      .filter((figure) => !hasFigure(measured, figure))
+      .concat(commits.filter((commit) => !measured.includes(commit)))
       .map(
         (figure) =>
           `docs/performance.md says ${figure}, but ${result === '' ? 'links to no result' : `${result} does not`}`,

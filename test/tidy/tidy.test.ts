@@ -209,6 +209,9 @@ describe('each rule bites', () => {
       'docs/performance.md says 438, but bench/results/a.md does not',
     ])
     expect(unmeasured('| a load | 438 | |')).toEqual(['docs/performance.md says 438, but links to no result'])
+    expect(unmeasured(`| ${link} | \`06e507b3\` |`)).toEqual([
+      'docs/performance.md says 06e507b3, but bench/results/a.md does not',
+    ])
     expect(unmeasured('', '1,439 requests')).toHaveLength(1)
   })
 
