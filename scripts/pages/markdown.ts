@@ -13,9 +13,13 @@ export function sections(
   header: Row,
   rows: readonly (readonly [name: string, ...cells: string[]])[],
 ): string {
-  const titleOf = (name: string) => patterns.find(([, names]) => names.test(name))?.[0] ?? 'Other'
-  return [...patterns.map(([title]) => title), 'Other']
-    .flatMap((title) => {
+  const titleOf = (name: string) => {
+    const section = patterns.find(([, names]) => names.test(name))
+    if (section === undefined) throw new Error(`${name} belongs to no section: add a pattern in scripts/pages`)
+    return section[0]
+  }
+  return patterns
+    .flatMap(([title]) => {
       const found = rows.filter(([name]) => titleOf(name) === title).map(([name, ...cells]) => [code(name), ...cells])
       return found.length === 0 ? [] : [`### ${title}\n\n${table(header, found)}`]
     })

@@ -14,6 +14,8 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['SASL', /^(sasl|delegation)\.|authentication|reauth/],
   ['Authorization', /^(authorizer|principal|super|allow|millrace\.(audit|insecure|security))\b/],
   ['Quotas', /quota/],
+  ['Schema registry', /^millrace\.schema\./],
+  ['Client telemetry', /^telemetry\./],
   ['Listeners', /listener|^security\.inter|^millrace\.http\./],
   [
     'Topics',
@@ -25,7 +27,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Tiered storage', /^(remote|log\.local|millrace\.(tier|state))\./],
   ['Compaction', /^log\.cleaner\./],
   ['Share groups', /(^|\.)share\.|^errors\.deadletterqueue\./],
-  ['Consumer groups', /^(group|offsets?)\.|\.group\./],
+  ['Consumer groups', /^(group|offsets?|millrace\.rebalance)\.|\.group\./],
   ['Transactions', /transaction/],
   ['Connections and requests', /connection|request|fetch|output/],
   ['Threads and memory', /^millrace\.(shard|pin|arena)/],

@@ -124,7 +124,7 @@ export const MILLRACE_DEFINITIONS = {
     type: 'PASSWORD',
     default: null,
     documentation:
-      'Bearer token for the console, 16 or more printable characters. Needed for all changes, and for reading when the listener is not on loopback or is behind a proxy.',
+      'Bearer token for the console, 16 or more printable characters. Without a login, it is needed for all changes, and for reading when the node is secured, or the listener is not on loopback or is behind a proxy. It may also do everything in the schema registry.',
   },
   'millrace.schema.registry.listener': {
     type: 'STRING',
