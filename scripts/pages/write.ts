@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { apiTables } from './apis.ts'
+import { exportTables } from './exports.ts'
 import { metricTables } from './metrics.ts'
 import { optionTables } from './options.ts'
 import { settingsTables } from './settings.ts'
@@ -9,6 +10,7 @@ import { settingsTables } from './settings.ts'
 /** The tables of each page, by name. A table stands between two comments that name it. */
 export const GENERATED: Readonly<Record<string, () => Record<string, string> | Promise<Record<string, string>>>> = {
   'docs/apis.md': apiTables,
+  'docs/exports.md': exportTables,
   'docs/metrics.md': metricTables,
   'docs/options.md': optionTables,
   'docs/settings.md': settingsTables,

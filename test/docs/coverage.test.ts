@@ -4,7 +4,9 @@ import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { leafCommands } from '../../scripts/pages/options.ts'
 import { DEFINITIONS } from '../../src/config/definitions.ts'
+import { isSetterConfig } from '../../src/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
+import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
 import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
 /** sessions.test.ts and command.test.ts run all of their blocks. A script must name each of its own. */
@@ -64,6 +66,8 @@ test('npm scripts, settings and metrics in the prose exist', () => {
       return (
         !DEFINITIONS.has(setting) &&
         !topicConfigs.has(setting) &&
+        !isSetterConfig(setting) &&
+        setting !== decoyKeyRecord('').name &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))
       )
     if (metric !== undefined) return !metrics.includes(`| \`${metric}\` |`)

@@ -1,5 +1,6 @@
 // The generated tables of the manual are current and complete.
 import { afterAll, expect, test } from 'vitest'
+import { ENTRIES } from '../../scripts/pages/exports.ts'
 import { GENERATED, regenerate } from '../../scripts/pages/write.ts'
 import { brokerApis, controllerApis } from '../../src/api/table.ts'
 import { DEFINITIONS } from '../../src/config/definitions.ts'
@@ -21,6 +22,12 @@ afterAll(async () => {
 
 test.each(Object.keys(GENERATED))('%s is current; if not, `npm run docs:pages` writes it', async (page) => {
   expect(readPage(page)).toBe(await regenerate(page))
+})
+
+test('the page of exports has every entry of the package', () => {
+  const { exports } = JSON.parse(readPage('package.json')) as { exports: object }
+  const entries = Object.keys(exports).map((path) => path.replace('.', 'millrace'))
+  expect([...Object.keys(ENTRIES), 'millrace/package.json'].sort()).toEqual(entries.sort())
 })
 
 test('every setting and topic config has one row, with its default', () => {
