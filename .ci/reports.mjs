@@ -1,29 +1,31 @@
-// Reads vitest's JSON reports for .ci/run.
+// Prints the failures, the skips and the totals of vitest's JSON reports. A skip that is not expected here counts as a failure.
 //
-//   skipping REPORT             prints the files that have a skipped test
-//   count STATUS REPORT...      prints the failures and the totals, and exits with 1 if anything failed
-import { readFileSync } from 'node:fs'
+//   node .ci/reports.mjs EXIT_CODE_OF_THE_TESTS FOLDER
+import { readdirSync, readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
 
-const [action, ...words] = process.argv.slice(2)
-const filesOf = (path) => JSON.parse(readFileSync(path, 'utf8')).testResults
-const testsWith = (status, { assertionResults }) => assertionResults.filter((test) => test.status === status)
+/** No installation can make these tests run. */
+const EXPECTED_SKIPS = [{ start: 'test/native/disk-ring.test.ts: disk ring ', reason: 'the kernel forbids io_uring' }]
 
-if (action === 'skipping') {
-  for (const file of filesOf(words[0]))
-    if (file.assertionResults.some(({ status }) => status !== 'passed' && status !== 'failed')) console.log(file.name)
-} else {
-  const files = words.slice(1).flatMap(filesOf)
-  const failures = files.flatMap((file) => {
-    const lines = testsWith('failed', file).map((test) => `${test.fullName}\n${test.failureMessages[0]?.slice(0, 1000)}`)
-    // A file that does not even load has no tests to count: it is one failure.
-    if (file.status === 'failed' && lines.length === 0) lines.push(file.message)
-    return lines.map((line) => `FAILED ${file.name}: ${line}`)
-  })
-  for (const failure of failures) console.log(failure)
-  // A run may also fail outside of its tests.
-  const failed = Math.max(failures.length, words[0] === '0' ? 0 : 1)
-  // The passes of a file that ran twice count once.
-  const latest = [...new Map(files.map((file) => [file.name, file])).values()]
-  console.log(`${latest.flatMap((file) => testsWith('passed', file)).length} passed, ${failed} failed`)
-  process.exitCode = failed === 0 ? 0 : 1
+const [exitCode, folder] = process.argv.slice(2)
+const files = readdirSync(folder).flatMap((name) => JSON.parse(readFileSync(join(folder, name), 'utf8')).testResults)
+const failures = []
+let passed = 0
+for (const { name, status, message, assertionResults } of files) {
+  const path = relative('.', name)
+  for (const test of assertionResults) {
+    const title = `${path}: ${test.fullName}`
+    const expected = EXPECTED_SKIPS.find(({ start }) => title.startsWith(start))
+    if (test.status === 'passed') passed++
+    else if (test.status === 'failed') failures.push(`FAILED ${title}\n${test.failureMessages[0]?.slice(0, 1000)}`)
+    else if (expected === undefined) failures.push(`SKIPPED unexpectedly ${title}`)
+    else console.log(`skipped ${title} (${expected.reason})`)
+  }
+  // A file can fail while it loads, or in a hook.
+  if (status === 'failed' && !assertionResults.some((test) => test.status === 'failed'))
+    failures.push(`FAILED ${path}: ${message}`)
 }
+if (failures.length === 0 && (exitCode !== '0' || passed === 0))
+  failures.push(`FAILED outside of any test, with exit code ${exitCode}`)
+console.log([...failures, `${passed} passed, ${failures.length} failed`].join('\n'))
+process.exitCode = failures.length === 0 ? 0 : 1

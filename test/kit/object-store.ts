@@ -1,5 +1,4 @@
 // MinIO on loopback with dummy keys, behind a proxy that can delay, drop and damage its responses. A bucket in memory stands in for other stores.
-import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
@@ -14,6 +13,7 @@ import { CLUSTER_FOLDER, type Store } from '../../src/tier/stores/store.ts'
 import { cached, install } from './cache.ts'
 import { NodeProcess } from './node-process.ts'
 import { freePorts } from './ports.ts'
+import { hasProgram } from './run.ts'
 import { type NodeSettings, propertiesOf } from './settings.ts'
 import { retry } from './until.ts'
 
@@ -21,7 +21,7 @@ const VERSION = '2025.01.20.14.49.07'
 export const SECRET = 'dummy-secret-key'
 
 /** MinIO comes from conda-forge, so tests that need it are skipped without micromamba. */
-export const hasMinio = spawnSync('micromamba', ['--version']).status === 0
+export const hasMinio = hasProgram('micromamba')
 
 export function storeOf(settings: NodeSettings): Store {
   return openStore(loadSettings({ overrides: propertiesOf(settings) }).settings.tier!, loadNative())
@@ -35,14 +35,17 @@ export async function keysIn(store: Store, folder = ''): Promise<string[]> {
 
 export type Minio = Awaited<ReturnType<typeof startMinio>>
 
-export async function startMinio(directory: string) {
-  const folder = cached(`minio-${VERSION}`, (empty) =>
+export function installMinio(): string {
+  return cached(`minio-${VERSION}`, (empty) =>
     install(['micromamba', 'create', '-y', '-p', join(empty, 'env'), '-c', 'conda-forge', `minio-server=${VERSION}`]),
   )
+}
+
+export async function startMinio(directory: string) {
   const [port, proxyPort] = await freePorts(2)
   mkdirSync(join(directory, 'minio/history'), { recursive: true })
   const server = new NodeProcess(
-    [join(folder, 'env/bin/minio'), 'server', '--address', `127.0.0.1:${port}`, join(directory, 'minio')],
+    [join(installMinio(), 'env/bin/minio'), 'server', '--address', `127.0.0.1:${port}`, join(directory, 'minio')],
     {
       stderrPath: join(directory, 'minio.stderr'),
       environment: {

@@ -1,6 +1,7 @@
 // Runs a program to its end, within a time limit.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
+import { isFullTier } from './tier.ts'
 
 const TIMEOUT_SECONDS = 120
 const ERROR_CHARACTERS_MAX = 2000
@@ -24,9 +25,9 @@ export interface RunResult {
   readonly stderr: string
 }
 
-/** A test that needs a program beyond the README's requirements is skipped without it. CI then runs its file again, with the program. */
+/** A test that needs a program beyond the README's requirements is skipped without it, and in the quick tier. */
 export function hasProgram(name: string): boolean {
-  return spawnSync('sh', ['-c', 'command -v "$0"', name]).status === 0
+  return isFullTier && spawnSync('sh', ['-c', 'command -v "$0"', name]).status === 0
 }
 
 export async function run(command: readonly string[], options: RunOptions = {}): Promise<RunResult> {

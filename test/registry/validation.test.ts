@@ -49,7 +49,7 @@ test('an id passes as soon as it is registered, and no longer after its deletion
   await rest.register('orders-value', numbered(3))
   expect(await produce()).toBe(0)
   await rest.call('DELETE /subjects/orders-value/versions/2')
-  await expect.poll(async () => `${await produce()}`, { timeout: 30_000 }).toMatch(REFUSAL)
+  await expect.poll(async () => `${await produce()}`).toMatch(REFUSAL)
 })
 
 test('pipelined batches of many partitions keep their order', async () => {

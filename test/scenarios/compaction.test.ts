@@ -88,7 +88,7 @@ test.each(['durable', 'os'])(
       }
       isDone = true
       expect(await reader).toEqual(expected)
-      await expect.poll(() => broker.logBytes('table-0'), { timeout: 20_000 }).toBeLessThan(1_400_000)
+      await expect.poll(() => broker.logBytes('table-0')).toBeLessThan(1_400_000)
       expect((await readTable(client, 'table')).table).toEqual(expected)
       expect(await broker.metric('millrace_cleaner_passes_total')).toBeGreaterThan(0)
       await broker.crash()
@@ -132,7 +132,7 @@ test('committed offsets survive the compaction of their topic, and restarts', as
         expect(new Set(await commit(client, group, 'read', offsetsOf(i, round)))).toEqual(new Set([ErrorCode.None]))
       }
     }
-    await expect.poll(() => broker.logBytes('__consumer_offsets-0'), { timeout: 20_000 }).toBeLessThan(1_500_000)
+    await expect.poll(() => broker.logBytes('__consumer_offsets-0')).toBeLessThan(1_500_000)
     await areKept()
     await broker.restart(options)
     client = await broker.connect()
@@ -172,14 +172,12 @@ test('a tombstone waits for the group that has not read it', async () => {
       return (await readTable(client, read)).tombstones
     }
     const passes = () => broker.metric('millrace_cleaner_passes_total')
-    await expect.poll(() => tombstonesOf('free'), { timeout: 20_000 }).toEqual([])
+    await expect.poll(() => tombstonesOf('free')).toEqual([])
     const before = await passes()
-    await expect
-      .poll(async () => [await tombstonesOf('held'), (await passes()) > before + 5], { timeout: 20_000 })
-      .toEqual([['gone'], true])
+    await expect.poll(async () => [await tombstonesOf('held'), (await passes()) > before + 5]).toEqual([['gone'], true])
     expect(await broker.metric('millrace_held_for_groups_bytes')).toBeGreaterThan(0)
     await commit(client, 'slow', 'held', { 0: 2 })
-    await expect.poll(() => tombstonesOf('held'), { timeout: 20_000 }).toEqual([])
+    await expect.poll(() => tombstonesOf('held')).toEqual([])
     expect(await broker.metric('millrace_unread_deleted_bytes_total')).toBe(0)
   } finally {
     await broker.destroy()

@@ -1,20 +1,21 @@
 // The worlds that scenarios run in: one shard, several, one on the calling thread, and the stand-in for the add-on.
 import { afterAll, beforeAll, describe } from 'vitest'
 import { TestBroker } from '../kit/test-broker.ts'
+import { isFullTier } from '../kit/tier.ts'
 
-export const WORLDS = [
+const WORLDS = [
   { world: 'one shard', shards: 1, native: 'on', where: 'workers' },
   { world: 'three shards', shards: 3, native: 'on', where: 'workers' },
   { world: 'one shard on the calling thread', shards: 1, native: 'on', where: 'here' },
   { world: 'the stand-in', shards: 1, native: 'off', where: 'workers' },
 ] as const
 
-/** Declares the scenarios once for each world. `broker()` is running during them. */
+/** Declares the scenarios once for each world, or for three shards in the quick tier. `broker()` is running during them. */
 export function inEveryWorld(
   options: Record<string, string | number>,
   declare: (broker: () => TestBroker, shards: number) => void,
 ): void {
-  describe.each(WORLDS)('with $world', ({ shards, native, where }) => {
+  describe.each(WORLDS.filter(({ shards }) => isFullTier || shards > 1))('with $world', ({ shards, native, where }) => {
     let broker: TestBroker
     beforeAll(async () => {
       process.env.MILLRACE_NATIVE = native

@@ -253,7 +253,7 @@ test('a kill closes the connections that the node is just accepting', async () =
     await until(() => sockets.every(({ connecting }) => !connecting))
     cluster.resume(1)
     await cluster.kill(1)
-    await expect.poll(() => sockets.filter(({ closed }) => !closed).length, { timeout: 10_000 }).toBe(0)
+    await expect.poll(() => sockets.filter(({ closed }) => !closed).length).toBe(0)
     await cluster.restart(1)
   }
 })

@@ -1,4 +1,4 @@
-// Do more simulated histories find what those of `npm test` do not? It runs each kind of simulation from seed 1 on.
+// Do more simulated histories find what those of the tests do not? It runs each kind of simulation from seed 1 on.
 //
 //   npm run verify -- simulations [--small]
 import { runToEnd } from '../kit/run.ts'

@@ -24,7 +24,7 @@ function tried(options: string) {
   const type = async (line: string, pattern: RegExp) => {
     const from = output.length
     child.stdin.write(`${line}\n`)
-    await expect.poll(() => output.slice(from), { timeout: 60_000 }).toMatch(pattern)
+    await expect.poll(() => output.slice(from)).toMatch(pattern)
     return pattern.exec(output.slice(from))!
   }
   return { child, closed, type }
