@@ -1,6 +1,7 @@
 // Validates a member's acknowledgements of one partition. Pure.
+import { AcknowledgeType } from '../model/acknowledge-type.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { type AcknowledgementBatch, AcknowledgeType } from './contract.ts'
+import type { AcknowledgementBatch } from './contract.ts'
 import type { Records } from './records.ts'
 import { State } from './window.ts'
 

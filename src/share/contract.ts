@@ -3,8 +3,6 @@
 /** These are the numbers in `__share_group_state`. Acquired is never stored. */
 export const DeliveryState = { Available: 0, Acknowledged: 2, Archived: 4 } as const
 
-export const AcknowledgeType = { Gap: 0, Accept: 1, Release: 2, Reject: 3, Renew: 4 } as const
-
 /** A start offset of a write that leaves the stored one as it is. */
 export const UNCHANGED = -1
 /** The count of a write that does not know which start offset is stored. */

@@ -6,12 +6,12 @@
 // Invariants: a record has one holder at most. An acknowledgement is confirmed only once its write is committed, and until
 //             then nobody can acquire its records. A record that is in the log is settled only once that is committed.
 //             The start passes no open record.
+import { AcknowledgeType } from '../model/acknowledge-type.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { errorOfAcknowledgements } from './acknowledgements.ts'
 import { Acquisition, nextWanted, reachedLimit } from './acquisition.ts'
 import {
   type AcknowledgementBatch,
-  AcknowledgeType,
   type DeadLetter,
   DeliveryState,
   type OffsetRange,

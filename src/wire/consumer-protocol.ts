@@ -14,12 +14,22 @@ import { Writer } from './writer.ts'
 const VERSION_MAX = 3
 /** The decoded names and numbers may take this many bytes of memory for each encoded byte. */
 const DECODED_FACTOR = 32
+/** A group with more topics has unknown subscriptions, so none of its offsets expires while it has members. */
+export const SUBSCRIBED_TOPICS_MAX = 100_000
 
 const reader = new Reader()
 
 /** Returns null if the bytes are not a subscription. */
 export function readSubscription(bytes: Uint8Array): ConsumerProtocolSubscription | null {
   return readVersioned(bytes, readConsumerProtocolSubscription)
+}
+
+/** Returns null if the bytes are not a subscription, or name too many topics. Whatever follows the topics is not read. */
+export function subscribedTopicsOf(metadata: Uint8Array): readonly string[] | null {
+  return readVersioned(metadata, (reader) => {
+    const count = reader.readArrayCount(false, 2, 16)
+    return count > SUBSCRIBED_TOPICS_MAX ? null : reader.readStrings(count, false)
+  })
 }
 
 /** Returns null if the bytes are not an assignment. */
@@ -37,10 +47,7 @@ export function assignmentBytes(assignedPartitions: NamedPartitions[], subscript
 }
 
 /** `read` may stop before the end. Returns null if the bytes cannot be decoded. */
-export function readVersioned<Value>(
-  bytes: Uint8Array,
-  read: (reader: Reader, version: number) => Value,
-): Value | null {
+function readVersioned<Value>(bytes: Uint8Array, read: (reader: Reader, version: number) => Value): Value | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   reader.reset(bytes, view, 0, bytes.length, 1024 + bytes.length * DECODED_FACTOR)
   try {

@@ -1,8 +1,8 @@
 // Groups account for their memory, and new state is rejected at the limit.
 import { expect, test } from 'vitest'
-import { subscribedTopicsOf } from '../../src/coordinator/groups/classic/consumer-protocol.ts'
 import { rebalanceBytes } from '../../src/coordinator/groups/history.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { subscribedTopicsOf } from '../../src/wire/consumer-protocol.ts'
 import { Random } from '../kit/random.ts'
 import { Bench, bytes, subscription } from './harness.ts'
 

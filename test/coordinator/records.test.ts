@@ -1,8 +1,8 @@
 // Records that other versions of Kafka wrote, and corrupt ones.
 import { expect, test } from 'vitest'
-import { subscribedTopicsOf } from '../../src/coordinator/groups/classic/consumer-protocol.ts'
 import { groupTombstone, offsetRecord, readGroupRecord } from '../../src/coordinator/groups/group-records.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
+import { subscribedTopicsOf } from '../../src/wire/consumer-protocol.ts'
 import { DecodeError } from '../../src/wire/errors.ts'
 import { Bench, bytes, ORDERS, subscription } from './harness.ts'
 

@@ -1,8 +1,8 @@
 // A share partition whose leader moves or is killed, and the faults that a test can inject.
 import { expect, onTestFinished, test } from 'vitest'
+import { AcknowledgeType } from '../../src/model/acknowledge-type.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { SHARE_STATE_TOPIC } from '../../src/model/ids.ts'
-import { AcknowledgeType } from '../../src/share/contract.ts'
 import { createTopics, withClient } from '../kit/admin.ts'
 import { acknowledged } from '../kit/share-client.ts'
 import { until } from '../kit/until.ts'

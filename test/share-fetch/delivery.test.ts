@@ -1,8 +1,8 @@
 // How records are acquired and acknowledged, on a broker with two shards.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { batchesIn } from '../../src/client/records.ts'
+import { AcknowledgeType } from '../../src/model/acknowledge-type.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { AcknowledgeType } from '../../src/share/contract.ts'
 import { deleteTopic } from '../kit/admin.ts'
 import { deleteRecords } from '../kit/client.ts'
 import { setQuotas } from '../kit/security.ts'

@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import type { SharePartitionRequest } from '../../src/client/share-requests.ts'
-import { AcknowledgeType } from '../../src/share/contract.ts'
+import { AcknowledgeType } from '../../src/model/acknowledge-type.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { NodeProcess } from '../kit/node-process.ts'
 import { allOf, recordsOf, type ShareSession } from '../kit/share-client.ts'

@@ -1,7 +1,7 @@
 // Share sessions on a broker with two shards.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { AcknowledgeType } from '../../src/model/acknowledge-type.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { AcknowledgeType } from '../../src/share/contract.ts'
 import { acknowledged, allOf, type ShareSession } from '../kit/share-client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { until } from '../kit/until.ts'

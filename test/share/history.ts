@@ -1,14 +1,14 @@
 // Plays the driver of a share partition, step by step. Ranges are written as text: `0-4x2` is the second delivery of five.
+import { AcknowledgeType } from '../../src/model/acknowledge-type.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import {
-  type AcknowledgementBatch,
-  AcknowledgeType,
-  type AcquiredRecords,
-  type OffsetRange,
-  type RecordFacts,
-  type ShareSettings,
-  type StateBatch,
-  type StateWrite,
+import type {
+  AcknowledgementBatch,
+  AcquiredRecords,
+  OffsetRange,
+  RecordFacts,
+  ShareSettings,
+  StateBatch,
+  StateWrite,
 } from '../../src/share/contract.ts'
 import { SharePartition } from '../../src/share/share-partition.ts'
 import { StateBatches } from '../../src/share/state-batches.ts'

@@ -3,8 +3,9 @@
 // A deposed leader may deliver what its successor has settled. So a promise binds the leader that made it, and those that load later.
 import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
 import { readRecord } from '../../../src/coordinator/share/state-records.ts'
+import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { AcknowledgeType, DeliveryState, type OffsetRange, REJECTED } from '../../../src/share/contract.ts'
+import { DeliveryState, type OffsetRange, REJECTED } from '../../../src/share/contract.ts'
 import type { Log, LogRecord } from './log.ts'
 import type { Stage } from './stage.ts'
 

@@ -7,9 +7,9 @@ import {
   type ShareFetchOptions,
   type SharePartitionRequest,
 } from '../../../src/client/share-requests.ts'
+import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import type { Uuid } from '../../../src/model/uuid.ts'
-import { AcknowledgeType } from '../../../src/share/contract.ts'
 import { shareGroupHeartbeatApi } from '../../../src/wire/generated/76-share-group-heartbeat.ts'
 import { leadersOf } from '../../kit/admin.ts'
 import type { Cluster } from '../../kit/cluster.ts'

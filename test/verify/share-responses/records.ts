@@ -10,8 +10,8 @@ import {
   shareAcknowledge,
   shareFetch,
 } from '../../../src/client/share-requests.ts'
+import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { AcknowledgeType } from '../../../src/share/contract.ts'
 import { Client } from '../../kit/client.ts'
 import type { Random } from '../../kit/random.ts'
 import { until } from '../../kit/until.ts'

@@ -9,12 +9,13 @@
 
 import { assert } from '../../../lib/assert.ts'
 import { ErrorCode } from '../../../model/error-codes.ts'
+import { SUBSCRIBED_TOPICS_MAX, subscribedTopicsOf } from '../../../wire/consumer-protocol.ts'
 import type { JoinGroupRequestProtocol } from '../../../wire/generated/11-join-group.ts'
 import { textBytes, VALUE_BYTES } from '../../memory.ts'
 import type { Timer } from '../../turn.ts'
 import { type Committer, Group, type GroupHome } from '../group.ts'
 import type { CommittedOffset } from '../offsets.ts'
-import { CONSUMER_PROTOCOL_TYPE, SUBSCRIBED_TOPICS_MAX, subscribedTopicsOf } from './consumer-protocol.ts'
+import { CONSUMER_PROTOCOL_TYPE } from './consumer-protocol.ts'
 import { type GroupMember, protocolsBytes } from './member.ts'
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead'

@@ -1,6 +1,7 @@
 // JoinGroup: decides whether a member may join, with which member id, and whether that starts a rebalance.
 
 import { ErrorCode } from '../../../model/error-codes.ts'
+import { subscribedTopicsOf } from '../../../wire/consumer-protocol.ts'
 import type {
   JoinGroupRequest,
   JoinGroupRequestProtocol,
@@ -11,7 +12,6 @@ import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import type { GroupMachineOptions, GroupSettings } from '../contract.ts'
 import type { Groups } from '../groups.ts'
-import { subscribedTopicsOf } from './consumer-protocol.ts'
 import type { ClassicGroup } from './group.ts'
 import { type GroupMember, type MemberOptions, memberBytes, protocolsBytes, type WaitingRequest } from './member.ts'
 import { causeBy, currentGeneration, type JoinFields, joinResponse, type Rebalances } from './rebalance.ts'

@@ -7,6 +7,7 @@
 
 import { ErrorCode } from '../../../model/error-codes.ts'
 import type { Unthrottled } from '../../../wire/codec.ts'
+import { subscribedTopicsOf } from '../../../wire/consumer-protocol.ts'
 import type {
   JoinGroupRequest,
   JoinGroupRequestProtocol,
@@ -20,7 +21,7 @@ import { groupRecord } from '../group-records.ts'
 import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
 import { type Cause, type Historian, rebalanceMember, UNKNOWN } from '../history.ts'
-import { countGained, subscribedTopicsOf } from './consumer-protocol.ts'
+import { countGained } from './consumer-protocol.ts'
 import { ClassicGroup } from './group.ts'
 import { GroupMember, type MemberOptions, NO_ASSIGNMENT, type WaitingRequest } from './member.ts'
 

@@ -1,0 +1,2 @@
+/** A member of a share group acknowledges each acquired offset with one of these (KIP-932). */
+export const AcknowledgeType = { Gap: 0, Accept: 1, Release: 2, Reject: 3, Renew: 4 } as const
