@@ -1,10 +1,10 @@
 // Saves and restores the committed offsets of consumer groups, and the start offsets of share groups.
 import { commitOffsets } from '../client/admin/group-offsets.ts'
 import { listAllGroups } from '../client/admin/groups.ts'
-import { nameOf } from '../client/admin/partitions.ts'
 import { alterShareOffsets, shareOffsetsAt } from '../client/admin/share-groups.ts'
 import { offsetFetch } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
+import { nameOf } from '../client/partitions.ts'
 import { chunksOf } from '../lib/chunks.ts'
 import { groupBy } from '../lib/group-by.ts'
 import { forEachLimited } from '../lib/limited.ts'

@@ -1,5 +1,5 @@
 // Reads a cluster's state as one of its clients. It rejects if any part is unknown, so a saved state is whole.
-import { describeBrokers } from '../client/admin/brokers.ts'
+import { describeBrokers } from '../client/routing/brokers.ts'
 import { inheritedConfigs } from '../config/tier/inherited-configs.ts'
 import { realClock } from '../lib/real-env.ts'
 import { readResources, readServers } from './configs.ts'

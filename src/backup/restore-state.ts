@@ -1,8 +1,8 @@
 // Adds a saved state to a cluster. It removes nothing, so it may be repeated.
 //
 // Order: schemas and ACLs come before any record, offsets after their topics, and quotas last, since they could slow the restore.
-import { nameOf } from '../client/admin/partitions.ts'
 import { topicsOf } from '../client/admin/topics.ts'
+import { nameOf } from '../client/partitions.ts'
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
 import { restoreResources } from './configs.ts'

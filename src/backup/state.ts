@@ -1,5 +1,5 @@
 // A state has all that a cluster needs beside its records, as plain JSON. Pure.
-import type { TopicPartition } from '../client/admin/partitions.ts'
+import type { TopicPartition } from '../client/partitions.ts'
 import type { Acl } from '../model/acl.ts'
 import type { QuotaEntity } from '../model/quota.ts'
 import type { StoredRecord } from '../registry/state/records.ts'

@@ -1,7 +1,7 @@
 // Parsers for the arguments and options that several commands share.
 import { InvalidArgumentError } from 'commander'
 import type { NamedValue } from '../client/admin/configs.ts'
-import type { TopicChoice } from '../client/admin/partitions.ts'
+import type { TopicChoice } from '../client/partitions.ts'
 
 /** Parses an ISO 8601 date and time into milliseconds since 1970. */
 export function parseDatetime(text: string): number {

@@ -4,8 +4,8 @@
 // client.properties as Kafka's tools take it), and the default address of `millrace start`. The security of --command-config applies to
 // any brokers. A profile's applies only to its own, so that its login never goes to another cluster.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type SecuredAddress, secured } from '../client/admin/connect.ts'
 import type { Address } from '../client/connection.ts'
+import { type SecuredAddress, secured } from '../client/routing/connect.ts'
 import { formatAddress } from '../config/listeners.ts'
 import { Profile, securityOfScheme, type Warn } from './profile/profile.ts'
 import { ProfileStore } from './profile/store.ts'

@@ -4,7 +4,7 @@ import { closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs
 import { release } from 'node:os'
 import { gzipSync } from 'node:zlib'
 import { Command } from 'commander'
-import type { SecuredAddress } from '../client/admin/connect.ts'
+import type { SecuredAddress } from '../client/routing/connect.ts'
 import { formatAddress } from '../config/listeners.ts'
 import { loadSettings } from '../config/settings.ts'
 import { collect } from './arguments.ts'

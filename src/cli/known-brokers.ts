@@ -1,14 +1,14 @@
 // Lets a command that polls the cluster go on with another broker. Each poll connects anew, and learns the brokers for the next.
 //
 // The command stays with a broker while that serves it, so that its metadata does not go back in time.
-import { type SecuredAddress, secured } from '../client/admin/connect.ts'
 import { metadataRequest } from '../client/admin/topics.ts'
 import { metadata } from '../client/apis.ts'
 import type { Client } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
+import { type SecuredAddress, secured } from '../client/routing/connect.ts'
+import { Failures, type Notify } from '../client/routing/retries.ts'
 import { formatAddress } from '../config/listeners.ts'
 import { CONNECT_MS } from './records/broker-connections.ts'
-import { Failures, type Notify } from './records/retries.ts'
 import { connectToFirst } from './remote.ts'
 
 const OUTAGE_MS_MAX = 60_000

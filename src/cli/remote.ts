@@ -2,13 +2,13 @@
 //
 // Exit code 0: done. 1: a broker returned an error or was unreachable. Stderr then has a line for each error.
 import type { Command } from 'commander'
-import { NO_TIMEOUT } from '../client/admin/brokers.ts'
 import { Cluster } from '../client/admin/cluster.ts'
-import type { SecuredAddress } from '../client/admin/connect.ts'
-import { Connections, connectToAny, VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import type { Outcome } from '../client/admin/errors.ts'
 import { type Client, RefusedError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
+import { NO_TIMEOUT } from '../client/routing/brokers.ts'
+import type { SecuredAddress } from '../client/routing/connect.ts'
+import { Connections, connectToAny, VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
 import { bootstrapped } from './bootstrap.ts'
 import { InputError, type Terminal } from './terminal.ts'
 

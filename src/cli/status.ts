@@ -2,11 +2,11 @@
 //
 // Exit code 0: nothing is wrong. 1: something is wrong or unknown, or the cluster is unreachable.
 import { type Command, InvalidArgumentError } from 'commander'
-import { VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import { statusOf } from '../client/admin/health/health.ts'
 import type { Quorum, Status } from '../client/admin/health/report.ts'
 import { summaryOf } from '../client/admin/health/unhealthy-partitions.ts'
 import { topicsOf } from '../client/admin/topics.ts'
+import { VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
 import { type RemoteOptions, remote, runRemote, usingCluster } from './remote.ts'
 import { type Cell, shownText, table } from './table.ts'
 import type { Terminal } from './terminal.ts'

@@ -3,11 +3,11 @@
 // Connections stay open while the console is in use, because each new client is a line in the broker's log. Which brokers exist, and which
 // of them respond, is determined anew for each request.
 import type { Route } from '../broker/http/console-node.ts'
-import { NO_TIMEOUT } from '../client/admin/brokers.ts'
 import { Cluster } from '../client/admin/cluster.ts'
-import { Connections, VIEW_TIMEOUT_MS } from '../client/admin/connections.ts'
 import type { Client } from '../client/client.ts'
 import type { Address } from '../client/connection.ts'
+import { NO_TIMEOUT } from '../client/routing/brokers.ts'
+import { Connections, VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
 import type { RegistryLink } from './registry-link.ts'
 
 export const CLIENT = { clientId: 'millrace-console', timeoutMs: 10_000 }

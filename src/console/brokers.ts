@@ -1,8 +1,8 @@
 // The console's broker endpoints: the disks and the configs of one broker, which is asked itself.
-import { describeBrokers, unknownOf } from '../client/admin/brokers.ts'
 import { configsOf } from '../client/admin/configs.ts'
 import { requireClusterRights } from '../client/admin/health/rights.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
+import { describeBrokers, unknownOf } from '../client/routing/brokers.ts'
 import { formatAddress } from '../config/listeners.ts'
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'

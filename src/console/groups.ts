@@ -1,15 +1,15 @@
 // The console's group endpoints: a paged list with each group's lag, and the details of one group.
 
-import { unknownOf } from '../client/admin/brokers.ts'
 import type { Cluster } from '../client/admin/cluster.ts'
 import { dataLossLines } from '../client/admin/data-loss.ts'
 import { describeAt, describeGroup, historyOf, listAllGroups, progressOf } from '../client/admin/groups.ts'
-import { nameOf, type TopicPartition } from '../client/admin/partitions.ts'
 import { pastRebalance } from '../client/admin/rebalances.ts'
 import { shareOffsetsAt } from '../client/admin/share-groups.ts'
 import { unknownLines } from '../client/admin/unknown-offsets.ts'
 import { offsetFetch } from '../client/apis.ts'
 import { type Client, RefusedError } from '../client/client.ts'
+import { nameOf, type TopicPartition } from '../client/partitions.ts'
+import { unknownOf } from '../client/routing/brokers.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
 import { LATEST } from '../model/offset-marks.ts'
 import type { Link } from './broker-link.ts'

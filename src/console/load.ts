@@ -1,8 +1,8 @@
 // The load of this node, from shared memory, and that of all brokers, which each is asked for with the user's rights.
 import type { ConsoleNode } from '../broker/http/console-node.ts'
-import { describeBrokers, unknownOf } from '../client/admin/brokers.ts'
 import { requireClusterRights } from '../client/admin/health/rights.ts'
 import { type Client, throwIfError } from '../client/client.ts'
+import { describeBrokers, unknownOf } from '../client/routing/brokers.ts'
 import { Operation } from '../model/acl.ts'
 import { bucketEndMicros } from '../observe/histograms.ts'
 import { type NodeLoad, nodeLoadOf } from '../observe/load.ts'

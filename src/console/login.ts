@@ -1,7 +1,7 @@
 // Checks a user's credentials by logging in to the node's SASL listener. The console knows no users of its own.
 import type { LoginRoute } from '../broker/http/console-node.ts'
-import { connectTo } from '../client/admin/connect.ts'
 import { LoginError } from '../client/login.ts'
+import { connectTo } from '../client/routing/connect.ts'
 import type { SaslMechanism } from '../config/security/security-settings.ts'
 import { CLIENT } from './broker-link.ts'
 import { BadRequest, type Body } from './query.ts'

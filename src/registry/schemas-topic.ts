@@ -1,11 +1,11 @@
 // Reads and writes `_schemas` as a client of the brokers. It creates the topic, and refuses one that could lose schemas. Nothing is retried.
 import { configsOf } from '../client/admin/configs.ts'
-import { Connections } from '../client/admin/connections.ts'
 import { createTopic, metadataRequest, type NewTopic } from '../client/admin/topics.ts'
 import { listOffsets, metadata } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
 import type { Address } from '../client/connection.ts'
 import { batchOf, fetchOnce, produceBatch } from '../client/records.ts'
+import { Connections } from '../client/routing/connections.ts'
 import { compressedBatch } from '../compression/record-batches.ts'
 import { realClock } from '../lib/real-env.ts'
 import { Codec } from '../model/codec.ts'

@@ -4,10 +4,10 @@
 // can be run again at any time, and resume.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { NO_TIMEOUT } from '../../client/admin/brokers.ts'
 import { errorLines } from '../../client/admin/errors.ts'
-import { byTopic } from '../../client/admin/partitions.ts'
 import type { Client } from '../../client/client.ts'
+import { byTopic } from '../../client/partitions.ts'
+import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import type { SettingsError } from '../../config/settings.ts'
 import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
 import { collect } from '../arguments.ts'

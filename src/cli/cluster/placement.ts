@@ -1,11 +1,11 @@
 // Reads the replica assignment of a running cluster, and the reassignments in progress.
-import { describeBrokers } from '../../client/admin/brokers.ts'
 import type { Cluster } from '../../client/admin/cluster.ts'
-import { byTopic, inOrder, nameOf, type TopicPartition } from '../../client/admin/partitions.ts'
 import { metadataRequest } from '../../client/admin/topics.ts'
 import { metadata } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
+import { byTopic, inOrder, nameOf, type TopicPartition } from '../../client/partitions.ts'
+import { describeBrokers } from '../../client/routing/brokers.ts'
 import { describeLogDirsApi } from '../../wire/generated/35-describe-log-dirs.ts'
 import { listPartitionReassignmentsApi } from '../../wire/generated/46-list-partition-reassignments.ts'
 import type { PlacedPartition, PlannedBroker } from './plan.ts'

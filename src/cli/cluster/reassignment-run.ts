@@ -1,10 +1,10 @@
 // Reassigns partitions, a few at a time, until the cluster meets the goal. It keeps no state: each poll of the cluster shows what is left
 // to do. So it can be stopped at any time and the next run resumes, and a broker that restarts only makes it wait.
 
-import { NO_TIMEOUT } from '../../client/admin/brokers.ts'
 import { errorLines } from '../../client/admin/errors.ts'
-import { byTopic, nameOf } from '../../client/admin/partitions.ts'
 import type { Client } from '../../client/client.ts'
+import { byTopic, nameOf } from '../../client/partitions.ts'
+import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import type { Clock } from '../../lib/env.ts'
 import { electLeadersApi } from '../../wire/generated/43-elect-leaders.ts'
 import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'

@@ -2,9 +2,9 @@
 //
 // Any client can choose a group's name, so a name is hostile: it must reach the line as one quoted word, or not at all.
 import type { Command } from 'commander'
-import { connectToAny } from '../../client/admin/connections.ts'
 import { listAllGroups } from '../../client/admin/groups.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
+import { connectToAny } from '../../client/routing/connections.ts'
 import { parseServers, targetOf } from '../bootstrap.ts'
 import { ProfileStore } from '../profile/store.ts'
 import { CLIENT, usingCluster } from '../remote.ts'

@@ -1,7 +1,7 @@
 // Checks, at the controllers of a node's cluster, the features that protect records.
-import { Connections, VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
 import { ELR_ADVICE, isElrOn } from '../../client/admin/health/elr-advice.ts'
 import { AuthenticationError, ConnectionError } from '../../client/connection.ts'
+import { Connections, VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
 import { type ClientSecurity, clientSecurityOf } from '../../client/security.ts'
 import type { Settings } from '../../config/settings.ts'
 import { CLIENT } from '../remote.ts'

@@ -2,8 +2,8 @@
 import { type Cluster, chosenPartitions } from '../../client/admin/cluster.ts'
 import { groupErrorLines, throwIfGroupError } from '../../client/admin/errors.ts'
 import { describeGroup } from '../../client/admin/groups.ts'
-import { nameOf, type TopicChoice } from '../../client/admin/partitions.ts'
 import { deleteShareOffsets } from '../../client/admin/share-groups.ts'
+import { nameOf, type TopicChoice } from '../../client/partitions.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 
 /** Throws the `RefusedError` that DeleteGroups would cause. */

@@ -1,6 +1,6 @@
 // Computes how consumer lag changes between two samples. Pure.
 import { type GroupDescription, type GroupOffset, progressOf } from '../../client/admin/groups.ts'
-import { nameOf } from '../../client/admin/partitions.ts'
+import { nameOf } from '../../client/partitions.ts'
 
 export interface Sample {
   readonly atMs: number

@@ -4,11 +4,11 @@ import { throwIfError } from '../../client/client.ts'
 import { type FetchedBatches, readBatches } from '../../client/fetched-batches.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
 import type { FetchedRecord } from '../../client/records.ts'
+import { Failures } from '../../client/routing/retries.ts'
 import { fetchWithinQuota } from '../../client/within-quota.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { RecordSender } from '../records/record-sender.ts'
-import { Failures } from '../records/retries.ts'
 import type { TopicLeaders } from '../records/topic-leaders.ts'
 
 /** An evicted segment takes a while to come from its store. */

@@ -1,12 +1,12 @@
 // `millrace group watch`: shows consumer lag. A terminal is redrawn in place, and any other output gets one table after another.
 
-import { VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
 import { dataLossLines } from '../../client/admin/data-loss.ts'
 import { describeGroup } from '../../client/admin/groups.ts'
 import { UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
+import { VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
+import { isTransient, pause } from '../../client/routing/retries.ts'
 import { durationText } from '../../lib/duration-text.ts'
 import { KnownBrokers } from '../known-brokers.ts'
-import { isTransient, pause } from '../records/retries.ts'
 import { forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
 import { type Cell, shownText, table } from '../table.ts'
 import type { RecordStreams } from '../terminal.ts'

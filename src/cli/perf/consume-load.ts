@@ -3,10 +3,10 @@ import { fetch } from '../../client/apis.ts'
 import { throwIfError } from '../../client/client.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
 import { batchesIn } from '../../client/records.ts'
+import { pause } from '../../client/routing/retries.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { batchIsControl, batchLastOffset, batchMaxTimestamp, batchRecordCount } from '../../wire/record-batch.ts'
 import { boundsOf } from '../records/positions.ts'
-import { pause } from '../records/retries.ts'
 import { type Run, runLanes } from './lanes.ts'
 
 /** These are the defaults of Kafka's consumer. */

@@ -1,6 +1,6 @@
 // Keeps requests in flight to every leader of a topic, also when the leaders change.
 import { setMaxListeners } from 'node:events'
-import { BACKOFF_MS, Failures, pause } from '../records/retries.ts'
+import { BACKOFF_MS, Failures, pause } from '../../client/routing/retries.ts'
 import type { TopicLeaders } from '../records/topic-leaders.ts'
 import type { Measurement } from './measurement.ts'
 

@@ -4,6 +4,7 @@ import { produce } from '../../client/apis.ts'
 import { throwIfError } from '../../client/client.ts'
 import { produceRequest } from '../../client/record-requests.ts'
 import { batchOf } from '../../client/records.ts'
+import { pause } from '../../client/routing/retries.ts'
 import { compressedBatch } from '../../compression/record-batches.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
 import {
@@ -14,7 +15,6 @@ import {
   setBatchCrc,
   setBatchMaxTimestamp,
 } from '../../wire/record-batch.ts'
-import { pause } from '../records/retries.ts'
 import { type Run, runLanes } from './lanes.ts'
 
 /** These are `max.request.size` of Kafka's producer, and the bytes that a small record has beside its value. */

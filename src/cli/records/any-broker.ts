@@ -1,12 +1,12 @@
 // Sends requests that every broker can serve, to the first broker that responds.
 //
 // The brokers take turns, so that one that has lost the controllers cannot keep the command on stale metadata.
-import { joinedFailure } from '../../client/admin/connections.ts'
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
+import { joinedFailure } from '../../client/routing/connections.ts'
+import { isTransient } from '../../client/routing/retries.ts'
 import { formatAddress } from '../../config/listeners.ts'
 import type { BrokerConnections } from './broker-connections.ts'
-import { isTransient } from './retries.ts'
 
 /** When a broker has not responded for this long, the next one gets the request too. */
 const STAGGER_MS = 500

@@ -1,9 +1,9 @@
 // The connections of `produce` and `consume`. They have timeouts, and close with the command.
 //
 // A broker responds in order, so requests that may block there (Fetch, JoinGroup) use separate lanes.
-import { Connections, joinedFailure } from '../../client/admin/connections.ts'
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
+import { Connections, joinedFailure } from '../../client/routing/connections.ts'
 import type { ClientSecurity } from '../../client/security.ts'
 import { formatAddress } from '../../config/listeners.ts'
 import { CLIENT } from '../remote.ts'

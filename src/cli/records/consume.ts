@@ -1,6 +1,6 @@
 // `millrace consume`: prints the records of topics, one per line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { TopicChoice } from '../../client/admin/partitions.ts'
+import type { TopicChoice } from '../../client/partitions.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'

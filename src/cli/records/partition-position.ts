@@ -4,8 +4,8 @@
 
 import type { FetchedBatches } from '../../client/fetched-batches.ts'
 import type { FetchedRecord } from '../../client/records.ts'
+import type { Notify } from '../../client/routing/retries.ts'
 import type { Bounds } from './positions.ts'
-import type { Notify } from './retries.ts'
 
 /** The reader begins at `--from`, at the start of a partition that was added since, or at a group's committed offset. */
 export type Origin = 'from' | 'added' | { readonly committed: number }

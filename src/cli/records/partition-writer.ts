@@ -4,12 +4,12 @@
 import { RefusedError } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import { batchOf, produceBatch } from '../../client/records.ts'
+import { Failures } from '../../client/routing/retries.ts'
 import { compressedBatch } from '../../compression/record-batches.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { crc32c } from '../../native/stand-in/crc32c.ts'
 import type { GivenRecord } from './record-json.ts'
-import { Failures } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
 /** This is half of the default max.message.bytes. */

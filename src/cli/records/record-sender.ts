@@ -5,11 +5,11 @@ import { setMaxListeners } from 'node:events'
 import { initProducerId } from '../../client/apis.ts'
 import { RefusedError, throwIfError } from '../../client/client.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
+import { Failures } from '../../client/routing/retries.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { letterNumber, letterText } from './dead-letter-headers.ts'
 import { PartitionWriter, type Producer } from './partition-writer.ts'
 import type { GivenRecord } from './record-json.ts'
-import { Failures } from './retries.ts'
 import { NO_LEADER, type TopicLeaders } from './topic-leaders.ts'
 
 const UNWRITTEN_BYTES_MAX = 16 << 20

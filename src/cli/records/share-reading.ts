@@ -3,12 +3,19 @@
 // Invariant: a record gets its acknowledgement only after it is written. Any other is released.
 import { throwIfError } from '../../client/client.ts'
 import { batchesIn } from '../../client/records.ts'
+import {
+  BACKOFF_MS,
+  Failures,
+  ignoreTransient,
+  isTransient,
+  pause,
+  RETRY_TIMEOUT_MS,
+} from '../../client/routing/retries.ts'
 import { acquiredRecords, type ShareFetched, type SharePartitionRequest } from '../../client/share-requests.ts'
 import { Limited } from '../../lib/limited.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
 import { InputError } from '../terminal.ts'
 import type { RecordOutput } from './record-output.ts'
-import { BACKOFF_MS, Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 import { ShareMember } from './share-member.ts'
 import { ShareSession } from './share-session.ts'
 import { NO_LEADER, type TopicLeaders } from './topic-leaders.ts'

@@ -2,17 +2,24 @@
 //
 // Metadata is refreshed every few seconds, and soon after a failed request. That finds added partitions, and the successor of a
 // leader that hangs: the requests in flight to the old leader are then abandoned. Invariant: a leader epoch never moves back.
-import type { SecuredAddress } from '../../client/admin/connect.ts'
 import { metadataRequest } from '../../client/admin/topics.ts'
 import { metadata } from '../../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
+import type { SecuredAddress } from '../../client/routing/connect.ts'
+import {
+  BACKOFF_MS,
+  Failures,
+  isTransient,
+  type Notify,
+  pause,
+  RETRY_TIMEOUT_MS,
+} from '../../client/routing/retries.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
 import { InputError } from '../terminal.ts'
 import { AnyBroker } from './any-broker.ts'
 import { BrokerConnections } from './broker-connections.ts'
-import { BACKOFF_MS, Failures, isTransient, type Notify, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 
 const REFRESH_MS = 2000
 /** Apache Kafka reports a topic as unknown while it creates it. */

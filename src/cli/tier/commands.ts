@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Session } from '../../backup/session.ts'
 import { PARTS, type Part } from '../../backup/state.ts'
-import { NO_TIMEOUT } from '../../client/admin/brokers.ts'
+import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import { listOf } from '../../config/config-value.ts'
 import { collect, integerParser } from '../arguments.ts'
 import {

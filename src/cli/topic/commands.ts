@@ -1,6 +1,5 @@
 // `millrace topic`: lists, describes, creates, alters and deletes topics, and deletes their records.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { TopicChoice } from '../../client/admin/partitions.ts'
 import {
   addPartitions,
   createTopic,
@@ -10,6 +9,7 @@ import {
   topicsOf,
 } from '../../client/admin/topics.ts'
 import type { Client } from '../../client/client.ts'
+import type { TopicChoice } from '../../client/partitions.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { collectConfig, parseOffset, parseTopicChoice } from '../arguments.ts'
 import {

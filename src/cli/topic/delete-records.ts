@@ -1,7 +1,7 @@
 // `millrace topic delete-records`: permanently deletes the records of partitions before an offset.
 import { type Cluster, chosenPartitions, type FoundOffset } from '../../client/admin/cluster.ts'
 import { errorLines } from '../../client/admin/errors.ts'
-import { inOrder, nameOf, type TopicChoice } from '../../client/admin/partitions.ts'
+import { inOrder, nameOf, type TopicChoice } from '../../client/partitions.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import { type Amount, showingProgress } from '../progress.ts'

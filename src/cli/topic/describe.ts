@@ -1,11 +1,11 @@
 // `millrace topic describe`: shows each partition's leader, replicas, ISR and offsets, and the lag of its replicas.
 import { type Cluster, causeOf, type FoundOffset } from '../../client/admin/cluster.ts'
-import { VIEW_TIMEOUT_MS } from '../../client/admin/connections.ts'
 import { errorLines } from '../../client/admin/errors.ts'
-import { nameOf } from '../../client/admin/partitions.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
 import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../client/admin/unknown-offsets.ts'
 import type { Client } from '../../client/client.ts'
+import { nameOf } from '../../client/partitions.ts'
+import { VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
 import { DURABLE, LATEST, LOG_END_TIMESTAMP } from '../../model/offset-marks.ts'
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import { type Result, usingCluster } from '../remote.ts'

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander'
 import { type Cluster, chosenPartitions } from '../../client/admin/cluster.ts'
 import { listedTransactions, OPEN_STATES, openTransactionsIn } from '../../client/admin/open-transactions.ts'
-import type { TopicChoice } from '../../client/admin/partitions.ts'
+import type { TopicChoice } from '../../client/partitions.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
 import { type RemoteOptions, type Result, remote, runInCluster } from '../remote.ts'
 import { table } from '../table.ts'

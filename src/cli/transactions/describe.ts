@@ -1,8 +1,8 @@
 // `millrace transaction describe`: shows a transaction and each partition that still lacks its marker, with the reason if that is fenced.
 import type { Cluster } from '../../client/admin/cluster.ts'
 import { fencingEpochOf, openTransactionsIn } from '../../client/admin/open-transactions.ts'
-import { nameOf, type TopicPartition } from '../../client/admin/partitions.ts'
 import { throwIfError } from '../../client/client.ts'
+import { nameOf, type TopicPartition } from '../../client/partitions.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
 import { describeTransactionsApi, type TransactionState } from '../../wire/generated/65-describe-transactions.ts'

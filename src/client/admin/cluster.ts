@@ -1,36 +1,24 @@
-// Routes admin requests: those about a group go to its coordinator and those about a partition to its leader, whichever broker was the
-// bootstrap broker.
+// The admin requests that go to the leaders of partitions: offsets, record deletions, producer states and transaction markers.
 
 import { chunksOf } from '../../lib/chunks.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../model/offset-marks.ts'
 import { type WritableTxnMarker, writeTxnMarkersApi } from '../../wire/generated/27-write-txn-markers.ts'
 import { describeProducersApi, type ProducerState } from '../../wire/generated/61-describe-producers.ts'
-import { deleteRecords, findCoordinator, listOffsets, metadata } from '../apis.ts'
-import { type Client, RefusedError, throwIfError } from '../client.ts'
-import { Brokers, NO_TIMEOUT, unknownOf } from './brokers.ts'
-import type { Connections } from './connections.ts'
+import { deleteRecords, listOffsets, metadata } from '../apis.ts'
+import type { Client } from '../client.ts'
+import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
+import { Brokers, NO_TIMEOUT, PARTITIONS_PER_REQUEST, type PartitionResult, unknownOf } from '../routing/brokers.ts'
+import type { Connections } from '../routing/connections.ts'
 import { errorLines } from './errors.ts'
-import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from './partitions.ts'
 import { metadataRequest } from './topics.ts'
 
 /** In DeleteRecords, this offset stands for the high watermark. */
 const HIGH_WATERMARK = -1
-const GROUP = 0
-const TRANSACTION = 1
 /** The replica ids in ListOffsets: a consumer gets the leader's offsets, and a debugging tool those of any replica. */
 const CONSUMER = -1
 const ANY_REPLICA = -2
 const TIMEOUT_MS = 30_000
-/** A broker responds for this many partitions well within a view's timeout. */
-const PARTITIONS_PER_REQUEST = 2000
-
-/** A partition's part of its leader's response. */
-export interface PartitionResult extends TopicPartition {
-  readonly errorCode: number
-  /** The reason why the leader did not respond to a view. */
-  readonly connectionFailure?: string
-}
 
 type Marker = Omit<WritableTxnMarker, 'topics'>
 
@@ -56,71 +44,6 @@ export class Cluster extends Brokers {
       connections,
       timeoutMs,
     )
-  }
-
-  /** Calls every broker as a coordinator of the internal topic. Resolves to a line for each reason why a coordinator was missed. */
-  async eachCoordinator(topic: string, send: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
-    const failures = await this.eachBroker(send)
-    // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
-    const denied = new Set<string>()
-    const leaders = [...((await this.#leadersOf([topic], denied)).get(topic)?.values() ?? [])]
-    // For a user who may not describe the topic, any broker may be a coordinator.
-    if (denied.size > 0) return [...failures.values()]
-    const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
-    const lines = [...new Set(leaders)].flatMap((leader) => failures.get(leader) ?? [])
-    return offline === 0 ? lines : [...lines, `${offline} partitions of ${topic} have no leader`]
-  }
-
-  coordinatorOf(groupId: string): Promise<Client> {
-    return this.#callCoordinator(groupId, GROUP, itself)
-  }
-
-  transactionCoordinatorOf(transactionalId: string): Promise<Client> {
-    return this.#callCoordinator(transactionalId, TRANSACTION, itself)
-  }
-
-  /** Rejects with a `RefusedError` if the group has no coordinator, or in a view if the coordinator does not respond. */
-  callGroupCoordinator<Response>(groupId: string, send: (coordinator: Client) => Promise<Response>): Promise<Response> {
-    return this.#callCoordinator(groupId, GROUP, send)
-  }
-
-  async #callCoordinator<Response>(
-    key: string,
-    keyType: number,
-    send: (coordinator: Client) => Promise<Response>,
-  ): Promise<Response> {
-    const { coordinators } = await this.client.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
-    const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
-    throwIfError(errorCode, errorMessage)
-    return this.call(nodeId, send, { address: { host, port } }).catch((error) => {
-      throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.describeUnreachable(nodeId, error))
-    })
-  }
-
-  /** Resolves to the partitions of each topic that exists, by topic name. */
-  async partitionsOf(topics: Iterable<string>): Promise<ReadonlyMap<string, readonly number[]>> {
-    const leaders = await this.#leadersOf(topics)
-    return new Map(Array.from(leaders, ([topic, partitions]) => [topic, [...partitions.keys()].sort((a, b) => a - b)]))
-  }
-
-  /** Resolves to a client of each partition's leader (null if it is offline or unreachable), or to null if there is no such topic. */
-  async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null> | null> {
-    const leaders = (await this.#leadersOf([topic])).get(topic)
-    if (leaders === undefined) return null
-    const connected = Array.from(leaders, async ([partition, nodeId]) => {
-      const leader = this.addresses.has(nodeId) ? this.call(nodeId, itself) : Promise.resolve(null)
-      return [
-        partition,
-        await leader.catch((error) => (this.isUnreachable(error) ? null : Promise.reject(error))),
-      ] as const
-    })
-    return new Map((await Promise.all(connected)).sort(([a], [b]) => a - b))
-  }
-
-  /** Resolves to the leader epoch of each partition. */
-  async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
-    const { topics } = await this.client.request(metadata, metadataRequest([topic]))
-    return new Map(topics[0]!.partitions.map(({ partitionIndex, leaderEpoch }) => [partitionIndex, leaderEpoch]))
   }
 
   /** Resolves to the offsets in the order of `wanted`. `timestamp` is a time, or a special value such as LATEST. */
@@ -214,61 +137,6 @@ export class Cluster extends Brokers {
     })
     return result!.errorCode
   }
-
-  /** Sends each partition to its leader once. A partition without a reachable leader gets an error code and the values of `nothing`. */
-  async callLeaders<Found extends PartitionResult>(
-    wanted: readonly TopicPartition[],
-    nothing: Omit<Found, keyof PartitionResult>,
-    send: (leader: Client, partitions: readonly TopicPartition[]) => Promise<Found[]>,
-    timeoutMs = this.timeoutMs,
-  ): Promise<Found[]> {
-    const denied = new Set<string>()
-    const leaders = await this.#leadersOf(new Set(wanted.map(({ topic }) => topic)), denied)
-    const byLeader = new Map<number, TopicPartition[]>()
-    const found = new Map<string, Found>()
-    const fail = (each: TopicPartition, errorCode: number, why: { connectionFailure?: string } = {}) =>
-      found.set(nameOf(each), { ...each, errorCode, ...nothing, ...why } as Found)
-    for (const each of wanted) {
-      const leader = leaders.get(each.topic)?.get(each.partition)
-      const address = this.addresses.get(leader ?? -1)
-      if (denied.has(each.topic)) fail(each, ErrorCode.TopicAuthorizationFailed)
-      else if (leader === undefined || address === undefined) {
-        fail(each, leader === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.LeaderNotAvailable)
-      } else if (!found.has(nameOf(each))) {
-        fail(each, ErrorCode.LeaderNotAvailable)
-        if (!byLeader.has(leader)) byLeader.set(leader, [])
-        byLeader.get(leader)!.push(each)
-      }
-    }
-    const calls = Array.from(byLeader, async ([leader, partitions]) => {
-      for (const chunk of chunksOf(partitions, PARTITIONS_PER_REQUEST)) {
-        try {
-          const results = await this.call(leader, (client) => send(client, chunk), { timeoutMs })
-          for (const result of results) found.set(nameOf(result), result)
-        } catch (error) {
-          const connectionFailure = this.describeUnreachable(leader, error)
-          for (const each of chunk) fail(each, ErrorCode.LeaderNotAvailable, { connectionFailure })
-        }
-      }
-    })
-    await Promise.all(calls)
-    return wanted.map((each) => found.get(nameOf(each))!)
-  }
-
-  /** Resolves to the leaders by topic and partition. A topic that does not exist is left out. So is one that the user may not describe, which is added to `denied`. */
-  async #leadersOf(names: Iterable<string>, denied = new Set<string>()): Promise<Map<string, Map<number, number>>> {
-    const { topics } = await this.client.request(metadata, metadataRequest(names))
-    for (const { name, errorCode } of topics)
-      if (errorCode === ErrorCode.TopicAuthorizationFailed) denied.add(name ?? '')
-    return new Map(
-      topics
-        .filter(({ errorCode }) => errorCode === ErrorCode.None)
-        .map(({ name, partitions }) => [
-          name ?? '',
-          new Map(partitions.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId])),
-        ]),
-    )
-  }
 }
 
 /** Returns why a partition's leader gave no result, or null if it gave one. */
@@ -279,10 +147,6 @@ export function causeOf({ errorCode, connectionFailure }: PartitionResult): stri
     connectionFailure ??
     (errorCode === ErrorCode.LeaderNotAvailable ? 'offline, without a leader' : errorName(errorCode))
   )
-}
-
-async function itself(client: Client): Promise<Client> {
-  return client
 }
 
 function namedTopics(partitions: readonly TopicPartition[]) {

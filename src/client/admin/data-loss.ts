@@ -1,7 +1,7 @@
 // Says which groups retention will overtake, and what holds up share groups, for views. Pure.
 import { durationText } from '../../lib/duration-text.ts'
+import { nameOf } from '../partitions.ts'
 import type { GroupDescription } from './groups.ts'
-import { nameOf } from './partitions.ts'
 
 type Groups = readonly Pick<GroupDescription, 'group' | 'offsets'>[]
 

@@ -4,10 +4,10 @@ import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { offsetCommit, offsetDelete } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
+import { byTopic, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
 import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
 import { committedOffsetsAt, describeAt } from './groups.ts'
-import { byTopic, nameOf, type TopicChoice, type TopicPartition } from './partitions.ts'
 import { alterShareOffsets, deleteShareOffsets, shareOffsetsOf } from './share-groups.ts'
 
 /** `timestamp` is a time, or a special value of ListOffsets such as EARLIEST. */

@@ -18,10 +18,10 @@ import { type DescribedStreamsGroup, streamsGroupDescribeApi } from '../../wire/
 import { describeGroups, listGroups, offsetFetch } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
+import { inOrder, nameOf, type TopicPartition } from '../partitions.ts'
 import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
 import { configsOf } from './configs.ts'
 import { throwIfGroupError } from './errors.ts'
-import { inOrder, nameOf, type TopicPartition } from './partitions.ts'
 import {
   type ShareOffset,
   type ShareRecordCounts,

@@ -9,9 +9,9 @@ import {
   listTransactionsApi,
 } from '../../wire/generated/66-list-transactions.ts'
 import { RefusedError, throwIfError } from '../client.ts'
+import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { Cluster, FoundProducers } from './cluster.ts'
 import { errorLines } from './errors.ts'
-import { nameOf, type TopicPartition } from './partitions.ts'
 
 /** In these states a transaction is ongoing, or decided with markers still to be written. */
 export const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort']

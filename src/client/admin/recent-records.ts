@@ -3,8 +3,8 @@
 // A millrace leader knows when records came. For the time before it started or caught up, and at Apache Kafka, the records' timestamps stand in.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ARRIVED_PARTLY, arrivedWithin, EARLIEST, LATEST } from '../../model/offset-marks.ts'
+import type { TopicPartition } from '../partitions.ts'
 import type { Cluster } from './cluster.ts'
-import type { TopicPartition } from './partitions.ts'
 import { unknownLines } from './unknown-offsets.ts'
 
 export interface RecentRecords {

@@ -5,10 +5,11 @@ import { describeShareGroupOffsetsApi } from '../../wire/generated/90-describe-s
 import { alterShareGroupOffsetsApi } from '../../wire/generated/91-alter-share-group-offsets.ts'
 import { deleteShareGroupOffsetsApi } from '../../wire/generated/92-delete-share-group-offsets.ts'
 import { type Client, throwIfError } from '../client.ts'
+import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
+import type { PartitionResult } from '../routing/brokers.ts'
 import { shareAcknowledge } from '../share-requests.ts'
-import type { Cluster, PartitionResult } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
 import { errorLines, throwIfGroupError } from './errors.ts'
-import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from './partitions.ts'
 
 /** Apache Kafka ignores `onlyCounts`, and rejects this epoch in ShareAcknowledge without touching a session. */
 const OPENING_EPOCH = 0

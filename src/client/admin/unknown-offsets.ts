@@ -1,6 +1,6 @@
 // Describes, for views, the partitions whose offsets could not be determined. Pure.
+import { nameOf } from '../partitions.ts'
 import { causeOf, type FoundOffset } from './cluster.ts'
-import { nameOf } from './partitions.ts'
 
 export const UNKNOWN = 'unknown'
 const NAMED_MAX = 5

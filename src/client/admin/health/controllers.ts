@@ -12,7 +12,7 @@ import {
 import type { PartitionData, ReplicaState } from '../../../wire/generated/55-describe-quorum.ts'
 import { describeQuorum } from '../../apis.ts'
 import { type Client, throwIfError } from '../../client.ts'
-import { type Unknown, unknownOf } from '../brokers.ts'
+import { type Unknown, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Quorum, Replica } from './report.ts'
 

@@ -5,7 +5,7 @@
 import { Operation } from '../../../model/acl.ts'
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
-import { describeBrokers } from '../brokers.ts'
+import { describeBrokers } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { surveyBrokers } from './brokers.ts'
 import { surveyControllers } from './controllers.ts'

@@ -3,8 +3,8 @@
 // Invariant: a cluster is healthy only if everything about its nodes and partitions is known. A rolling upgrade stops the next node on this verdict.
 
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
-import type { Unknown } from '../brokers.ts'
-import { nameOf } from '../partitions.ts'
+import { nameOf } from '../../partitions.ts'
+import type { Unknown } from '../../routing/brokers.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'

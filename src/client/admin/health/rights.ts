@@ -7,7 +7,7 @@ import { describeTransactionsApi } from '../../../wire/generated/65-describe-tra
 import { listConfigResourcesApi } from '../../../wire/generated/74-list-config-resources.ts'
 import { describeCluster } from '../../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client.ts'
-import { unknownOf } from '../brokers.ts'
+import { unknownOf } from '../../routing/brokers.ts'
 import { TOPIC } from '../configs.ts'
 import { topicsOf } from '../topics.ts'
 

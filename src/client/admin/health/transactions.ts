@@ -2,10 +2,10 @@
 import { TRANSACTIONS_TOPIC } from '../../../model/ids.ts'
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
-import { type Unknown, unknownOf } from '../brokers.ts'
+import type { TopicPartition } from '../../partitions.ts'
+import { type Unknown, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { fencingEpochOf, openTransactionsIn } from '../open-transactions.ts'
-import type { TopicPartition } from '../partitions.ts'
 import { mayDescribeAllTransactions } from './rights.ts'
 
 export interface StuckTransaction extends TopicPartition {

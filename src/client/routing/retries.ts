@@ -1,8 +1,9 @@
 // Decides which errors are retriable, and how long commands retry them.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RefusedError } from '../../client/client.ts'
-import { AuthenticationError, ConnectionError } from '../../client/connection.ts'
+import { realClock } from '../../lib/real-env.ts'
 import { isRetriable } from '../../model/error-codes.ts'
+import { RefusedError } from '../client.ts'
+import { AuthenticationError, ConnectionError } from '../connection.ts'
 
 /** A failover takes less time, and so does the start of a broker. */
 export const RETRY_TIMEOUT_MS = 30_000
@@ -46,8 +47,8 @@ export class Failures {
   add(error: unknown): void {
     if (!isTransient(error)) throw error
     if (error instanceof ConnectionError && error.wasThrottled) this.clear()
-    this.#firstMs ??= performance.now()
-    const lastedMs = performance.now() - this.#firstMs
+    this.#firstMs ??= realClock.nowMs()
+    const lastedMs = realClock.nowMs() - this.#firstMs
     if (lastedMs > this.#timeoutMs) {
       throw new ConnectionError(`${this.#subject}: gave up after ${this.#timeoutMs / 1000} s: ${error.message}`)
     }
@@ -58,7 +59,7 @@ export class Failures {
 
   /** The wait before the next attempt grows with the time that the failures have lasted. */
   get backoffMs(): number {
-    const lastedMs = this.#firstMs === null ? 0 : performance.now() - this.#firstMs
+    const lastedMs = this.#firstMs === null ? 0 : realClock.nowMs() - this.#firstMs
     return Math.min(BACKOFF_MS + lastedMs / 10, BACKOFF_MS_MAX)
   }
 
