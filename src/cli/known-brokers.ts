@@ -1,34 +1,32 @@
-// Lets a command that polls the cluster go on with another broker. Each poll connects anew, and learns the brokers for the next.
-//
-// The command stays with a broker while that serves it, so that its metadata does not go back in time.
-import { metadataRequest } from '../client/admin/topics.ts'
-import { metadata } from '../client/apis.ts'
-import type { Client } from '../client/client.ts'
+import type { Client, ClientOptions } from '../client/client.ts'
 import { type Address, ConnectionError } from '../client/connection.ts'
 import { type SecuredAddress, secured } from '../client/routing/connect.ts'
+import { connectToAny } from '../client/routing/connections.ts'
+import { metadataOf } from '../client/routing/metadata.ts'
 import { Failures, type Notify } from '../client/routing/retries.ts'
+import { CONNECT_MS } from '../client/routing/router.ts'
 import { formatAddress } from '../config/listeners.ts'
-import { CONNECT_MS } from './records/broker-connections.ts'
-import { connectToFirst } from './remote.ts'
 
 const OUTAGE_MS_MAX = 60_000
 
 export class KnownBrokers {
   /** They are tried in this order. A broker stays when it is fenced, since it may be the first one to return. */
   #addresses: readonly SecuredAddress[]
+  readonly #options: ClientOptions
   readonly #leaving: number | null
   /** It is undefined until a broker has responded. */
   #clusterId: string | null | undefined
 
   /** The node `leaving` is used only if no other responds. */
-  constructor(bootstrap: readonly SecuredAddress[], leaving: number | null = null) {
+  constructor(bootstrap: readonly SecuredAddress[], options: ClientOptions, leaving: number | null = null) {
     this.#addresses = bootstrap
+    this.#options = options
     this.#leaving = leaving
   }
 
   /** Polls the first broker that responds, once. */
   async use<Found>(poll: (client: Client) => Promise<Found>): Promise<Found> {
-    const client = await connectToFirst(this.#addresses, CONNECT_MS)
+    const client = await connectToAny(this.#addresses, this.#options, CONNECT_MS)
     try {
       await this.#learnFrom(client)
       return await poll(client)
@@ -51,7 +49,7 @@ export class KnownBrokers {
   }
 
   async #learnFrom(client: Client): Promise<void> {
-    const { clusterId, brokers } = await client.request(metadata, metadataRequest([]))
+    const { clusterId, brokers } = await metadataOf(client, [])
     if (this.#clusterId !== undefined && clusterId !== this.#clusterId)
       throw new ConnectionError(`${formatAddress(client.address)} is a broker of another cluster`)
     this.#clusterId = clusterId

@@ -9,6 +9,8 @@ import { ConnectionError } from '../client/connection.ts'
 import { NO_TIMEOUT } from '../client/routing/brokers.ts'
 import type { SecuredAddress } from '../client/routing/connect.ts'
 import { Connections, connectToAny, VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
+import { Router } from '../client/routing/router.ts'
+import { UnreadableError } from '../client/unreadable.ts'
 import { bootstrapped } from './bootstrap.ts'
 import { InputError, type Terminal } from './terminal.ts'
 
@@ -76,14 +78,16 @@ export function printResult(result: Result, asJson: boolean, terminal: Terminal)
   if (result.errors?.length) terminal.setExitCode(1)
 }
 
-/** Reports error responses, connection failures and invalid input as a line on stderr. Any other error is a bug, and is rethrown. */
+/** Reports error responses, connection failures, unreadable topics and invalid input as a line on stderr. Any other error is a bug, and is rethrown. */
 export async function reportingErrors(terminal: Terminal, action: () => Promise<void>): Promise<void> {
   try {
     await action()
   } catch (error) {
-    const isExpected = error instanceof RefusedError || error instanceof ConnectionError || error instanceof InputError
+    const isExpected = [RefusedError, ConnectionError, UnreadableError, InputError].some(
+      (kind) => error instanceof kind,
+    )
     if (!isExpected) throw error
-    terminal.writeError(`millrace: ${error.message}`)
+    terminal.writeError(`millrace: ${(error as Error).message}`)
     terminal.setExitCode(1)
   }
 }
@@ -108,6 +112,12 @@ export async function forEachNamed<Value>(
 
 export function connectToFirst(addresses: readonly SecuredAddress[], timeoutMs?: number): Promise<Client> {
   return connectToAny(addresses, CLIENT, timeoutMs)
+}
+
+/** The router's notices go to stderr. The caller closes it. */
+export function routerOf({ bootstrap }: RemoteOptions, terminal: Terminal): Router {
+  const notify = (message: string) => terminal.writeError(`millrace: ${message}`)
+  return new Router(bootstrap, { ...CLIENT, notify, closedMessage: 'no response before the command ended' })
 }
 
 export function runInCluster(

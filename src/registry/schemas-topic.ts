@@ -1,11 +1,12 @@
 // Reads and writes `_schemas` as a client of the brokers. It creates the topic, and refuses one that could lose schemas. Nothing is retried.
 import { configsOf } from '../client/admin/configs.ts'
-import { createTopic, metadataRequest, type NewTopic } from '../client/admin/topics.ts'
-import { listOffsets, metadata } from '../client/apis.ts'
+import { createTopic, type NewTopic } from '../client/admin/topics.ts'
+import { listOffsets } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
 import type { Address } from '../client/connection.ts'
 import { batchOf, fetchOnce, produceBatch } from '../client/records.ts'
 import { Connections } from '../client/routing/connections.ts'
+import { metadataOf } from '../client/routing/metadata.ts'
 import { compressedBatch } from '../compression/record-batches.ts'
 import { realClock } from '../lib/real-env.ts'
 import { Codec } from '../model/codec.ts'
@@ -91,7 +92,7 @@ export class SchemasTopic {
   }
 
   async #findLeader(local: Client, mayCreate = this.#topicId === null): Promise<Address> {
-    const { topics, brokers } = await local.request(metadata, metadataRequest([TOPIC]))
+    const { topics, brokers } = await metadataOf(local, [TOPIC])
     const { errorCode, topicId, partitions } = topics[0]!
     if (errorCode === ErrorCode.TopicAuthorizationFailed)
       unusable("is denied to this node's own principal: add that to super.users")

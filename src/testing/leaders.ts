@@ -1,9 +1,10 @@
 // Creates the topics of a `Cluster`, and finds and moves its leaders. A change is done when every node that can respond shows it.
 import { type GivenTopic, newTopics } from '../broker/given-topics.ts'
-import { metadataRequest, topicsOf } from '../client/admin/topics.ts'
-import { createTopics, findCoordinator, listOffsets, metadata } from '../client/apis.ts'
+import { topicsOf } from '../client/admin/topics.ts'
+import { createTopics, findCoordinator, listOffsets } from '../client/apis.ts'
 import { Client, RefusedError, throwIfError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
+import { metadataOf } from '../client/routing/metadata.ts'
 import type { PasswordLogin } from '../client/security.ts'
 import { realClock } from '../lib/real-env.ts'
 import { setTimeout } from '../lib/timers.ts'
@@ -34,9 +35,7 @@ export class Leaders {
   /** Resolves when every awake node lists all of them. */
   async untilListed(): Promise<void> {
     await this.#until('the nodes do not know each other', async (clients) => {
-      const known = await Promise.all(
-        [...clients.values()].map((client) => client.request(metadata, metadataRequest([]))),
-      )
+      const known = await Promise.all([...clients.values()].map((client) => metadataOf(client, [])))
       return (
         known.every(({ brokers }) => [...clients.keys()].every((id) => brokers.some(({ nodeId }) => nodeId === id))) ||
         null

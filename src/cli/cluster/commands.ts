@@ -13,7 +13,7 @@ import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-pa
 import { collect } from '../arguments.ts'
 import { KnownBrokers } from '../known-brokers.ts'
 import { type Amount, showingProgress } from '../progress.ts'
-import { type RemoteOptions, type Result, remote, runRemote, usingCluster } from '../remote.ts'
+import { CLIENT, type RemoteOptions, type Result, remote, runRemote, usingCluster } from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
 import { type FoundPartition, findCopied, findPlacement, isReassigning } from './placement.ts'
@@ -112,7 +112,7 @@ function failingOver(
   leaving: number | null,
   terminal: Terminal,
 ): RunOptions['withBroker'] {
-  const brokers = new KnownBrokers(bootstrap, leaving)
+  const brokers = new KnownBrokers(bootstrap, CLIENT, leaving)
   return (action) => brokers.retry(action, (message) => terminal.writeError(`millrace: ${message}`))
 }
 

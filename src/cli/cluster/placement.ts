@@ -1,11 +1,10 @@
 // Reads the replica assignment of a running cluster, and the reassignments in progress.
 import type { Cluster } from '../../client/admin/cluster.ts'
-import { metadataRequest } from '../../client/admin/topics.ts'
-import { metadata } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import { byTopic, inOrder, nameOf, type TopicPartition } from '../../client/partitions.ts'
 import { describeBrokers } from '../../client/routing/brokers.ts'
+import { metadataOf } from '../../client/routing/metadata.ts'
 import { describeLogDirsApi } from '../../wire/generated/35-describe-log-dirs.ts'
 import { listPartitionReassignmentsApi } from '../../wire/generated/46-list-partition-reassignments.ts'
 import type { PlacedPartition, PlannedBroker } from './plan.ts'
@@ -60,7 +59,7 @@ export async function findPlacement(client: Pick<Client, 'request'>): Promise<Pl
 async function findTopics(client: Pick<Client, 'request'>) {
   let before = await findReassignments(client)
   for (;;) {
-    const { topics } = await client.request(metadata, metadataRequest(null))
+    const { topics } = await metadataOf(client, null)
     const after = await findReassignments(client)
     if (JSON.stringify([...before]) === JSON.stringify([...after])) return { topics, reassigning: after }
     before = after

@@ -17,6 +17,7 @@ import {
   remote,
   reportingErrors,
   resultOf,
+  routerOf,
   runInCluster,
   runInView,
 } from '../remote.ts'
@@ -117,7 +118,7 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
     .option('--skip-lost', 'pass over dead letters that cannot be returned')
     .action((groupId: string, options: RedriveOptions) =>
       runInCluster(options, terminal, (cluster) =>
-        new Redrive(cluster, groupId, options, (message) => terminal.writeError(`millrace: ${message}`)).run(),
+        new Redrive(cluster, groupId, options, routerOf(options, terminal)).run(),
       ),
     )
   changing(group.command('delete').description('Delete groups that have no members, with their committed offsets.'))

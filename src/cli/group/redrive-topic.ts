@@ -4,7 +4,6 @@ import { throwIfError } from '../../client/client.ts'
 import { type FetchedBatches, readBatches } from '../../client/fetched-batches.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
 import type { FetchedRecord } from '../../client/records.ts'
-import { Failures } from '../../client/routing/retries.ts'
 import { fetchWithinQuota } from '../../client/within-quota.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -31,21 +30,19 @@ export class RedriveTopic {
   /** Resolves to null if the log does not have the offset. The first batch may begin before it. */
   read(partition: number, offset: number): Promise<FetchedBatches | null> {
     const { leaders } = this
-    return new Failures(`${leaders.topic}-${partition}`, leaders.notify).retry(this.#failing.signal, () =>
-      leaders.atLeader(leaders.leadershipOf(partition).leaderId, async (leader) => {
-        const { bytes, response } = await fetchWithinQuota(
-          leader,
-          fetchRequest(leaders.topic, [[partition, offset]], FETCH_BOUNDS),
-        )
-        throwIfError(response.errorCode)
-        const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)
-        if (errorCode === ErrorCode.OffsetOutOfRange) return null
-        throwIfError(errorCode)
-        const batches = readBatches(bytes.subarray(recordsOffset, recordsOffset + Math.max(0, recordsLength)), [])
-        if (batches === null && offset < highWatermark) throwIfError(ErrorCode.RequestTimedOut)
-        return batches
-      }),
-    )
+    return leaders.retryAtLeader(partition, this.#failing.signal, async (leader) => {
+      const { bytes, response } = await fetchWithinQuota(
+        leader,
+        fetchRequest(leaders.topic, [[partition, offset]], FETCH_BOUNDS),
+      )
+      throwIfError(response.errorCode)
+      const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)
+      if (errorCode === ErrorCode.OffsetOutOfRange) return null
+      throwIfError(errorCode)
+      const batches = readBatches(bytes.subarray(recordsOffset, recordsOffset + Math.max(0, recordsLength)), [])
+      if (batches === null && offset < highWatermark) throwIfError(ErrorCode.RequestTimedOut)
+      return batches
+    })
   }
 
   async recordAt(partition: number, offset: number): Promise<FetchedRecord | undefined> {

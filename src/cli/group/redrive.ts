@@ -7,12 +7,14 @@ import { configsOf } from '../../client/admin/configs.ts'
 import { commitOffsets } from '../../client/admin/group-offsets.ts'
 import { committedOffsetsAt } from '../../client/admin/groups.ts'
 import { shareOffsetsOf } from '../../client/admin/share-groups.ts'
-import { throwIfError } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import { inOrder, nameOf, type TopicPartition } from '../../client/partitions.ts'
 import type { FetchedRecord } from '../../client/records.ts'
-import { Failures, type Notify } from '../../client/routing/retries.ts'
+import { Failures } from '../../client/routing/retries.ts'
+import { REQUEST_MS, type Router } from '../../client/routing/router.ts'
 import { DEAD_LETTER_HEADER, DEAD_LETTERS_TOPIC } from '../../config/groups/dead-letter-topics.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
+import { CoordinatorConnection } from '../records/coordinator-connection.ts'
 import { letterNumber, letterText } from '../records/dead-letter-headers.ts'
 import { TopicLeaders } from '../records/topic-leaders.ts'
 import type { RemoteOptions, Result } from '../remote.ts'
@@ -32,18 +34,20 @@ export class Redrive {
   readonly #cluster: Cluster
   readonly #group: string
   readonly #options: RedriveOptions
-  readonly #notify: Notify
+  readonly #router: Router
+  readonly #keeperCoordinator: CoordinatorConnection
   readonly #topics = new Map<string, RedriveTopic>()
   /** The group's partitions by name. Anybody who may write a dead letter could name another one. */
   readonly #sources = new Map<string, TopicPartition & { records: number }>()
   readonly #errors: string[] = []
   #skipped = 0
 
-  constructor(cluster: Cluster, group: string, options: RedriveOptions, notify: Notify) {
+  constructor(cluster: Cluster, group: string, options: RedriveOptions, router: Router) {
     this.#cluster = cluster
     this.#group = group
     this.#options = options
-    this.#notify = notify
+    this.#router = router
+    this.#keeperCoordinator = new CoordinatorConnection(this.#keeper, router)
   }
 
   get #keeper(): string {
@@ -61,7 +65,7 @@ export class Redrive {
     try {
       for (const stretch of await this.#stretchesOf(from)) await this.#returnAll(stretch)
     } finally {
-      for (const { leaders } of this.#topics.values()) leaders.close()
+      this.#router.close()
     }
     const returned = [...this.#sources.values()].filter(({ records }) => records > 0).sort(inOrder)
     const lines = returned.map((each) => `returned ${each.records} records to ${nameOf(each)}`)
@@ -100,7 +104,7 @@ export class Redrive {
     return partitions.map((each, i) => {
       throwIfError(starts[i]!.errorCode || ends[i]!.errorCode, `the offsets of ${nameOf(each)} are unknown`)
       const [start, place = start] = [starts[i]!.offset, places.get(nameOf(each))]
-      if (place < start) this.#notify(`${nameOf(each)}: offsets ${place} to ${start - 1} are deleted`)
+      if (place < start) this.#router.notify(`${nameOf(each)}: offsets ${place} to ${start - 1} are deleted`)
       return { ...each, start: Math.max(place, start), end: ends[i]!.offset }
     })
   }
@@ -120,7 +124,7 @@ export class Redrive {
           this.#errors.push(`${line}. To go on without it: --skip-lost`)
           return this.#keepPlace(where, letter.offset)
         }
-        this.#notify(line)
+        this.#router.notify(line)
         this.#skipped++
       }
       next = Math.min(end, batches.nextOffset)
@@ -154,19 +158,19 @@ export class Redrive {
     if (this.#options.dryRun) return
     for (const topic of this.#topics.values()) await topic.flush()
     const keeper = this.#keeper
-    await new Failures(keeper, this.#notify).retry(this.#topics.get(where.topic)!.leaders.closed, async () => {
-      const [result] = await this.#cluster.callGroupCoordinator(keeper, (broker) =>
-        commitOffsets(broker, keeper, [{ ...where, newOffset }]),
-      )
+    const commit = async (coordinator: Client) => {
+      const [result] = await commitOffsets(coordinator, keeper, [{ ...where, newOffset }])
       throwIfError(result!.partitions[0]!.errorCode, `the group ${keeper} cannot keep its place in ${nameOf(where)}`)
-    })
+    }
+    const { notify, closed } = this.#router
+    await new Failures(keeper, notify).retry(closed, () => this.#keeperCoordinator.request(commit, REQUEST_MS))
   }
 
   /** A consumer's look-up never creates the topic. */
   async #topicOf(name: string): Promise<RedriveTopic> {
     const known = this.#topics.get(name)
     if (known !== undefined) return known
-    const topic = new RedriveTopic(new TopicLeaders(this.#options.bootstrap, name, 'consumer', this.#notify))
+    const topic = new RedriveTopic(new TopicLeaders(this.#router, name, 'consumer'))
     this.#topics.set(name, topic)
     await topic.open()
     return topic

@@ -7,7 +7,7 @@ import { VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
 import { isTransient, pause } from '../../client/routing/retries.ts'
 import { durationText } from '../../lib/duration-text.ts'
 import { KnownBrokers } from '../known-brokers.ts'
-import { forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
+import { CLIENT, forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
 import { type Cell, shownText, table } from '../table.ts'
 import type { RecordStreams } from '../terminal.ts'
 import { type Lag, lagsOf, type Sample } from './lag.ts'
@@ -28,7 +28,7 @@ export async function watchGroups(
 ): Promise<void> {
   const stopping = new AbortController()
   streams.onInterrupt(() => stopping.abort())
-  const brokers = new KnownBrokers(bootstrap)
+  const brokers = new KnownBrokers(bootstrap, CLIENT)
   let before: Sample | null = null
   while (!stopping.signal.aborted) {
     const isFirst: boolean = before === null

@@ -5,11 +5,10 @@ import { crc32c } from '../../native/stand-in/crc32c.ts'
 import { COMPRESSIONS, integerParser } from '../arguments.ts'
 import { showingProgress } from '../progress.ts'
 import { TopicLeaders } from '../records/topic-leaders.ts'
-import { type RemoteOptions, remote, reportingErrors } from '../remote.ts'
+import { type RemoteOptions, remote, reportingErrors, routerOf } from '../remote.ts'
 import type { Terminal } from '../terminal.ts'
 import { consumeLoad } from './consume-load.ts'
-import type { Run } from './lanes.ts'
-import { Measurement } from './measurement.ts'
+import { Measurement, type Run } from './measurement.ts'
 import { produceLoad } from './produce-load.ts'
 
 const SECONDS = 10
@@ -96,8 +95,9 @@ function measure(
   latencyOf: string,
   load: (run: Run) => Promise<void>,
 ): Promise<void> {
-  const { bootstrap, records, seconds = records === undefined ? SECONDS : undefined, warmUp, json } = options
-  const leaders = new TopicLeaders(bootstrap, topic, role, (message) => terminal.writeError(`millrace: ${message}`))
+  const { records, seconds = records === undefined ? SECONDS : undefined, warmUp, json } = options
+  const router = routerOf(options, terminal)
+  const leaders = new TopicLeaders(router, topic, role)
   const ending = new AbortController()
   let timer: NodeJS.Timeout | undefined
   let lost: unknown = null
@@ -110,12 +110,13 @@ function measure(
     if (seconds !== undefined) timer = setTimeout(() => ending.abort(), (warmUp + seconds) * 1000)
     const measurement = new Measurement(warmUp * 1000)
     const amount = () => ({ done: measurement.records, total: records ?? null, unit: 'records' }) as const
-    await showingProgress(terminal, amount, () => load({ leaders, measurement, ending }))
+    const onRetry = () => measurement.retries++
+    await showingProgress(terminal, amount, () => load({ leaders, measurement, ending, onRetry }))
     if (lost !== null) throw lost
     const result = measurement.result(latencyOf)
     terminal.writeOut(json ? JSON.stringify(result.json, null, 2) : result.text)
   }).finally(() => {
     clearTimeout(timer)
-    leaders.close()
+    router.close()
   })
 }

@@ -7,7 +7,8 @@ import { pause } from '../../client/routing/retries.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { batchIsControl, batchLastOffset, batchMaxTimestamp, batchRecordCount } from '../../wire/record-batch.ts'
 import { boundsOf } from '../records/positions.ts'
-import { type Run, runLanes } from './lanes.ts'
+import { runLanes } from './lanes.ts'
+import type { Run } from './measurement.ts'
 
 /** These are the defaults of Kafka's consumer. */
 const BOUNDS = { maxWaitMs: 500, maxBytes: 50 << 20, partitionMaxBytes: 1 << 20 }

@@ -1,21 +1,21 @@
 // Keeps requests in flight to every leader of a topic, also when the leaders change.
 import { setMaxListeners } from 'node:events'
 import { BACKOFF_MS, Failures, pause } from '../../client/routing/retries.ts'
+import { groupBy } from '../../lib/group-by.ts'
 import type { TopicLeaders } from '../records/topic-leaders.ts'
-import type { Measurement } from './measurement.ts'
 
-export interface Run {
+export interface Lanes {
   readonly leaders: TopicLeaders
-  readonly measurement: Measurement
   /** It ends the run. Requests in flight still get their responses. */
   readonly ending: AbortController
+  readonly onRetry: () => void
 }
 
 /** Sends one request for partitions of a leader, and throws its error. */
 export type Step = (leaderId: number, partitions: readonly number[]) => Promise<void>
 
 /** Repeats the step in `width` lanes for each leader. Rejects with the first error that is not retried. */
-export async function runLanes({ leaders, measurement, ending }: Run, width: number, step: Step): Promise<void> {
+export async function runLanes({ leaders, ending, onRetry }: Lanes, width: number, step: Step): Promise<void> {
   const { signal } = ending
   setMaxListeners(0, signal)
   const lanes = new Map<number, Promise<unknown>>()
@@ -23,14 +23,14 @@ export async function runLanes({ leaders, measurement, ending }: Run, width: num
   let failure: unknown = null
 
   async function runLane(leaderId: number): Promise<void> {
-    const failures = new Failures(leaders.topic, leaders.notify)
+    const failures = new Failures(leaders.topic, leaders.router.notify)
     while (!signal.aborted && partitionsOf.has(leaderId)) {
       try {
         await step(leaderId, partitionsOf.get(leaderId)!)
         failures.clear()
       } catch (error) {
         failures.add(error)
-        measurement.retries++
+        onRetry()
         leaders.refreshSoon()
         await pause(failures.backoffMs, signal)
       }
@@ -42,11 +42,7 @@ export async function runLanes({ leaders, measurement, ending }: Run, width: num
     ending.abort()
   }
   while (!signal.aborted) {
-    partitionsOf = new Map()
-    for (let partition = 0; partition < leaders.partitionCount; partition++) {
-      const { leaderId } = leaders.leadershipOf(partition)
-      if (!partitionsOf.get(leaderId)?.push(partition)) partitionsOf.set(leaderId, [partition])
-    }
+    partitionsOf = groupBy(Array(leaders.partitionCount).keys(), (each) => leaders.leadershipOf(each).leaderId)
     for (const id of [...partitionsOf.keys()].filter((each) => !lanes.has(each))) {
       const all = Array.from({ length: width }, () => runLane(id).catch(onFailure))
       lanes.set(

@@ -1,6 +1,7 @@
 // Counts the records of a run of `millrace perf` and their latencies, and formats the result.
 import { createHistogram } from 'node:perf_hooks'
 import type { Result } from '../remote.ts'
+import type { Lanes } from './lanes.ts'
 
 const PERCENTILES = [50, 95, 99, 99.9]
 
@@ -57,4 +58,8 @@ export class Measurement {
     ]
     return { json, text: lines.join('\n') }
   }
+}
+
+export interface Run extends Lanes {
+  readonly measurement: Measurement
 }

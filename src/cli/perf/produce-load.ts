@@ -15,7 +15,8 @@ import {
   setBatchCrc,
   setBatchMaxTimestamp,
 } from '../../wire/record-batch.ts'
-import { type Run, runLanes } from './lanes.ts'
+import { runLanes } from './lanes.ts'
+import type { Run } from './measurement.ts'
 
 /** These are `max.request.size` of Kafka's producer, and the bytes that a small record has beside its value. */
 const REQUEST_BYTES_MAX = 1 << 20

@@ -2,17 +2,17 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { TopicChoice } from '../../client/partitions.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
-import { parseOffset, parseTopicChoice } from '../arguments.ts'
+import { parseDatetime, parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { showingProgress } from '../progress.ts'
-import { reportingErrors } from '../remote.ts'
+import { reportingErrors, routerOf } from '../remote.ts'
 import { decoderOf } from '../schema/coding.ts'
 import { type RegistryOptions, withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { ENCODINGS } from './encodings.ts'
 import { GroupReading } from './group-reading.ts'
 import { parseOutputFormat } from './output-format.ts'
-import { ISOLATION_LEVELS, type IsolationLevel, parseStart, type Start } from './positions.ts'
+import { ISOLATION_LEVELS, type IsolationLevel, type Start } from './positions.ts'
 import { type OutputOptions, RecordOutput } from './record-output.ts'
 import { type Reading, RecordReader } from './record-reader.ts'
 import { FIELDS, type Field } from './record-text.ts'
@@ -96,22 +96,20 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
 
 async function consume(choices: readonly TopicChoice[], options: ConsumeOptions, terminal: Terminal): Promise<void> {
   const streams = terminal.streams!
-  const { bootstrap, group, share, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
+  const { group, share, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
   validate(choices, options)
-  const notify = (message: string) => terminal.writeError(`millrace: ${message}`)
+  const router = routerOf(options, terminal)
+  const { notify } = router
   const isForPeople = streams.isShown && !(options.json || options.format || options.encoding)
   const { decode = isForPeople, logicalTypes = isForPeople } = options
   const decoder = decode ? await decoderOf({ ...options, logicalTypes }, options.decode === true, notify) : null
-  const all = choices.map(({ topic }) => new TopicLeaders(bootstrap, topic, 'consumer', notify))
-  const closeAll = () => {
-    for (const leaders of all) leaders.close()
-  }
+  const all = choices.map(({ topic }) => new TopicLeaders(router, topic, 'consumer'))
   const stopping = new AbortController()
   let failure: unknown = null
   const interrupt = () => {
     stopping.abort()
     setTimeout(() => output.abandon(), FLUSH_MS).unref()
-    setTimeout(closeAll, LEAVE_MS).unref()
+    setTimeout(() => router.close(), LEAVE_MS).unref()
   }
   const fail = (error: unknown) => {
     failure = error
@@ -129,23 +127,26 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
     if (share !== undefined) {
       const { Accept, Release, Reject } = AcknowledgeType
       const acknowledgeType = options.release ? Release : options.reject ? Reject : Accept
-      await new ShareReading(share, all, { output, acknowledgeType, untilEnd }).run(stopping.signal)
+      const onUnacknowledged = ({ message }: Error) =>
+        notify(`group ${share}: printed records may be delivered again: ${message}`)
+      const reading = { output, acknowledgeType, untilEnd, onUnacknowledged }
+      await new ShareReading(router, share, all, reading).run(stopping.signal)
     } else {
       const start = from ?? (untilEnd || group !== undefined ? 'beginning' : 'end')
       const reading = { start, until, untilEnd, isolation, take: output.take }
-      const member = group === undefined ? null : new GroupReading(group, all, reading)
+      const member = group === undefined ? null : new GroupReading(router, group, all, reading)
       const readers = member === null ? all.map((leaders, i) => readerOf(leaders, reading, choices[i]!.partitions)) : []
       // On a terminal the records show the progress themselves.
       await showingProgress<unknown>(
         streams.isShown ? {} : terminal,
-        () => RecordReader.amountOf(member?.readers ?? readers),
+        () => ({ ...RecordReader.progressOf(member?.readers ?? readers), unit: 'records' }),
         () => member?.run(stopping.signal) ?? RecordReader.runAll(readers, stopping.signal),
       )
     }
   } catch (error) {
     failure ??= error
   } finally {
-    closeAll()
+    router.close()
   }
   if (failure !== null) throw failure
 }
@@ -172,6 +173,16 @@ function readerOf(leaders: TopicLeaders, reading: Reading, partitions: readonly 
   const reader = new RecordReader(leaders, reading, partitions === null && !reading.untilEnd)
   for (const partition of partitions ?? Array(leaders.partitionCount).keys()) reader.add(partition, 'from')
   return reader
+}
+
+function parseStart(text: string): Start {
+  if (text === 'beginning' || text === 'end') return text
+  if (/^-?\d+$/.test(text)) {
+    const number = Number(text)
+    if (!Number.isSafeInteger(number)) throw new InvalidArgumentError('It is not an offset.')
+    return text.startsWith('-') ? { last: -number } : { offset: number }
+  }
+  return { timestampMs: parseDatetime(text) }
 }
 
 function parseFields(text: string): Field[] {

@@ -1,28 +1,26 @@
-// The connection to a group's coordinator. After a failed request, the next one looks the coordinator up again.
-import { findCoordinator } from '../../client/apis.ts'
-import { type Client, throwIfError } from '../../client/client.ts'
+import type { Client } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
+import { KeyType, lookUpCoordinator } from '../../client/routing/metadata.ts'
+import type { Router } from '../../client/routing/router.ts'
 
-const LANE = 'coordinator'
-const GROUP_KEY = 0
 /** A coordinator responds to a commit within five seconds. One that hangs is abandoned long before the session times out. */
 const REQUEST_MS = 6000
 
 export class CoordinatorConnection {
   readonly #group: string
-  readonly #leaders: TopicLeaders
+  readonly #router: Router
   #address: Address | null = null
+  #turn = 0
 
-  constructor(group: string, leaders: TopicLeaders) {
+  constructor(group: string, router: Router) {
     this.#group = group
-    this.#leaders = leaders
+    this.#router = router
   }
 
   async request<Response>(send: (coordinator: Client) => Promise<Response>, timeoutMs = REQUEST_MS): Promise<Response> {
     try {
       this.#address ??= await this.#find()
-      return await this.#leaders.connections.use(LANE, this.#address, send, timeoutMs)
+      return await this.#router.use(`coordinator ${this.#group}`, this.#address, send, timeoutMs)
     } catch (error) {
       this.#address = null
       this.abandon()
@@ -32,16 +30,13 @@ export class CoordinatorConnection {
 
   /** Abandons the request in flight. */
   abandon(): void {
-    this.#leaders.connections.drop(LANE, 'the request was abandoned')
+    this.#router.drop(`coordinator ${this.#group}`, 'the request was abandoned')
   }
 
   #find(): Promise<Address> {
-    const request = { key: this.#group, keyType: GROUP_KEY, coordinatorKeys: [this.#group] }
-    return this.#leaders.anyBroker.request(async (broker) => {
-      const { coordinators } = await broker.request(findCoordinator, request)
-      const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
-      throwIfError(errorCode, errorMessage)
-      return this.#leaders.addressOf(nodeId) ?? { host, port }
+    return this.#router.atAny(this.#turn++, async (broker) => {
+      const { nodeId, address } = await lookUpCoordinator(broker, this.#group, KeyType.Group)
+      return this.#router.addressOf(nodeId) ?? address
     })
   }
 }

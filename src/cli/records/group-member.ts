@@ -1,17 +1,17 @@
 // A consumer group member that subscribes to topics by name: it joins, sends heartbeats, and fetches and commits offsets.
 //
 // It uses the classic protocol with the `range` assignor, which all clients support. Heartbeat responses announce a rebalance.
-import { metadataRequest } from '../../client/admin/topics.ts'
-import { heartbeat, joinGroup, leaveGroup, metadata, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
+import { heartbeat, joinGroup, leaveGroup, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { type AssignedTopic, assignedTopicsOf } from '../../client/consumer-assignment.ts'
+import { partitionsOf } from '../../client/routing/metadata.ts'
+import type { Router } from '../../client/routing/router.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { subscribedTopicsOf } from '../../wire/consumer-protocol.ts'
 import type { JoinGroupResponseMember } from '../../wire/generated/11-join-group.ts'
 import { CoordinatorConnection } from './coordinator-connection.ts'
 import { assignmentOf, assignRanges, subscriptionTo } from './range-assignor.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
 
 const PROTOCOL_TYPE = 'consumer'
 const PROTOCOL = 'range'
@@ -30,11 +30,10 @@ export class GroupMember {
   /** The subscribed topics and the number of assigned partitions, if this member is the group leader. */
   #assigned: { readonly topics: ReadonlySet<string>; readonly partitionCount: number } | null = null
 
-  /** The first topic's connections reach the coordinator. */
-  constructor(group: string, all: readonly TopicLeaders[]) {
+  constructor(router: Router, group: string, topics: readonly string[]) {
     this.#group = group
-    this.#topics = all.map(({ topic }) => topic)
-    this.#coordinator = new CoordinatorConnection(group, all[0]!)
+    this.#topics = topics
+    this.#coordinator = new CoordinatorConnection(group, router)
   }
 
   /** Resolves to the assigned partitions when the rebalance completes. */
@@ -157,12 +156,6 @@ export class GroupMember {
   get #self() {
     return { groupId: this.#group, memberId: this.#memberId, groupInstanceId: null }
   }
-}
-
-/** By topic; a topic that does not exist has none. */
-async function partitionsOf(broker: Client, names: Iterable<string>): Promise<Map<string, number[]>> {
-  const { topics } = await broker.request(metadata, metadataRequest(names))
-  return new Map(topics.map(({ name, partitions }) => [name ?? '', partitions.map((_, index) => index)]))
 }
 
 function countOf(partitions: ReadonlyMap<string, readonly number[]>): number {

@@ -4,6 +4,7 @@
 // leaves, so that the others need not wait for its session to time out.
 import { ConnectionError } from '../../client/connection.ts'
 import { Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from '../../client/routing/retries.ts'
+import type { Router } from '../../client/routing/router.ts'
 import { GroupMember } from './group-member.ts'
 import { type Reading, RecordReader } from './record-reader.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
@@ -14,7 +15,7 @@ const HEARTBEAT_MS = 1000
 /** The member's part of one topic. */
 interface Share {
   readonly leaders: TopicLeaders
-  /** Partitions from this number on were added since the command began. */
+  /** Partitions from this number on were added since the reading began. */
   readonly firstAdded: number
   /** The committed offsets by partition, as this member last saw them. */
   committed: Map<number, number>
@@ -23,6 +24,7 @@ interface Share {
 }
 
 export class GroupReading {
+  readonly #router: Router
   readonly #group: string
   readonly #shares: readonly Share[]
   readonly #reading: Reading
@@ -30,7 +32,8 @@ export class GroupReading {
   readonly #failures: Failures
 
   /** `reading.start` is for partitions without a committed offset. */
-  constructor(group: string, all: readonly TopicLeaders[], reading: Reading) {
+  constructor(router: Router, group: string, all: readonly TopicLeaders[], reading: Reading) {
+    this.#router = router
     this.#group = group
     this.#reading = reading
     this.#shares = all.map((leaders) => ({
@@ -39,10 +42,11 @@ export class GroupReading {
       committed: new Map(),
       reader: new RecordReader(leaders, reading),
     }))
-    this.#member = new GroupMember(group, all)
+    const topics = all.map(({ topic }) => topic)
+    this.#member = new GroupMember(router, group, topics)
     this.#failures = new Failures(
       `group ${group}`,
-      all[0]!.notify,
+      router.notify,
       reading.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY,
     )
   }
@@ -75,7 +79,7 @@ export class GroupReading {
         share.committed = await this.#failures.retry(signal, () => this.#member.committed(leaders.topic, partitions))
         share.reader = new RecordReader(leaders, this.#reading)
         for (const partition of partitions) {
-          // Records that this member has printed are not printed again, even if their commit came too late.
+          // Records that this member has delivered are not delivered again, even if their commit came too late.
           const committed = Math.max(share.committed.get(partition) ?? -1, written.get(partition) ?? -1)
           share.reader.add(partition, committed >= 0 ? { committed } : partition >= firstAdded ? 'added' : 'from')
         }
@@ -129,7 +133,7 @@ export class GroupReading {
   }
 
   async #commitAndLeave(): Promise<void> {
-    const { notify, closed } = this.#shares[0]!.leaders
+    const { notify, closed } = this.#router
     const subject = `group ${this.#group}`
     let reason = 'the group has rebalanced'
     await new Failures(subject, notify)

@@ -1,13 +1,13 @@
-// The position of `consume` in one partition. Pure: the reader passes in the leader's responses.
+// The position of a reader in one partition. Pure: the reader passes in the leader's responses.
 //
-// Invariant: every record before `offset` was printed, was not requested, or was reported to the user as gone.
+// Invariant: every record before `offset` was delivered, was not requested, or was reported to the user as gone.
 
 import type { FetchedBatches } from '../../client/fetched-batches.ts'
 import type { FetchedRecord } from '../../client/records.ts'
 import type { Notify } from '../../client/routing/retries.ts'
 import type { Bounds } from './positions.ts'
 
-/** The reader begins at `--from`, at the start of a partition that was added since, or at a group's committed offset. */
+/** The reader begins at the start of its range, at the start of a partition that was added since, or at a group's committed offset. */
 export type Origin = 'from' | 'added' | { readonly committed: number }
 
 const NO_EPOCH = -1
@@ -17,7 +17,7 @@ export class PartitionPosition {
   readonly #untilEnd: boolean
   readonly #notify: Notify
   #first = 0
-  /** Records before it are read and not shown: `--from` named an offset that was not there yet. */
+  /** Records before it are read and not shown: the range starts at an offset that was not there yet. */
   #firstShown = 0
   #end = Number.POSITIVE_INFINITY
   /** The next offset to fetch; null before the first `locate`. */
@@ -37,7 +37,7 @@ export class PartitionPosition {
     return this.offset !== null && Math.max(this.offset, this.#firstShown) >= this.#end
   }
 
-  /** A group that resumes at this offset misses nothing, and gets nothing from before `--from`. */
+  /** A group that resumes at this offset misses nothing, and gets nothing from before the range. */
   get committable(): number | null {
     return this.offset !== null && this.offset >= this.#firstShown ? this.offset : null
   }
@@ -85,7 +85,7 @@ export class PartitionPosition {
     return records.filter(({ offset }) => offset >= from && offset < this.#end)
   }
 
-  /** Advances past the batches, including markers and aborted records, but not past a record that was not printed. */
+  /** Advances past the batches, including markers and aborted records, but not past a record that was not delivered. */
   advance({ nextOffset, leaderEpoch }: FetchedBatches, firstUnwritten: FetchedRecord | undefined): void {
     this.offset = Math.max(this.offset!, Math.min(firstUnwritten?.offset ?? nextOffset, this.#end))
     this.lastEpoch = this.offset === nextOffset ? leaderEpoch : NO_EPOCH

@@ -3,13 +3,11 @@
 // A batch is retried with the same sequence number, so it is stored once however often its leader changes.
 import { RefusedError } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
-import { batchOf, produceBatch } from '../../client/records.ts'
-import { Failures } from '../../client/routing/retries.ts'
+import { batchOf, produceBatch, type RecordToProduce } from '../../client/records.ts'
 import { compressedBatch } from '../../compression/record-batches.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { crc32c } from '../../native/stand-in/crc32c.ts'
-import type { GivenRecord } from './record-json.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
 /** This is half of the default max.message.bytes. */
@@ -26,6 +24,13 @@ const AFTER_APPEND: ReadonlySet<number> = new Set([
   ErrorCode.UnknownServerError,
 ])
 
+export interface OutgoingRecord extends RecordToProduce {
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array | null
+  /** Null leaves the choice to the sender. */
+  readonly partition: number | null
+}
+
 export interface Producer {
   readonly producerId: number
   readonly producerEpoch: number
@@ -38,8 +43,7 @@ export class PartitionWriter {
   readonly #producer: Producer
   readonly #failing: AbortController
   readonly #onProgress: () => void
-  readonly #failures: Failures
-  #gathered: GivenRecord[] = []
+  #gathered: OutgoingRecord[] = []
   isBusy = false
   unwrittenBytes = 0
   writtenCount = 0
@@ -59,10 +63,9 @@ export class PartitionWriter {
     this.#producer = producer
     this.#failing = failing
     this.#onProgress = onProgress
-    this.#failures = new Failures(`${leaders.topic}-${partition}`, leaders.notify)
   }
 
-  add(record: GivenRecord): void {
+  add(record: OutgoingRecord): void {
     this.#gathered.push(record)
     this.unwrittenBytes += bytesOf(record)
   }
@@ -91,13 +94,13 @@ export class PartitionWriter {
     this.#onProgress()
   }
 
-  async #write(records: readonly GivenRecord[]): Promise<void> {
+  async #write(records: readonly OutgoingRecord[]): Promise<void> {
     this.#failing.signal.throwIfAborted()
     const { codec, ...producer } = this.#producer
     const plain = batchOf(records, { ...producer, baseSequence: this.writtenCount % SEQUENCES })
     const batch = codec === Codec.None ? plain : compressedBatch(plain, codec, crc32c)
     try {
-      await this.#failures.retry(this.#failing.signal, () => this.#send(batch, records.length))
+      await this.#send(batch, records.length)
     } catch (error) {
       const code = error instanceof RefusedError ? error.code : ErrorCode.None
       const isTooLarge = code === ErrorCode.MessageTooLarge || code === ErrorCode.RecordListTooLarge
@@ -119,7 +122,7 @@ export class PartitionWriter {
 
   #send(batch: Uint8Array, recordCount: number): Promise<number> {
     const leaders = this.#leaders
-    return leaders.atLeader(leaders.leadershipOf(this.#partition).leaderId, (leader) =>
+    return leaders.retryAtLeader(this.#partition, this.#failing.signal, (leader) =>
       produceBatch(leader, leaders.topic, this.#partition, batch).catch((error) => {
         if (error instanceof ConnectionError || AFTER_APPEND.has(error.code)) this.uncertainCount = recordCount
         throw error
@@ -128,7 +131,7 @@ export class PartitionWriter {
   }
 }
 
-function bytesOf({ key, value, headers = [] }: GivenRecord): number {
+function bytesOf({ key, value, headers = [] }: OutgoingRecord): number {
   let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers) bytes += RECORD_BYTES + 3 * header.key.length + (header.value?.length ?? 0)
   return bytes

@@ -1,10 +1,7 @@
-// Finds the offsets at which consuming a partition begins and ends.
-import { InvalidArgumentError } from 'commander'
 import { listOffsets } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import { parseDatetime } from '../arguments.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
 const CONSUMER = -1
@@ -40,16 +37,6 @@ export interface Bounds {
   readonly start: number
   /** The offset that `Range.until` stands for. */
   readonly until?: number
-}
-
-export function parseStart(text: string): Start {
-  if (text === 'beginning' || text === 'end') return text
-  if (/^-?\d+$/.test(text)) {
-    const number = Number(text)
-    if (!Number.isSafeInteger(number)) throw new InvalidArgumentError('It is not an offset.')
-    return text.startsWith('-') ? { last: -number } : { offset: number }
-  }
-  return { timestampMs: parseDatetime(text) }
 }
 
 /** Resolves to the bounds in the order of `partitions`. */

@@ -8,10 +8,11 @@ import { Codec, codecNamed } from '../../model/codec.ts'
 import { COMPRESSIONS, collect, collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { type Amount, progressText, showingProgress } from '../progress.ts'
-import { reportingErrors } from '../remote.ts'
+import { reportingErrors, routerOf } from '../remote.ts'
 import { type Encode, type EncodingOptions, encoderOf } from '../schema/coding.ts'
 import { withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
+import { letterNumber, letterText } from './dead-letter-headers.ts'
 import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
 import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
 import { Lines } from './lines.ts'
@@ -86,14 +87,16 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
 
 async function produceLines(topic: string, options: ProduceOptions, terminal: Terminal): Promise<void> {
   const { input, inputRead } = terminal.streams!
-  const leaders = new TopicLeaders(options.bootstrap, topic, 'producer', (message) =>
-    terminal.writeError(`millrace: ${message}`),
-  )
+  const router = routerOf(options, terminal)
+  const leaders = new TopicLeaders(router, topic, 'producer')
   const failing = new AbortController()
   try {
     const encode = await encoderOf(topic, options)
     const given = (await recordsOfOptions(options))?.map((record) => encode?.(record) ?? record) ?? null
-    const readRecord = encode === null ? readerOf(options) : encodingReader(readerOf(options), encode)
+    const readRecord = placingCopies(
+      encode === null ? readerOf(options) : encodingReader(readerOf(options), encode),
+      leaders,
+    )
     await leaders.open((error) => failing.abort(error))
     const sender = await RecordSender.start(leaders, failing, codecNamed(options.compression ?? '') ?? Codec.None)
     // A failure ends the command also while it waits for input.
@@ -120,10 +123,10 @@ async function produceLines(topic: string, options: ProduceOptions, terminal: Te
       terminal.writeOut(`${topic}: ${sender.writtenCount} records written`)
       const { uncertainCount } = sender
       if (uncertainCount > 0)
-        leaders.notify(`${uncertainCount} more were sent and not acknowledged: they may have been written`)
+        router.notify(`${uncertainCount} more were sent and not acknowledged: they may have been written`)
     }
   } finally {
-    leaders.close()
+    router.close()
   }
 }
 
@@ -210,6 +213,26 @@ function encodingReader(read: ReadRecord, encode: Encode): ReadRecord {
   return (line) => {
     const record = read(line)
     return record === null || (record.value !== null && /^\s*$/.test(line.toString('latin1'))) ? null : encode(record)
+  }
+}
+
+/** A copy names a partition of the topic that it was read from, which may have more than this one. */
+function placingCopies(read: ReadRecord, leaders: TopicLeaders): ReadRecord {
+  let hasFolded = false
+  return (line) => {
+    const record = read(line)
+    if (!record?.isCopy) return record
+    const { topic, partitionCount, router } = leaders
+    // A dead letter that is copied back to its topic belongs in the partition that it came from.
+    const isReturning = letterText(record, 'topic') === topic
+    const partition = (isReturning ? letterNumber(record, 'partition') : null) ?? record.partition
+    if (partition === null) return record
+    if (partition >= partitionCount && !hasFolded) {
+      hasFolded = true
+      router.notify(`${topic} has no partition ${partition}: copies go to their partition modulo ${partitionCount}`)
+    }
+    // The records of a source partition stay together, and so in order.
+    return { ...record, partition: partition % partitionCount }
   }
 }
 

@@ -6,11 +6,11 @@ import { type FetchedBatches, readBatches } from '../../client/fetched-batches.t
 import { fetchRequest } from '../../client/record-requests.ts'
 import type { FetchedRecord } from '../../client/records.ts'
 import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from '../../client/routing/retries.ts'
+import { UnreadableError } from '../../client/unreadable.ts'
+import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionData } from '../../wire/generated/01-fetch.ts'
-import type { Row, Rows } from '../../wire/rows.ts'
-import type { Amount } from '../progress.ts'
-import { InputError } from '../terminal.ts'
+import { listOf } from '../../wire/rows.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
 import { boundsOf, ISOLATION_LEVELS, type Range } from './positions.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
@@ -50,7 +50,8 @@ export class RecordReader {
     this.#reading = reading
   }
 
-  static amountOf(readers: readonly RecordReader[]): Amount {
+  /** The total is null while the end of a partition is unknown. */
+  static progressOf(readers: readonly RecordReader[]): { done: number; total: number | null } {
     const all = readers.flatMap((reader) =>
       Array.from(reader.#partitions.values(), ({ position }) => position.progress),
     )
@@ -58,7 +59,6 @@ export class RecordReader {
     return {
       done: all.reduce((sum, { done }) => sum + done, 0),
       total: Number.isFinite(total) ? total : null,
-      unit: 'records',
     }
   }
 
@@ -86,9 +86,9 @@ export class RecordReader {
   }
 
   add(index: number, origin: Origin): void {
-    const { topic, notify } = this.#leaders
+    const { notify } = this.#leaders.router
     const { untilEnd } = this.#reading
-    const name = `${topic}-${index}`
+    const name = `${this.#leaders.topic}-${index}`
     const position = new PartitionPosition(origin, untilEnd, (message) => notify(`${name}: ${message}`))
     // A reader that follows a topic waits for an offline partition as long as it takes.
     const failures = new Failures(name, notify, untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY)
@@ -119,7 +119,7 @@ export class RecordReader {
   #startRounds(): void {
     if (this.#isDone) this.#stopping.abort()
     if (this.#stopping.signal.aborted) return
-    const nowMs = performance.now()
+    const nowMs = realClock.nowMs()
     const byLeader = new Map<number, Partition[]>()
     for (const partition of this.#partitions.values()) {
       const { leaderId } = this.#leaders.leadershipOf(partition.index)
@@ -180,7 +180,7 @@ export class RecordReader {
     const { bytes, response } = await this.#leaders.atLeader(leaderId, (leader) => leader.request(fetch, request))
     throwIfError(response.errorCode)
     const byIndex = new Map(partitions.map((partition) => [partition.index, partition]))
-    for (const data of rowsOf(response.responses).flatMap((topic) => rowsOf(topic.partitions))) {
+    for (const data of listOf(response.responses).flatMap((topic) => listOf(topic.partitions))) {
       const partition = byIndex.get(data.partitionIndex)
       if (partition !== undefined && !this.#stopping.signal.aborted) await this.#onData(partition, data, bytes)
     }
@@ -191,7 +191,7 @@ export class RecordReader {
     const { errorCode, divergingEpoch } = data
     if (errorCode === ErrorCode.OffsetOutOfRange) {
       position.needsBounds = true
-      partition.retryAtMs = performance.now() + BACKOFF_MS
+      partition.retryAtMs = realClock.nowMs() + BACKOFF_MS
       return
     }
     if (errorCode !== ErrorCode.None) return this.#backOff(partition, new RefusedError(errorCode, null))
@@ -211,22 +211,18 @@ export class RecordReader {
     try {
       return readBatches(
         bytes.subarray(recordsOffset, recordsOffset + Math.max(0, recordsLength)),
-        rowsOf(abortedTransactions),
+        listOf(abortedTransactions),
       )
     } catch (error) {
       const batch = `${this.#leaders.topic}-${index}: the batch at offset ${position.offset}`
-      throw new InputError(`${batch} cannot be read: ${(error as Error).message}`)
+      throw new UnreadableError(`${batch} cannot be read: ${(error as Error).message}`)
     }
   }
 
   /** Throws the error if it is not retriable. */
   #backOff(partition: Partition, error: Error): void {
     partition.failures.add(error)
-    partition.retryAtMs = performance.now() + partition.failures.backoffMs
+    partition.retryAtMs = realClock.nowMs() + partition.failures.backoffMs
     this.#leaders.refreshSoon()
   }
-}
-
-function rowsOf<Each extends Row>(rows: Rows<Each>): Each[] {
-  return Array.from({ length: Math.max(0, rows.count) }, (_, i) => rows.at(i))
 }

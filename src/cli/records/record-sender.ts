@@ -3,14 +3,13 @@
 import { randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { initProducerId } from '../../client/apis.ts'
-import { RefusedError, throwIfError } from '../../client/client.ts'
+import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
+import { NO_LEADER } from '../../client/routing/metadata.ts'
 import { Failures } from '../../client/routing/retries.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { letterNumber, letterText } from './dead-letter-headers.ts'
-import { PartitionWriter, type Producer } from './partition-writer.ts'
-import type { GivenRecord } from './record-json.ts'
-import { NO_LEADER, type TopicLeaders } from './topic-leaders.ts'
+import { type OutgoingRecord, PartitionWriter, type Producer } from './partition-writer.ts'
+import type { TopicLeaders } from './topic-leaders.ts'
 
 const UNWRITTEN_BYTES_MAX = 16 << 20
 
@@ -25,23 +24,12 @@ export class RecordSender {
   #sticky: number | null = null
   /** The first turn is random, so that many short runs spread their records too. */
   #turn: number
-  #hasFolded = false
   #onProgress: () => void = () => undefined
 
   static async start(leaders: TopicLeaders, failing: AbortController, codec: number): Promise<RecordSender> {
-    const producer = await new Failures('a producer id', leaders.notify).retry(failing.signal, () =>
-      leaders.anyBroker.request(async (broker) => {
-        const response = await broker.request(initProducerId, {
-          transactionalId: null,
-          transactionTimeoutMs: 0,
-          producerId: -1,
-          producerEpoch: -1,
-          enable2Pc: false,
-          keepPreparedTxn: false,
-        })
-        throwIfError(response.errorCode)
-        return { producerId: response.producerId, producerEpoch: response.producerEpoch }
-      }),
+    let turn = 0
+    const producer = await new Failures('a producer id', leaders.router.notify).retry(failing.signal, () =>
+      leaders.router.atAny(turn++, (broker) => initProducer(broker)),
     )
     return new RecordSender(leaders, { ...producer, codec }, failing)
   }
@@ -64,7 +52,7 @@ export class RecordSender {
     return this.#sum(({ uncertainCount }) => uncertainCount)
   }
 
-  add(record: GivenRecord): void {
+  add(record: OutgoingRecord): void {
     const partition = this.#partitionOf(record)
     let writer = this.#writers.get(partition)
     if (writer === undefined) {
@@ -96,24 +84,15 @@ export class RecordSender {
     }
   }
 
-  #partitionOf(record: GivenRecord): number {
-    const { topic, partitionCount, notify } = this.#leaders
-    const { key, isCopy } = record
-    // A dead letter that is copied back to its topic belongs in the partition that it came from.
-    const isReturning = isCopy && letterText(record, 'topic') === topic
-    const partition = (isReturning ? letterNumber(record, 'partition') : null) ?? record.partition
+  #partitionOf({ key, partition }: OutgoingRecord): number {
+    const { topic, partitionCount } = this.#leaders
     if (partition === null && key !== null) return partitionOfKey(key, partitionCount)
     if (partition === null) {
       this.#sticky ??= this.#leastLoaded()
       return this.#sticky
     }
     if (partition < partitionCount) return partition
-    if (!isCopy) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `${topic} has no partition ${partition}`)
-    // The records of a source partition stay together, and so in order.
-    if (!this.#hasFolded)
-      notify(`${topic} has no partition ${partition}: copies go to their partition modulo ${partitionCount}`)
-    this.#hasFolded = true
-    return partition % partitionCount
+    throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `${topic} has no partition ${partition}`)
   }
 
   /** Chooses among the partitions that have a leader, if any has. Equals take turns. */
@@ -137,4 +116,19 @@ export class RecordSender {
     for (const writer of this.#writers.values()) sum += amountOf(writer)
     return sum
   }
+}
+
+/** With a transactional id it goes to the coordinator, and fences the producer that has the id. */
+export async function initProducer(
+  broker: Client,
+  transactionalId: string | null = null,
+  transactionTimeoutMs = 0,
+  enable2Pc = false,
+) {
+  const { errorCode, producerId, producerEpoch } = await broker.request(initProducerId, {
+    ...{ transactionalId, transactionTimeoutMs, enable2Pc },
+    ...{ producerId: -1, producerEpoch: -1, keepPreparedTxn: false },
+  })
+  throwIfError(errorCode)
+  return { producerId, producerEpoch }
 }

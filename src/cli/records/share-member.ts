@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { shareOffsetsOf } from '../../client/admin/share-groups.ts'
 import { throwIfError } from '../../client/client.ts'
+import type { Router } from '../../client/routing/router.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { randomUuid } from '../../model/uuid.ts'
 import { shareGroupHeartbeatApi, type TopicPartitions } from '../../wire/generated/76-share-group-heartbeat.ts'
@@ -22,10 +23,10 @@ export class ShareMember {
   /** The last response may be lost, so the next request is a full one, which always gets the assignment. */
   #isInDoubt = true
 
-  constructor(groupId: string, all: readonly TopicLeaders[]) {
+  constructor(router: Router, groupId: string, all: readonly TopicLeaders[]) {
     this.groupId = groupId
     this.#all = all
-    this.#coordinator = new CoordinatorConnection(groupId, all[0]!)
+    this.#coordinator = new CoordinatorConnection(groupId, router)
   }
 
   /** Resolves to the time until the next heartbeat. */

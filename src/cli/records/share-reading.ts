@@ -1,8 +1,9 @@
-// Consumes topics as a member of a share group. Each leader has a loop that acquires records, prints them and acknowledges them.
+// Consumes topics as a member of a share group. Each leader has a loop that acquires records, writes them and acknowledges them.
 //
 // Invariant: a record gets its acknowledgement only after it is written. Any other is released.
 import { throwIfError } from '../../client/client.ts'
 import { batchesIn } from '../../client/records.ts'
+import { NO_LEADER } from '../../client/routing/metadata.ts'
 import {
   BACKOFF_MS,
   Failures,
@@ -11,40 +12,46 @@ import {
   pause,
   RETRY_TIMEOUT_MS,
 } from '../../client/routing/retries.ts'
+import type { Router } from '../../client/routing/router.ts'
 import { acquiredRecords, type ShareFetched, type SharePartitionRequest } from '../../client/share-requests.ts'
+import { UnreadableError } from '../../client/unreadable.ts'
 import { Limited } from '../../lib/limited.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
-import { InputError } from '../terminal.ts'
-import type { RecordOutput } from './record-output.ts'
+import type { Reading } from './record-reader.ts'
 import { ShareMember } from './share-member.ts'
 import { ShareSession } from './share-session.ts'
-import { NO_LEADER, type TopicLeaders } from './topic-leaders.ts'
+import type { TopicLeaders } from './topic-leaders.ts'
 
 const RECORDS_MAX = 500
 const WAIT_MS = 500
 
 export interface ShareReadingOptions {
-  readonly output: RecordOutput
-  /** The acknowledgement of each printed record. */
+  /** `leftCount` is the number of records that it still takes, or Infinity. */
+  readonly output: Pick<Reading, 'take'> & { readonly leftCount: number }
+  /** The acknowledgement of each written record. */
   readonly acknowledgeType: number
   /** The reading ends when the group has no lag. */
   readonly untilEnd: boolean
+  /** An acknowledgement has failed, so written records may be delivered again. */
+  readonly onUnacknowledged: (error: Error) => void
 }
 
 export class ShareReading {
+  readonly #router: Router
   readonly #all: readonly TopicLeaders[]
   readonly #options: ShareReadingOptions
   readonly #member: ShareMember
   readonly #loops = new Map<number, Promise<void>>()
-  /** With a count the leaders take turns, so that no record is acquired, and its delivery counted, that is not printed. */
+  /** With a count the leaders take turns, so that no record is acquired, and its delivery counted, that is not written. */
   readonly #turns: Limited | null
   readonly #stopping = new AbortController()
   #failure: unknown = null
 
-  constructor(group: string, all: readonly TopicLeaders[], options: ShareReadingOptions) {
+  constructor(router: Router, group: string, all: readonly TopicLeaders[], options: ShareReadingOptions) {
+    this.#router = router
     this.#all = all
     this.#options = options
-    this.#member = new ShareMember(group, all)
+    this.#member = new ShareMember(router, group, all)
     this.#turns = Number.isFinite(options.output.leftCount) ? new Limited(1) : null
   }
 
@@ -56,9 +63,9 @@ export class ShareReading {
     const others = [this.#repeat(ofGroup, async () => pause(await this.#member.heartbeat(), stopped))]
     if (this.#options.untilEnd) others.push(this.#repeat(ofGroup, () => this.#stopWithoutLag()))
     while (!stopped.aborted) {
-      for (const { leaderId, leaders } of this.#assigned()) {
+      for (const { leaderId } of this.#assigned()) {
         if (leaderId === NO_LEADER || this.#loops.has(leaderId)) continue
-        this.#loops.set(leaderId, this.#readLeader(leaderId, leaders))
+        this.#loops.set(leaderId, this.#readLeader(leaderId))
       }
       await pause(BACKOFF_MS, stopped)
     }
@@ -72,7 +79,7 @@ export class ShareReading {
     return this.#all.flatMap((leaders) => {
       const { topicId } = leaders
       const partitions = this.#member.assignment.find((each) => each.topicId === topicId)?.partitions ?? []
-      return partitions.map((partition) => ({ topicId, partition, leaders, ...leaders.leadershipOf(partition) }))
+      return partitions.map((partition) => ({ topicId, partition, ...leaders.leadershipOf(partition) }))
     })
   }
 
@@ -80,7 +87,7 @@ export class ShareReading {
   async #repeat(subject: string, step: () => Promise<void>): Promise<void> {
     const stopped = this.#stopping.signal
     const timeoutMs = this.#options.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY
-    const failures = new Failures(subject, this.#all[0]!.notify, timeoutMs)
+    const failures = new Failures(subject, this.#router.notify, timeoutMs)
     try {
       while (!stopped.aborted) await failures.retry(stopped, step)
     } catch (error) {
@@ -94,8 +101,8 @@ export class ShareReading {
     if (this.#loops.size > 0 && (await this.#member.hasNoLag())) this.#stopping.abort()
   }
 
-  async #readLeader(leaderId: number, leaders: TopicLeaders): Promise<void> {
-    const session = new ShareSession(this.#member, leaders, leaderId)
+  async #readLeader(leaderId: number): Promise<void> {
+    const session = new ShareSession(this.#member, this.#router, leaderId)
     const round = () => this.#round(session, leaderId)
     await this.#repeat(`broker ${leaderId}`, () =>
       (this.#turns?.run(round) ?? round()).catch((error) => {
@@ -108,24 +115,24 @@ export class ShareReading {
   }
 
   async #round(session: ShareSession, leaderId: number): Promise<void> {
-    const { output, untilEnd } = this.#options
+    const { output, untilEnd, onUnacknowledged } = this.#options
     const partitions = this.#assigned().filter((each) => each.leaderId === leaderId)
     if (partitions.length === 0 || this.#stopping.signal.aborted) return pause(BACKOFF_MS, this.#stopping.signal)
     const isExact = this.#turns !== null
     const maxWaitMs = isExact || untilEnd ? BACKOFF_MS : WAIT_MS
     const maxRecords = Math.min(RECORDS_MAX, output.leftCount)
     const fetched = await session.fetch(partitions, { maxWaitMs, maxRecords, isExact })
-    const printed: SharePartitionRequest[] = []
+    const written: SharePartitionRequest[] = []
     try {
-      for (const each of fetched) if (each.acquired.length > 0) printed.push(await this.#print(each))
+      for (const each of fetched) if (each.acquired.length > 0) written.push(await this.#write(each))
     } finally {
-      if (printed.length > 0) await session.acknowledge(printed).catch((error) => this.#onUnacknowledged(error))
+      if (written.length > 0) await session.acknowledge(written).catch(onUnacknowledged)
     }
     for (const { errorCode } of fetched) throwIfError(errorCode)
   }
 
   /** Resolves to the acknowledgements of everything that the partition's response has acquired. */
-  async #print(fetched: ShareFetched): Promise<SharePartitionRequest> {
+  async #write(fetched: ShareFetched): Promise<SharePartitionRequest> {
     const { output, acknowledgeType } = this.#options
     const { topicId, partition, acquired } = fetched
     const { topic } = this.#all.find((each) => each.topicId === topicId)!
@@ -147,10 +154,6 @@ export class ShareReading {
     }
     return { topicId, partition, acknowledgements }
   }
-
-  #onUnacknowledged({ message }: Error): void {
-    this.#all[0]!.notify(`group ${this.#member.groupId}: printed records may be delivered again: ${message}`)
-  }
 }
 
 /** A corrupt batch must not pass for a gap, whose records would never be delivered again. */
@@ -162,6 +165,6 @@ function recordsOf(topic: string, fetched: ShareFetched) {
     )
   } catch (error) {
     const batch = `${topic}-${fetched.partition}: a batch from offset ${fetched.acquired[0]!.firstOffset} on`
-    throw new InputError(`${batch} cannot be read: ${(error as Error).message}`)
+    throw new UnreadableError(`${batch} cannot be read: ${(error as Error).message}`)
   }
 }

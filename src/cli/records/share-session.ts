@@ -1,5 +1,6 @@
 // A member's share session with one broker. Each method makes one attempt, and after a failed one the next fetch opens a new session.
 import { type Client, throwIfError } from '../../client/client.ts'
+import type { Router } from '../../client/routing/router.ts'
 import {
   type ShareFetched,
   type ShareFetchOptions,
@@ -9,22 +10,20 @@ import {
   shareFetch,
 } from '../../client/share-requests.ts'
 import type { ShareMember } from './share-member.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
 
 const OPENING = 0
 const CLOSING = -1
 
 export class ShareSession {
   readonly #member: { readonly groupId: string; readonly memberId: string }
-  readonly #leaders: TopicLeaders
+  readonly #router: Router
   readonly #leaderId: number
   #epoch = OPENING
   #partitions: readonly SharePartitionRequest[] = []
 
-  /** `leaders` is any topic's that knows the broker's address. */
-  constructor({ groupId, memberId }: ShareMember, leaders: TopicLeaders, leaderId: number) {
+  constructor({ groupId, memberId }: ShareMember, router: Router, leaderId: number) {
     this.#member = { groupId, memberId }
-    this.#leaders = leaders
+    this.#router = router
     this.#leaderId = leaderId
   }
 
@@ -57,8 +56,8 @@ export class ShareSession {
     const epoch = this.#epoch
     this.#epoch = OPENING
     // A connection of its own outlasts the move of one partition's leader, which would release the records of the others.
-    const address = this.#leaders.addressOf(this.#leaderId)!
-    const response = await this.#leaders.connections.use(`share ${this.#leaderId}`, address, (leader) =>
+    const address = this.#router.addressOf(this.#leaderId)!
+    const response = await this.#router.use(`share ${this.#leaderId} ${this.#member.memberId}`, address, (leader) =>
       send(leader, epoch),
     )
     throwIfError(response.errorCode, response.errorMessage)

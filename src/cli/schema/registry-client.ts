@@ -3,11 +3,10 @@ import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { configsOf } from '../../client/admin/configs.ts'
-import { metadataRequest } from '../../client/admin/topics.ts'
-import { metadata } from '../../client/apis.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import { secured } from '../../client/routing/connect.ts'
 import { VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
+import { metadataOf } from '../../client/routing/metadata.ts'
 import { type ClientSecurity, PLAINTEXT } from '../../client/security.ts'
 import { formatAddress, isLoopback } from '../../config/listeners.ts'
 import { boundedBytes } from '../../lib/bounded-bytes.ts'
@@ -121,7 +120,7 @@ export class RegistryClient {
 
   async #askBrokers(): Promise<URL[]> {
     const first = await connectToFirst(this.#options.bootstrap)
-    const { brokers } = await first.request(metadata, metadataRequest([])).finally(() => first.close())
+    const { brokers } = await metadataOf(first, []).finally(() => first.close())
     const asked = await Promise.allSettled(
       brokers.map(async (broker) => {
         const client = await connectToFirst([secured(broker, this.#security)], VIEW_TIMEOUT_MS)

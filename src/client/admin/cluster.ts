@@ -5,13 +5,13 @@ import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../model/offset-marks.ts'
 import { type WritableTxnMarker, writeTxnMarkersApi } from '../../wire/generated/27-write-txn-markers.ts'
 import { describeProducersApi, type ProducerState } from '../../wire/generated/61-describe-producers.ts'
-import { deleteRecords, listOffsets, metadata } from '../apis.ts'
+import { deleteRecords, listOffsets } from '../apis.ts'
 import type { Client } from '../client.ts'
 import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
 import { Brokers, NO_TIMEOUT, PARTITIONS_PER_REQUEST, type PartitionResult, unknownOf } from '../routing/brokers.ts'
 import type { Connections } from '../routing/connections.ts'
+import { addressesIn, metadataOf } from '../routing/metadata.ts'
 import { errorLines } from './errors.ts'
-import { metadataRequest } from './topics.ts'
 
 /** In DeleteRecords, this offset stands for the high watermark. */
 const HIGH_WATERMARK = -1
@@ -37,13 +37,7 @@ export interface FoundProducers extends PartitionResult {
 export class Cluster extends Brokers {
   /** The caller keeps ownership of the client and the connections. */
   static async around(client: Client, connections: Connections, timeoutMs: number): Promise<Cluster> {
-    const { brokers } = await client.request(metadata, metadataRequest([]))
-    return new Cluster(
-      client,
-      new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
-      connections,
-      timeoutMs,
-    )
+    return new Cluster(client, addressesIn(await metadataOf(client, [])), connections, timeoutMs)
   }
 
   /** Resolves to the offsets in the order of `wanted`. `timestamp` is a time, or a special value such as LATEST. */

@@ -5,6 +5,7 @@ import { ZERO_UUID } from '../../model/uuid.ts'
 import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import { createPartitions, createTopics, deleteTopics, metadata } from '../apis.ts'
 import type { Client } from '../client.ts'
+import { metadataOf, metadataRequest } from '../routing/metadata.ts'
 import { mutateWithinQuota } from '../within-quota.ts'
 import type { NamedValue } from './configs.ts'
 import { errorLines } from './errors.ts'
@@ -19,19 +20,9 @@ export interface NewTopic {
   readonly config?: readonly NamedValue[]
 }
 
-/** Null requests all topics. */
-export function metadataRequest(names: Iterable<string> | null, allowAutoTopicCreation = false) {
-  return {
-    topics: names && Array.from(names, (name) => ({ name, topicId: ZERO_UUID })),
-    allowAutoTopicCreation,
-    includeClusterAuthorizedOperations: false,
-    includeTopicAuthorizedOperations: false,
-  }
-}
-
 /** Resolves to the named topics, or to all if `names` is null. Topics are sorted by name, and their partitions by index. */
 export async function topicsOf(client: Client, names: readonly string[] | null): Promise<MetadataResponseTopic[]> {
-  const { topics } = await client.request(metadata, metadataRequest(names))
+  const { topics } = await metadataOf(client, names)
   for (const { partitions } of topics) partitions.sort((a, b) => a.partitionIndex - b.partitionIndex)
   return topics.sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1))
 }

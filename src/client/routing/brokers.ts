@@ -6,18 +6,16 @@
 import { chunksOf } from '../../lib/chunks.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { DescribeClusterResponse } from '../../wire/generated/60-describe-cluster.ts'
-import { metadataRequest } from '../admin/topics.ts'
-import { describeCluster, findCoordinator, metadata } from '../apis.ts'
+import { describeCluster } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import { type Connections, VIEW_TIMEOUT_MS } from './connections.ts'
+import { KeyType, leadersIn, lookUpCoordinator, metadataOf, partitionsOf } from './metadata.ts'
 
 export const NO_TIMEOUT = Number.POSITIVE_INFINITY
 /** The endpoint type of DescribeCluster that lists brokers, not controllers. */
 const BROKERS = 1
-const GROUP = 0
-const TRANSACTION = 1
 /** A broker responds for this many partitions well within a view's timeout. */
 export const PARTITIONS_PER_REQUEST = 2000
 
@@ -38,7 +36,7 @@ export class Brokers {
   readonly timeoutMs: number
   protected readonly client: Client
   /** By node id. */
-  protected readonly addresses: ReadonlyMap<number, Address>
+  readonly addresses: ReadonlyMap<number, Address>
   readonly #connections: Connections
   /** The brokers that did not respond, by node id. They get no further requests. */
   readonly #failures = new Map<number, ConnectionError>()
@@ -89,7 +87,7 @@ export class Brokers {
     const calls = this.brokerIds.map(async (nodeId) => {
       try {
         // Only the liveness probe has the short timeout: a long list may take longer.
-        await this.call(nodeId, (broker) => broker.request(metadata, metadataRequest([])), { timeoutMs })
+        await this.call(nodeId, (broker) => metadataOf(broker, []), { timeoutMs })
         await this.call(nodeId, (broker) => send(broker, nodeId), { timeoutMs: NO_TIMEOUT })
       } catch (error) {
         failures.set(nodeId, failureOf(nodeId, error))
@@ -104,7 +102,8 @@ export class Brokers {
     const failures = await this.eachBroker(send)
     // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
     const denied = new Set<string>()
-    const leaders = [...((await this.#leadersOf([topic], denied)).get(topic)?.values() ?? [])]
+    const partitions = (await this.#leadersOf([topic], denied)).get(topic)
+    const leaders = Array.from(partitions?.values() ?? [], ({ leaderId }) => leaderId)
     // For a user who may not describe the topic, any broker may be a coordinator.
     if (denied.size > 0) return [...failures.values()]
     const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
@@ -113,16 +112,16 @@ export class Brokers {
   }
 
   coordinatorOf(groupId: string): Promise<Client> {
-    return this.#callCoordinator(groupId, GROUP, itself)
+    return this.#callCoordinator(groupId, KeyType.Group, itself)
   }
 
   transactionCoordinatorOf(transactionalId: string): Promise<Client> {
-    return this.#callCoordinator(transactionalId, TRANSACTION, itself)
+    return this.#callCoordinator(transactionalId, KeyType.Transaction, itself)
   }
 
   /** Rejects with a `RefusedError` if the group has no coordinator, or in a view if the coordinator does not respond. */
   callGroupCoordinator<Response>(groupId: string, send: (coordinator: Client) => Promise<Response>): Promise<Response> {
-    return this.#callCoordinator(groupId, GROUP, send)
+    return this.#callCoordinator(groupId, KeyType.Group, send)
   }
 
   async #callCoordinator<Response>(
@@ -130,25 +129,21 @@ export class Brokers {
     keyType: number,
     send: (coordinator: Client) => Promise<Response>,
   ): Promise<Response> {
-    const { coordinators } = await this.client.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
-    const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
-    throwIfError(errorCode, errorMessage)
-    return this.call(nodeId, send, { address: { host, port } }).catch((error) => {
+    const { nodeId, address } = await lookUpCoordinator(this.client, key, keyType)
+    return this.call(nodeId, send, { address }).catch((error) => {
       throw new RefusedError(ErrorCode.CoordinatorNotAvailable, this.#describeUnreachable(nodeId, error))
     })
   }
 
-  /** Resolves to the partitions of each topic that exists, by topic name. */
-  async partitionsOf(topics: Iterable<string>): Promise<ReadonlyMap<string, readonly number[]>> {
-    const leaders = await this.#leadersOf(topics)
-    return new Map(Array.from(leaders, ([topic, partitions]) => [topic, [...partitions.keys()].sort((a, b) => a - b)]))
+  partitionsOf(topics: Iterable<string>): Promise<ReadonlyMap<string, readonly number[]>> {
+    return partitionsOf(this.client, topics)
   }
 
   /** Resolves to a client of each partition's leader (null if it is offline or unreachable), or to null if there is no such topic. */
   async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null> | null> {
     const leaders = (await this.#leadersOf([topic])).get(topic)
     if (leaders === undefined) return null
-    const connected = Array.from(leaders, async ([partition, nodeId]) => {
+    const connected = Array.from(leaders, async ([partition, { leaderId: nodeId }]) => {
       const leader = this.addresses.has(nodeId) ? this.call(nodeId, itself) : Promise.resolve(null)
       return [
         partition,
@@ -160,7 +155,7 @@ export class Brokers {
 
   /** Resolves to the leader epoch of each partition. */
   async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
-    const { topics } = await this.client.request(metadata, metadataRequest([topic]))
+    const { topics } = await metadataOf(this.client, [topic])
     return new Map(topics[0]!.partitions.map(({ partitionIndex, leaderEpoch }) => [partitionIndex, leaderEpoch]))
   }
 
@@ -178,7 +173,7 @@ export class Brokers {
     const fail = (each: TopicPartition, errorCode: number, why: { connectionFailure?: string } = {}) =>
       found.set(nameOf(each), { ...each, errorCode, ...nothing, ...why } as Found)
     for (const each of wanted) {
-      const leader = leaders.get(each.topic)?.get(each.partition)
+      const leader = leaders.get(each.topic)?.get(each.partition)?.leaderId
       const address = this.addresses.get(leader ?? -1)
       if (denied.has(each.topic)) fail(each, ErrorCode.TopicAuthorizationFailed)
       else if (leader === undefined || address === undefined) {
@@ -205,18 +200,11 @@ export class Brokers {
   }
 
   /** Resolves to the leaders by topic and partition. A topic that does not exist is left out. So is one that the user may not describe, which is added to `denied`. */
-  async #leadersOf(names: Iterable<string>, denied = new Set<string>()): Promise<Map<string, Map<number, number>>> {
-    const { topics } = await this.client.request(metadata, metadataRequest(names))
-    for (const { name, errorCode } of topics)
+  async #leadersOf(names: Iterable<string>, denied = new Set<string>()) {
+    const response = await metadataOf(this.client, names)
+    for (const { name, errorCode } of response.topics)
       if (errorCode === ErrorCode.TopicAuthorizationFailed) denied.add(name ?? '')
-    return new Map(
-      topics
-        .filter(({ errorCode }) => errorCode === ErrorCode.None)
-        .map(({ name, partitions }) => [
-          name ?? '',
-          new Map(partitions.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId])),
-        ]),
-    )
+    return leadersIn(response)
   }
 
   #isUnreachable(error: unknown): boolean {

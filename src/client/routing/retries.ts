@@ -1,18 +1,18 @@
-// Decides which errors are retriable, and how long commands retry them.
-import { setTimeout as sleep } from 'node:timers/promises'
+// Decides which errors are retriable, how long they are retried, and the wait between attempts.
 import { realClock } from '../../lib/real-env.ts'
+import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import { isRetriable } from '../../model/error-codes.ts'
 import { RefusedError } from '../client.ts'
 import { AuthenticationError, ConnectionError } from '../connection.ts'
 
 /** A failover takes less time, and so does the start of a broker. */
 export const RETRY_TIMEOUT_MS = 30_000
-/** A failure that lasts this long is reported on stderr. */
+/** A failure that lasts this long is reported to the user. */
 const NOTICE_MS = 3000
 export const BACKOFF_MS = 100
 const BACKOFF_MS_MAX = 1000
 
-/** Writes a notice for the user to stderr. */
+/** Takes a notice for the user. */
 export type Notify = (message: string) => void
 
 export function isTransient(error: unknown): error is Error {
@@ -25,8 +25,43 @@ export function ignoreTransient(error: unknown): void {
 }
 
 /** Resolves after `ms`, or as soon as the signal is aborted. */
-export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return sleep(ms, undefined, { signal }).catch(() => undefined)
+export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return
+  await new Promise<void>((resolve) => {
+    const end = () => {
+      clearTimeout(timer)
+      signal?.removeEventListener('abort', end)
+      resolve()
+    }
+    const timer = setTimeout(end, ms)
+    signal?.addEventListener('abort', end)
+  })
+}
+
+/** The wait before the next attempt grows with the time that the failures have lasted. */
+function backoffAfter(lastedMs: number, backoffMsMin = BACKOFF_MS): number {
+  return Math.min(backoffMsMin + lastedMs / 10, BACKOFF_MS_MAX)
+}
+
+export interface RetryPolicy {
+  /** It counts from the first attempt. The last attempt begins when it ends. */
+  readonly timeoutMs: number
+  readonly backoffMsMin?: number
+  /** A write that is not idempotent must not be repeated after a `ConnectionError`. */
+  mayRetry(error: unknown): boolean
+}
+
+/** Repeats the attempt without a notice. Rejects with its last error. */
+export async function retrying<Result>(policy: RetryPolicy, attempt: () => Promise<Result>): Promise<Result> {
+  for (const beganMs = realClock.nowMs(); ; ) {
+    try {
+      return await attempt()
+    } catch (error) {
+      const lastedMs = realClock.nowMs() - beganMs
+      if (!policy.mayRetry(error) || lastedMs >= policy.timeoutMs) throw error
+      await pause(Math.min(backoffAfter(lastedMs, policy.backoffMsMin), policy.timeoutMs - lastedMs))
+    }
+  }
 }
 
 /** The consecutive failures of one task, such as producing to a partition. */
@@ -57,10 +92,8 @@ export class Failures {
     this.#notify(`${this.#subject}: still retrying: ${error.message}`)
   }
 
-  /** The wait before the next attempt grows with the time that the failures have lasted. */
   get backoffMs(): number {
-    const lastedMs = this.#firstMs === null ? 0 : realClock.nowMs() - this.#firstMs
-    return Math.min(BACKOFF_MS + lastedMs / 10, BACKOFF_MS_MAX)
+    return backoffAfter(this.#firstMs === null ? 0 : realClock.nowMs() - this.#firstMs)
   }
 
   clear(): void {

@@ -1,0 +1,58 @@
+// Asks one broker where requests belong. Everything that routes gets its leaders and coordinators here.
+import { ErrorCode } from '../../model/error-codes.ts'
+import { ZERO_UUID } from '../../model/uuid.ts'
+import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
+import { findCoordinator, metadata } from '../apis.ts'
+import { type Client, throwIfError } from '../client.ts'
+import type { Address } from '../connection.ts'
+
+export const NO_LEADER = -1
+/** These are the key types of FindCoordinator. */
+export const KeyType = { Group: 0, Transaction: 1 } as const
+
+export interface Leadership {
+  readonly leaderId: number
+  readonly leaderEpoch: number
+}
+
+/** Null requests all topics. */
+export function metadataRequest(names: Iterable<string> | null, allowAutoTopicCreation = false) {
+  return {
+    topics: names && Array.from(names, (name) => ({ name, topicId: ZERO_UUID })),
+    allowAutoTopicCreation,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  }
+}
+
+export function metadataOf(broker: Pick<Client, 'request'>, names: Iterable<string> | null, mayCreate = false) {
+  return broker.request(metadata, metadataRequest(names, mayCreate))
+}
+
+/** Returns the advertised addresses of the unfenced brokers, by node id. */
+export function addressesIn({ brokers }: MetadataResponse): Map<number, Address> {
+  return new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))
+}
+
+/** Returns the leaders by topic and partition. A topic with an error is left out. */
+export function leadersIn({ topics }: MetadataResponse): Map<string, Map<number, Leadership>> {
+  return new Map(
+    topics
+      .filter(({ errorCode }) => errorCode === ErrorCode.None)
+      .map(({ name, partitions }) => [name ?? '', new Map(partitions.map((each) => [each.partitionIndex, each]))]),
+  )
+}
+
+/** Resolves to the partitions of each topic that exists, by topic name. */
+export async function partitionsOf(broker: Client, names: Iterable<string>): Promise<Map<string, number[]>> {
+  const leaders = leadersIn(await metadataOf(broker, names))
+  return new Map(Array.from(leaders, ([topic, partitions]) => [topic, [...partitions.keys()].sort((a, b) => a - b)]))
+}
+
+/** Rejects with a `RefusedError` if the key has no coordinator. */
+export async function lookUpCoordinator(broker: Client, key: string, keyType: number) {
+  const { coordinators } = await broker.request(findCoordinator, { key, keyType, coordinatorKeys: [key] })
+  const { nodeId, host, port, errorCode, errorMessage } = coordinators[0]!
+  throwIfError(errorCode, errorMessage)
+  return { nodeId, address: { host, port } }
+}

@@ -1,0 +1,135 @@
+// The brokers of one cluster and the connections to them, for producers and consumers that outlast any one broker.
+//
+// A broker responds in order, so requests that may block there (Fetch, JoinGroup) use separate lanes.
+import { setMaxListeners } from 'node:events'
+import { formatAddress } from '../../config/listeners.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
+import { type Client, RefusedError } from '../client.ts'
+import { type Address, ConnectionError } from '../connection.ts'
+import type { SecuredAddress } from './connect.ts'
+import { Connections, joinedFailure } from './connections.ts'
+import { addressesIn } from './metadata.ts'
+import { isTransient, type Notify } from './retries.ts'
+
+/** This leaves time for a second name server. */
+export const CONNECT_MS = 10_000
+export const REQUEST_MS = 30_000
+const ANY_BROKER_MS = 10_000
+/** When a broker has not responded for this long, the next one gets the request too. */
+const STAGGER_MS = 500
+
+export interface RouterOptions {
+  readonly clientId: string
+  readonly notify: Notify
+  /** A request after `close` fails with this message. */
+  readonly closedMessage: string
+}
+
+export class Router {
+  readonly notify: Notify
+  readonly #bootstrap: readonly Address[]
+  readonly #connections: Connections
+  readonly #closedMessage: string
+  readonly #closing = new AbortController()
+  readonly closed: AbortSignal = this.#closing.signal
+  /** By node id. A broker stays when it is fenced: it may be the first one to return. */
+  readonly #addresses = new Map<number, Address>()
+  /** It is undefined until a broker has responded. */
+  #clusterId: string | null | undefined
+
+  constructor(bootstrap: readonly SecuredAddress[], { clientId, notify, closedMessage }: RouterOptions) {
+    this.notify = notify
+    this.#bootstrap = bootstrap
+    this.#connections = new Connections({ clientId, security: bootstrap[0]?.security })
+    this.#closedMessage = closedMessage
+    // Every topic waits for its next refresh at once.
+    setMaxListeners(0, this.closed)
+  }
+
+  addressOf(nodeId: number): Address | undefined {
+    return this.#addresses.get(nodeId)
+  }
+
+  requireSameCluster({ clusterId }: MetadataResponse): void {
+    if (this.#clusterId !== undefined && clusterId !== this.#clusterId)
+      throw new RefusedError(ErrorCode.InconsistentClusterId, 'a broker of another cluster responds')
+  }
+
+  /** The only broker of a cluster is reached at `from`, where it has responded, whatever address it advertises. */
+  learn(response: MetadataResponse, from: Address): void {
+    this.#clusterId = response.clusterId
+    const advertised = addressesIn(response)
+    const isAlone = new Set([...this.#addresses.keys(), ...advertised.keys()]).size === 1
+    for (const [nodeId, address] of advertised) this.#addresses.set(nodeId, isAlone ? from : address)
+  }
+
+  /** A `ConnectionError` names the broker. */
+  async use<Response>(
+    lane: string,
+    address: Address,
+    send: (broker: Client) => Promise<Response>,
+    timeoutMs = REQUEST_MS,
+  ): Promise<Response> {
+    const within = <Result>(ms: number, step: (broker: Client) => Promise<Result>) => {
+      if (this.closed.aborted) throw new ConnectionError(this.#closedMessage)
+      return this.#connections.call(address, step, ms, lane)
+    }
+    try {
+      // The handshake detects a hanging broker sooner than a request that may block.
+      await within(CONNECT_MS, async () => undefined)
+      return await within(timeoutMs, send)
+    } catch (error) {
+      if (!(error instanceof ConnectionError) || error.message.includes(`:${address.port}`)) throw error
+      throw joinedFailure([error], `${formatAddress(address)}: `)
+    }
+  }
+
+  /** The lane's requests in flight reject with a `ConnectionError` that gives `reason`. */
+  drop(lane: string, reason: string): void {
+    this.#connections.closeLane(lane, reason)
+  }
+
+  /**
+   * Resolves to the first response of any broker. Several may get the request. Rejects when every broker has failed, or with the first
+   * error that is not retriable. Each caller counts its own `turn`, which chooses the broker to begin with, so that one that has lost
+   * the controllers cannot keep it on stale metadata.
+   */
+  atAny<Response>(turn: number, send: (broker: Client, address: Address) => Promise<Response>): Promise<Response> {
+    const known = [...this.#bootstrap, ...this.#addresses.values()]
+    const all = [...new Map(known.map((each) => [formatAddress(each), each])).values()]
+    const first = turn % all.length
+    const waiting = [...all.slice(first), ...all.slice(0, first)]
+    const failures: Error[] = []
+    let timer: NodeJS.Timeout | undefined
+    return new Promise<Response>((resolve, reject) => {
+      const onFailure = (error: unknown) => {
+        if (!isTransient(error)) return reject(error)
+        if (failures.push(error) === all.length) reject(summaryOf(failures))
+        else sendNext()
+      }
+      const sendNext = () => {
+        clearTimeout(timer)
+        const address = waiting.shift()
+        if (address === undefined) return
+        timer = setTimeout(sendNext, STAGGER_MS)
+        this.use('any', address, (broker) => send(broker, address), ANY_BROKER_MS).then(resolve, onFailure)
+      }
+      sendNext()
+    }).finally(() => {
+      clearTimeout(timer)
+      waiting.length = 0
+    })
+  }
+
+  close(): void {
+    this.#closing.abort()
+    this.#connections.close()
+  }
+}
+
+/** An error response says more than the connection failures of other brokers. */
+function summaryOf(failures: readonly Error[]): Error {
+  const responded = failures.find((error) => !(error instanceof ConnectionError))
+  return responded ?? joinedFailure(failures)
+}
