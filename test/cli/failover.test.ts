@@ -1,7 +1,7 @@
 // The commands that keep running lose their only bootstrap broker, and the views describe the outage. The tests are one history of one cluster.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { KnownBrokers } from '../../src/cli/known-brokers.ts'
 import { quorumFrom } from '../../src/client/admin/health/controllers.ts'
+import { KnownBrokers } from '../../src/client/routing/known-brokers.ts'
 import { alterPartitionReassignmentsApi } from '../../src/wire/generated/45-alter-partition-reassignments.ts'
 import { createTopics } from '../kit/admin.ts'
 import { SmallCluster } from '../kit/small-cluster.ts'

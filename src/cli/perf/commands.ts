@@ -1,10 +1,10 @@
 // `millrace perf`: measures the throughput and the latency of any broker that speaks Kafka's protocol.
 import { type Command, Option } from 'commander'
+import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { Codec, codecNamed } from '../../model/codec.ts'
 import { crc32c } from '../../native/stand-in/crc32c.ts'
 import { COMPRESSIONS, integerParser } from '../arguments.ts'
 import { showingProgress } from '../progress.ts'
-import { TopicLeaders } from '../records/topic-leaders.ts'
 import { type RemoteOptions, remote, reportingErrors, routerOf } from '../remote.ts'
 import type { Terminal } from '../terminal.ts'
 import { consumeLoad } from './consume-load.ts'

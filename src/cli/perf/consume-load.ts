@@ -1,13 +1,13 @@
 // The load of `millrace perf consume`. It reads only the headers of batches, so the command costs less than the broker.
 import { fetch } from '../../client/apis.ts'
 import { throwIfError } from '../../client/client.ts'
+import { boundsOf } from '../../client/consumer/positions.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
 import { batchesIn } from '../../client/records.ts'
+import { runLanes } from '../../client/routing/leader-lanes.ts'
 import { pause } from '../../client/routing/retries.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { batchIsControl, batchLastOffset, batchMaxTimestamp, batchRecordCount } from '../../wire/record-batch.ts'
-import { boundsOf } from '../records/positions.ts'
-import { runLanes } from './lanes.ts'
 import type { Run } from './measurement.ts'
 
 /** These are the defaults of Kafka's consumer. */

@@ -1,7 +1,7 @@
 // Counts the records of a run of `millrace perf` and their latencies, and formats the result.
 import { createHistogram } from 'node:perf_hooks'
+import type { Lanes } from '../../client/routing/leader-lanes.ts'
 import type { Result } from '../remote.ts'
-import type { Lanes } from './lanes.ts'
 
 const PERCENTILES = [50, 95, 99, 99.9]
 

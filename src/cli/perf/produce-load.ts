@@ -4,6 +4,7 @@ import { produce } from '../../client/apis.ts'
 import { throwIfError } from '../../client/client.ts'
 import { produceRequest } from '../../client/record-requests.ts'
 import { batchOf } from '../../client/records.ts'
+import { runLanes } from '../../client/routing/leader-lanes.ts'
 import { pause } from '../../client/routing/retries.ts'
 import { compressedBatch } from '../../compression/record-batches.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
@@ -15,7 +16,6 @@ import {
   setBatchCrc,
   setBatchMaxTimestamp,
 } from '../../wire/record-batch.ts'
-import { runLanes } from './lanes.ts'
 import type { Run } from './measurement.ts'
 
 /** These are `max.request.size` of Kafka's producer, and the bytes that a small record has beside its value. */

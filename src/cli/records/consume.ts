@@ -1,6 +1,11 @@
 // `millrace consume`: prints the records of topics, one per line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { GroupReading } from '../../client/consumer/group-reading.ts'
+import { ISOLATION_LEVELS, type IsolationLevel, type Start } from '../../client/consumer/positions.ts'
+import { type Reading, RecordReader } from '../../client/consumer/record-reader.ts'
+import { ShareReading } from '../../client/consumer/share-reading.ts'
 import type { TopicChoice } from '../../client/partitions.ts'
+import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
 import { parseDatetime, parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
@@ -10,14 +15,9 @@ import { decoderOf } from '../schema/coding.ts'
 import { type RegistryOptions, withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
 import { ENCODINGS } from './encodings.ts'
-import { GroupReading } from './group-reading.ts'
 import { parseOutputFormat } from './output-format.ts'
-import { ISOLATION_LEVELS, type IsolationLevel, type Start } from './positions.ts'
 import { type OutputOptions, RecordOutput } from './record-output.ts'
-import { type Reading, RecordReader } from './record-reader.ts'
 import { FIELDS, type Field } from './record-text.ts'
-import { ShareReading } from './share-reading.ts'
-import { TopicLeaders } from './topic-leaders.ts'
 
 interface ConsumeOptions extends RegistryOptions, OutputOptions {
   readonly decode?: boolean

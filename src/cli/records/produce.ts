@@ -3,7 +3,9 @@ import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { NamedValue } from '../../client/admin/configs.ts'
+import { RecordSender } from '../../client/producer/record-sender.ts'
 import type { RecordHeader } from '../../client/records.ts'
+import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { Codec, codecNamed } from '../../model/codec.ts'
 import { COMPRESSIONS, collect, collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
@@ -17,8 +19,6 @@ import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
 import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
 import { Lines } from './lines.ts'
 import { type GivenRecord, recordFromJson } from './record-json.ts'
-import { RecordSender } from './record-sender.ts'
-import { TopicLeaders } from './topic-leaders.ts'
 
 interface ProduceOptions extends EncodingOptions {
   readonly keySeparator?: string

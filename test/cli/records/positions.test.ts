@@ -1,7 +1,7 @@
 // How `consume` handles a leader's responses: which records it prints, and where it resumes.
 import { expect, test } from 'vitest'
-import { type Origin, PartitionPosition } from '../../../src/cli/records/partition-position.ts'
 import { recordToLine } from '../../../src/cli/records/record-text.ts'
+import { type Origin, PartitionPosition } from '../../../src/client/consumer/partition-position.ts'
 import { readBatches } from '../../../src/client/fetched-batches.ts'
 import { recordToJson } from '../../../src/client/record-to-json.ts'
 import { batchOf } from '../../../src/client/records.ts'

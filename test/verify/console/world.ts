@@ -1,8 +1,8 @@
 // The data for the console: 2,000 topics, a steady load, and two groups, one of which lags. Everything that a client can name has HTML and
 // control characters in it.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { assignmentOf, subscriptionTo } from '../../../src/cli/records/range-assignor.ts'
 import { throwIfError } from '../../../src/client/client.ts'
+import { assignmentOf, subscriptionTo } from '../../../src/client/consumer/range-assignor.ts'
 import { apis, produceRecords } from '../../../src/client/index.ts'
 import { ZERO_UUID } from '../../../src/model/uuid.ts'
 import { connect, createTopics } from '../../kit/admin.ts'

@@ -1,19 +1,19 @@
 // Reads partitions of a topic from their leaders. Each leader has one request in flight, and none waits for another.
 import { setMaxListeners } from 'node:events'
-import { fetch } from '../../client/apis.ts'
-import { RefusedError, throwIfError } from '../../client/client.ts'
-import { type FetchedBatches, readBatches } from '../../client/fetched-batches.ts'
-import { fetchRequest } from '../../client/record-requests.ts'
-import type { FetchedRecord } from '../../client/records.ts'
-import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from '../../client/routing/retries.ts'
-import { UnreadableError } from '../../client/unreadable.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionData } from '../../wire/generated/01-fetch.ts'
 import { listOf } from '../../wire/rows.ts'
+import { fetch } from '../apis.ts'
+import { RefusedError, throwIfError } from '../client.ts'
+import { type FetchedBatches, readBatches } from '../fetched-batches.ts'
+import { fetchRequest } from '../record-requests.ts'
+import type { FetchedRecord } from '../records.ts'
+import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
+import { UnreadableError } from '../unreadable.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
 import { boundsOf, ISOLATION_LEVELS, type Range } from './positions.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
 
 const FETCH_BOUNDS = { maxWaitMs: 500, maxBytes: 8 << 20, partitionMaxBytes: 1 << 20 }
 

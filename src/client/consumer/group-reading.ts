@@ -2,12 +2,12 @@
 //
 // Invariant: an offset is committed only after the records before it are written. However the reading ends, the member commits and
 // leaves, so that the others need not wait for its session to time out.
-import { ConnectionError } from '../../client/connection.ts'
-import { Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from '../../client/routing/retries.ts'
-import type { Router } from '../../client/routing/router.ts'
+import { ConnectionError } from '../connection.ts'
+import { Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
+import type { Router } from '../routing/router.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
 import { GroupMember } from './group-member.ts'
 import { type Reading, RecordReader } from './record-reader.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
 
 /** The heartbeat and commit interval. It bounds the wait of a new member, and what is read twice after a crash. */
 const HEARTBEAT_MS = 1000

@@ -1,6 +1,6 @@
 // Kafka's `range` assignor: the members that subscribe to a topic share its partitions in ranges of equal length.
-import type { AssignedTopic } from '../../client/consumer-assignment.ts'
 import { Writer } from '../../wire/writer.ts'
+import type { AssignedTopic } from '../consumer-assignment.ts'
 
 const VERSION = 0
 /** Subscriptions and assignments carry no user data. */

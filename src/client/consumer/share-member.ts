@@ -1,13 +1,13 @@
 // A member of a share group (KIP-932): its heartbeats bring its assignment, which it shares with other members.
 import { randomBytes } from 'node:crypto'
-import { shareOffsetsOf } from '../../client/admin/share-groups.ts'
-import { throwIfError } from '../../client/client.ts'
-import type { Router } from '../../client/routing/router.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { randomUuid } from '../../model/uuid.ts'
 import { shareGroupHeartbeatApi, type TopicPartitions } from '../../wire/generated/76-share-group-heartbeat.ts'
-import { CoordinatorConnection } from './coordinator-connection.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
+import { shareOffsetsOf } from '../admin/share-groups.ts'
+import { throwIfError } from '../client.ts'
+import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
+import type { Router } from '../routing/router.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
 
 const JOINING = 0
 const LEAVING = -1

@@ -1,11 +1,11 @@
-import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
-import { type Leadership, metadataOf, NO_LEADER } from '../../client/routing/metadata.ts'
-import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from '../../client/routing/retries.ts'
-import type { Router } from '../../client/routing/router.ts'
-import { UnreadableError } from '../../client/unreadable.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
+import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { UnreadableError } from '../unreadable.ts'
+import { type Leadership, metadataOf, NO_LEADER } from './metadata.ts'
+import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
+import type { Router } from './router.ts'
 
 const REFRESH_MS = 2000
 /** Apache Kafka reports a topic as unknown while it creates it. */

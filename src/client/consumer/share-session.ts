@@ -1,6 +1,6 @@
 // A member's share session with one broker. Each method makes one attempt, and after a failed one the next fetch opens a new session.
-import { type Client, throwIfError } from '../../client/client.ts'
-import type { Router } from '../../client/routing/router.ts'
+import { type Client, throwIfError } from '../client.ts'
+import type { Router } from '../routing/router.ts'
 import {
   type ShareFetched,
   type ShareFetchOptions,
@@ -8,7 +8,7 @@ import {
   type ShareResult,
   shareAcknowledge,
   shareFetch,
-} from '../../client/share-requests.ts'
+} from '../share-requests.ts'
 import type { ShareMember } from './share-member.ts'
 
 const OPENING = 0

@@ -1,7 +1,7 @@
-import type { Client } from '../../client/client.ts'
-import type { Address } from '../../client/connection.ts'
-import { KeyType, lookUpCoordinator } from '../../client/routing/metadata.ts'
-import type { Router } from '../../client/routing/router.ts'
+import type { Client } from '../client.ts'
+import type { Address } from '../connection.ts'
+import { KeyType, lookUpCoordinator } from './metadata.ts'
+import type { Router } from './router.ts'
 
 /** A coordinator responds to a commit within five seconds. One that hangs is abandoned long before the session times out. */
 const REQUEST_MS = 6000

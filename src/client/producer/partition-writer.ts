@@ -1,14 +1,14 @@
 // Writes records to one partition in order, with one batch in flight. The records that come meanwhile gather for the next batch.
 //
 // A batch is retried with the same sequence number, so it is stored once however often its leader changes.
-import { RefusedError } from '../../client/client.ts'
-import { ConnectionError } from '../../client/connection.ts'
-import { batchOf, produceBatch, type RecordToProduce } from '../../client/records.ts'
 import { compressedBatch } from '../../compression/record-batches.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { crc32c } from '../../native/stand-in/crc32c.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
+import { RefusedError } from '../client.ts'
+import { ConnectionError } from '../connection.ts'
+import { batchOf, produceBatch, type RecordToProduce } from '../records.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
 
 /** This is half of the default max.message.bytes. */
 const BATCH_BYTES = 512 << 10

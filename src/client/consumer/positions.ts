@@ -1,8 +1,8 @@
-import { listOffsets } from '../../client/apis.ts'
-import type { Client } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
+import { listOffsets } from '../apis.ts'
+import type { Client } from '../client.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
 
 const CONSUMER = -1
 const TIMEOUT_MS = 30_000

@@ -1,11 +1,11 @@
-import type { Client, ClientOptions } from '../client/client.ts'
-import { type Address, ConnectionError } from '../client/connection.ts'
-import { type SecuredAddress, secured } from '../client/routing/connect.ts'
-import { connectToAny } from '../client/routing/connections.ts'
-import { metadataOf } from '../client/routing/metadata.ts'
-import { Failures, type Notify } from '../client/routing/retries.ts'
-import { CONNECT_MS } from '../client/routing/router.ts'
-import { formatAddress } from '../config/listeners.ts'
+import { formatAddress } from '../../config/listeners.ts'
+import type { Client, ClientOptions } from '../client.ts'
+import { type Address, ConnectionError } from '../connection.ts'
+import { type SecuredAddress, secured } from './connect.ts'
+import { connectToAny } from './connections.ts'
+import { metadataOf } from './metadata.ts'
+import { Failures, type Notify } from './retries.ts'
+import { CONNECT_MS } from './router.ts'
 
 const OUTAGE_MS_MAX = 60_000
 

@@ -1,26 +1,19 @@
 // Consumes topics as a member of a share group. Each leader has a loop that acquires records, writes them and acknowledges them.
 //
 // Invariant: a record gets its acknowledgement only after it is written. Any other is released.
-import { throwIfError } from '../../client/client.ts'
-import { batchesIn } from '../../client/records.ts'
-import { NO_LEADER } from '../../client/routing/metadata.ts'
-import {
-  BACKOFF_MS,
-  Failures,
-  ignoreTransient,
-  isTransient,
-  pause,
-  RETRY_TIMEOUT_MS,
-} from '../../client/routing/retries.ts'
-import type { Router } from '../../client/routing/router.ts'
-import { acquiredRecords, type ShareFetched, type SharePartitionRequest } from '../../client/share-requests.ts'
-import { UnreadableError } from '../../client/unreadable.ts'
 import { Limited } from '../../lib/limited.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
+import { throwIfError } from '../client.ts'
+import { batchesIn } from '../records.ts'
+import { NO_LEADER } from '../routing/metadata.ts'
+import { BACKOFF_MS, Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
+import type { Router } from '../routing/router.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
+import { acquiredRecords, type ShareFetched, type SharePartitionRequest } from '../share-requests.ts'
+import { UnreadableError } from '../unreadable.ts'
 import type { Reading } from './record-reader.ts'
 import { ShareMember } from './share-member.ts'
 import { ShareSession } from './share-session.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
 
 const RECORDS_MAX = 500
 const WAIT_MS = 500

@@ -2,14 +2,14 @@
 // holds up the others only when the memory for unwritten records is full.
 import { randomInt } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { initProducerId } from '../../client/apis.ts'
-import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
-import { partitionOfKey } from '../../client/partitioner.ts'
-import { NO_LEADER } from '../../client/routing/metadata.ts'
-import { Failures } from '../../client/routing/retries.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { initProducerId } from '../apis.ts'
+import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { partitionOfKey } from '../partitioner.ts'
+import { NO_LEADER } from '../routing/metadata.ts'
+import { Failures } from '../routing/retries.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
 import { type OutgoingRecord, PartitionWriter, type Producer } from './partition-writer.ts'
-import type { TopicLeaders } from './topic-leaders.ts'
 
 const UNWRITTEN_BYTES_MAX = 16 << 20
 

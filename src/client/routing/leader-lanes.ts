@@ -1,8 +1,8 @@
 // Keeps requests in flight to every leader of a topic, also when the leaders change.
 import { setMaxListeners } from 'node:events'
-import { BACKOFF_MS, Failures, pause } from '../../client/routing/retries.ts'
 import { groupBy } from '../../lib/group-by.ts'
-import type { TopicLeaders } from '../records/topic-leaders.ts'
+import { BACKOFF_MS, Failures, pause } from './retries.ts'
+import type { TopicLeaders } from './topic-leaders.ts'
 
 export interface Lanes {
   readonly leaders: TopicLeaders

@@ -1,10 +1,9 @@
 // The position of a reader in one partition. Pure: the reader passes in the leader's responses.
 //
 // Invariant: every record before `offset` was delivered, was not requested, or was reported to the user as gone.
-
-import type { FetchedBatches } from '../../client/fetched-batches.ts'
-import type { FetchedRecord } from '../../client/records.ts'
-import type { Notify } from '../../client/routing/retries.ts'
+import type { FetchedBatches } from '../fetched-batches.ts'
+import type { FetchedRecord } from '../records.ts'
+import type { Notify } from '../routing/retries.ts'
 import type { Bounds } from './positions.ts'
 
 /** The reader begins at the start of its range, at the start of a partition that was added since, or at a group's committed offset. */

@@ -1,16 +1,16 @@
 // A consumer group member that subscribes to topics by name: it joins, sends heartbeats, and fetches and commits offsets.
 //
 // It uses the classic protocol with the `range` assignor, which all clients support. Heartbeat responses announce a rebalance.
-import { heartbeat, joinGroup, leaveGroup, offsetCommit, offsetFetch, syncGroup } from '../../client/apis.ts'
-import { type Client, throwIfError } from '../../client/client.ts'
-import { type AssignedTopic, assignedTopicsOf } from '../../client/consumer-assignment.ts'
-import { partitionsOf } from '../../client/routing/metadata.ts'
-import type { Router } from '../../client/routing/router.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { subscribedTopicsOf } from '../../wire/consumer-protocol.ts'
 import type { JoinGroupResponseMember } from '../../wire/generated/11-join-group.ts'
-import { CoordinatorConnection } from './coordinator-connection.ts'
+import { heartbeat, joinGroup, leaveGroup, offsetCommit, offsetFetch, syncGroup } from '../apis.ts'
+import { type Client, throwIfError } from '../client.ts'
+import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
+import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
+import { partitionsOf } from '../routing/metadata.ts'
+import type { Router } from '../routing/router.ts'
 import { assignmentOf, assignRanges, subscriptionTo } from './range-assignor.ts'
 
 const PROTOCOL_TYPE = 'consumer'
