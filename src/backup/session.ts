@@ -1,8 +1,7 @@
 // The connection to a cluster whose state is read or restored.
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../client/admin/cluster.ts'
 import { type Client, RefusedError } from '../client/client.ts'
-import { realClock } from '../lib/real-env.ts'
+import { retrying } from '../client/routing/retries.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Report } from './state.ts'
 
@@ -22,7 +21,6 @@ export interface Restoring extends Session {
 /** A request names at most this many topics, groups, users or ACLs. */
 export const PER_REQUEST = 200
 const PATIENCE_MS = 60_000
-const BACKOFF_MS = 100
 const PASSING: readonly number[] = [
   ErrorCode.UnknownTopicOrPartition,
   ErrorCode.LeaderNotAvailable,
@@ -34,13 +32,8 @@ const PASSING: readonly number[] = [
 ]
 
 /** Tries again while a topic that was just created lacks its leaders or coordinators. */
-export async function whenReady<Result>(attempt: () => Promise<Result>): Promise<Result> {
-  for (const deadlineMs = realClock.nowMs() + PATIENCE_MS; ; await sleep(BACKOFF_MS)) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!(error instanceof RefusedError && PASSING.includes(error.code)) || realClock.nowMs() > deadlineMs)
-        throw error
-    }
-  }
+export function whenReady<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  // A lost connection is not retried, because its batch of schemas may have been written.
+  const mayRetry = (error: unknown) => error instanceof RefusedError && PASSING.includes(error.code)
+  return retrying({ timeoutMs: PATIENCE_MS, mayRetry }, attempt)
 }

@@ -4,8 +4,7 @@
 import type { Command } from 'commander'
 import { Cluster } from '../client/admin/cluster.ts'
 import type { Outcome } from '../client/admin/errors.ts'
-import { type Client, RefusedError } from '../client/client.ts'
-import { ConnectionError } from '../client/connection.ts'
+import { type Client, isRequestFailure, RefusedError } from '../client/client.ts'
 import { NO_TIMEOUT } from '../client/routing/brokers.ts'
 import type { SecuredAddress } from '../client/routing/connect.ts'
 import { Connections, connectToAny, VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
@@ -83,11 +82,9 @@ export async function reportingErrors(terminal: Terminal, action: () => Promise<
   try {
     await action()
   } catch (error) {
-    const isExpected = [RefusedError, ConnectionError, UnreadableError, InputError].some(
-      (kind) => error instanceof kind,
-    )
+    const isExpected = isRequestFailure(error) || error instanceof UnreadableError || error instanceof InputError
     if (!isExpected) throw error
-    terminal.writeError(`millrace: ${(error as Error).message}`)
+    terminal.writeError(`millrace: ${error.message}`)
     terminal.setExitCode(1)
   }
 }

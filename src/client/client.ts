@@ -51,6 +51,11 @@ export class RefusedError extends Error {
   }
 }
 
+/** @internal Any other error of a request is a bug. */
+export function isRequestFailure(error: unknown): error is ConnectionError | RefusedError {
+  return error instanceof ConnectionError || error instanceof RefusedError
+}
+
 export function throwIfError(code: number, message?: string | null): void {
   if (code !== ErrorCode.None) throw new RefusedError(code, message)
 }

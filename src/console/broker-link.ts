@@ -1,13 +1,11 @@
 // The console's connections to the cluster, all with one identity: a client of the local broker, through which it finds the others.
 //
-// Connections stay open while the console is in use, because each new client is a line in the broker's log. Which brokers exist, and which
-// of them respond, is determined anew for each request.
-import type { Route } from '../broker/http/console-node.ts'
+// Which brokers exist, and which of them respond, is determined anew for each request.
 import { Cluster } from '../client/admin/cluster.ts'
 import type { Client } from '../client/client.ts'
-import type { Address } from '../client/connection.ts'
 import { NO_TIMEOUT } from '../client/routing/brokers.ts'
-import { Connections, VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
+import { VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
+import { NodeLink, type NodeRoute } from '../client/routing/node-link.ts'
 import type { RegistryLink } from './registry-link.ts'
 
 export const CLIENT = { clientId: 'millrace-console', timeoutMs: 10_000 }
@@ -20,35 +18,25 @@ export interface Link {
 }
 
 export class BrokerLink {
-  readonly #address: Address
-  readonly #forViews: Connections
+  readonly #forViews: NodeLink
   /** A change may wait for the controller, and no view waits behind it. */
-  readonly #forChanges: Connections
+  readonly #forChanges: NodeLink
 
-  constructor({ address, ...security }: Route) {
-    this.#address = address
-    this.#forViews = new Connections({ ...CLIENT, security })
-    this.#forChanges = new Connections({ ...CLIENT, security })
+  constructor(route: NodeRoute) {
+    this.#forViews = new NodeLink(route, CLIENT)
+    this.#forChanges = new NodeLink(route, CLIENT)
   }
 
   view(): Promise<Link> {
-    return this.#link(this.#forViews, VIEW_TIMEOUT_MS)
+    return Cluster.through(this.#forViews, VIEW_TIMEOUT_MS, 'first')
   }
 
   change(): Promise<Link> {
-    return this.#link(this.#forChanges, NO_TIMEOUT)
+    return Cluster.through(this.#forChanges, NO_TIMEOUT, 'first')
   }
 
   close(): void {
     this.#forViews.close()
     this.#forChanges.close()
-  }
-
-  #link(connections: Connections, timeoutMs: number): Promise<Link> {
-    const around = async (client: Client) => ({
-      client,
-      cluster: await Cluster.around(client, connections, timeoutMs),
-    })
-    return connections.call(this.#address, around, timeoutMs, 'first')
   }
 }

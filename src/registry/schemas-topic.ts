@@ -2,48 +2,40 @@
 import { configsOf } from '../client/admin/configs.ts'
 import { createTopic, type NewTopic } from '../client/admin/topics.ts'
 import { listOffsets } from '../client/apis.ts'
-import { type Client, RefusedError, throwIfError } from '../client/client.ts'
-import type { Address } from '../client/connection.ts'
+import { type Client, type RefusedError, throwIfError } from '../client/client.ts'
 import { batchOf, fetchOnce, produceBatch } from '../client/records.ts'
-import { Connections } from '../client/routing/connections.ts'
 import { metadataOf } from '../client/routing/metadata.ts'
+import { NodeLink, type NodeRoute, PartitionLeader } from '../client/routing/node-link.ts'
 import { compressedBatch } from '../compression/record-batches.ts'
-import { realClock } from '../lib/real-env.ts'
 import { Codec } from '../model/codec.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import { crc32c } from '../native/stand-in/crc32c.ts'
-import type { RegistryLinks } from './contract.ts'
+import type { MetadataResponse } from '../wire/generated/03-metadata.ts'
 import { Code, refuse } from './state/errors.ts'
 import type { StoredRecord } from './state/records.ts'
 
 export const TOPIC = '_schemas'
 const TIMEOUT_MS = 5000
-/** The topic's leader and its configs are checked again after this long. */
-const CHECK_MS = 5000
 const FETCH_BYTES = 1 << 20
 const UNCOMPRESSED_BYTES_MAX = 256 << 10
 /** No controller gives out producer ids this high. */
 const FIRST_PRODUCER_ID = 2 ** 52
 
 export class SchemasTopic {
-  readonly #nodeId: number
   readonly #newTopic: () => Promise<NewTopic>
-  readonly #local: Address
-  #connections: Connections
-  #leader: { readonly address: Address; readonly untilMs: number } | null = null
+  readonly #leader: PartitionLeader
+  #link: NodeLink
   #topicId: string | null = null
 
-  constructor(nodeId: number, broker: RegistryLinks['broker'], newTopic: () => Promise<NewTopic>) {
-    this.#nodeId = nodeId
+  constructor(nodeId: number, broker: NodeRoute, newTopic: () => Promise<NewTopic>) {
     this.#newTopic = newTopic
-    this.#local = broker.address
-    this.#connections = connectionsAs(broker)
+    this.#leader = new PartitionLeader({ topic: TOPIC, partition: 0 }, nodeId, (local) => this.#describe(local))
+    this.#link = new NodeLink(broker, { clientId: 'millrace-schema-registry' })
   }
 
-  renew(broker: RegistryLinks['broker']): void {
-    this.#connections.close()
-    this.#connections = connectionsAs(broker)
+  renew(broker: NodeRoute): void {
+    this.#link = this.#link.renewed(broker)
   }
 
   /** Unlike a fetch, ListOffsets fails while a new leader's high watermark may lack acknowledged records (KIP-207). */
@@ -78,26 +70,17 @@ export class SchemasTopic {
     }
   }
 
-  async #atLeader<Result>(lane: string, send: (leader: Client) => Promise<Result>): Promise<Result> {
-    try {
-      if (this.#leader === null || this.#leader.untilMs < realClock.nowMs()) {
-        const address = await this.#connections.call(this.#local, (local) => this.#findLeader(local), TIMEOUT_MS, lane)
-        this.#leader = { address, untilMs: realClock.nowMs() + CHECK_MS }
-      }
-      return await this.#connections.call(this.#leader.address, send, TIMEOUT_MS, lane)
-    } catch (error) {
-      this.#leader = null
-      throw error
-    }
+  #atLeader<Result>(lane: string, send: (leader: Client) => Promise<Result>): Promise<Result> {
+    return this.#leader.call(this.#link, send, TIMEOUT_MS, lane)
   }
 
-  async #findLeader(local: Client, mayCreate = this.#topicId === null): Promise<Address> {
-    const { topics, brokers } = await metadataOf(local, [TOPIC])
-    const { errorCode, topicId, partitions } = topics[0]!
+  async #describe(local: Client, mayCreate = this.#topicId === null): Promise<MetadataResponse> {
+    const response = await metadataOf(local, [TOPIC])
+    const { errorCode, topicId, partitions } = response.topics[0]!
     if (errorCode === ErrorCode.TopicAuthorizationFailed)
       unusable("is denied to this node's own principal: add that to super.users")
     if (errorCode === ErrorCode.UnknownTopicOrPartition && mayCreate)
-      return this.#create(local).then(() => this.#findLeader(local, false))
+      return this.#create(local).then(() => this.#describe(local, false))
     if ((this.#topicId ?? topicId) !== topicId)
       unusable('has been deleted, so new ids could repeat old ones: restore it, and restart the node')
     throwIfError(errorCode)
@@ -109,20 +92,13 @@ export class SchemasTopic {
         `is not only compacted, so retention would delete schemas: millrace config set --topic ${TOPIC} cleanup.policy=compact`,
       )
     this.#topicId = topicId
-    const { leaderId } = partitions[0]!
-    const leader = leaderId === this.#nodeId ? this.#local : brokers.find(({ nodeId }) => nodeId === leaderId)
-    if (leader === undefined) throw new RefusedError(ErrorCode.LeaderNotAvailable, 'it has no leader')
-    return leader
+    return response
   }
 
   async #create(local: Client): Promise<void> {
     const { errorCode = ErrorCode.None, errors } = await createTopic(local, TOPIC, await this.#newTopic())
     if (errorCode !== ErrorCode.TopicAlreadyExists) throwIfError(errorCode, errors[0])
   }
-}
-
-function connectionsAs({ tls, login }: RegistryLinks['broker']): Connections {
-  return new Connections({ clientId: 'millrace-schema-registry', security: { tls, login } })
 }
 
 function unusable(problem: string): never {

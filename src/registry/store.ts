@@ -2,9 +2,10 @@
 //
 // Every node writes. It reads to the end, decides, appends at that end, and reads back. If another node's batch is there, it decides anew.
 // Invariant: the state changes only by records that were read, so it never has what is not committed.
-import { RefusedError } from '../client/client.ts'
+import { isRequestFailure } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
 import type { FetchedRecord } from '../client/records.ts'
+import { retrying } from '../client/routing/retries.ts'
 import { realClock } from '../lib/real-env.ts'
 import type { RegistryHost } from './contract.ts'
 import { type SchemasTopic, TOPIC } from './schemas-topic.ts'
@@ -15,7 +16,7 @@ import { State } from './state/state.ts'
 
 /** A request outlasts a change of the topic's leader. */
 const PATIENCE_MS = 15_000
-const BACKOFF_MS = 50
+const BACKOFF_MS_MIN = 50
 const FOLLOW_MS = 1000
 
 export class Store {
@@ -51,7 +52,7 @@ export class Store {
   }
 
   readToEnd(patienceMs = PATIENCE_MS): Promise<void> {
-    return retrying(realClock.nowMs() + patienceMs, 'cannot be read', () => this.#sharedRead())
+    return retryUntil(realClock.nowMs() + patienceMs, 'cannot be read', () => this.#sharedRead())
   }
 
   /** The caller has read to the end since its request came. `decide` may be called several times. */
@@ -75,7 +76,7 @@ export class Store {
   async #append(records: readonly StoredRecord[], deadlineMs: number): Promise<boolean> {
     const end = this.#position
     this.#unconfirmed = new Map(records.map((record, i) => [end + i, record]))
-    await retrying(deadlineMs, 'has not confirmed the change, which may still take effect', async () => {
+    await retryUntil(deadlineMs, 'has not confirmed the change, which may still take effect', async () => {
       if (this.#position === end) await this.#topic.appendAt(end, records)
       await this.#sharedRead()
       if (this.#position === end) throw new ConnectionError('its last batch is not committed yet')
@@ -120,14 +121,10 @@ export class Store {
   }
 }
 
-async function retrying(deadlineMs: number, failure: string, attempt: () => Promise<void>): Promise<void> {
-  for (; ; await realClock.sleep(BACKOFF_MS)) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!(error instanceof ConnectionError || error instanceof RefusedError)) throw error
-      if (realClock.nowMs() >= deadlineMs)
-        throw new RegistryError(Code.Store, `The topic ${TOPIC} ${failure}: ${error.message}`)
-    }
-  }
+function retryUntil(deadlineMs: number, failure: string, attempt: () => Promise<void>): Promise<void> {
+  const policy = { timeoutMs: deadlineMs - realClock.nowMs(), backoffMsMin: BACKOFF_MS_MIN, mayRetry: isRequestFailure }
+  return retrying(policy, attempt).catch((error) => {
+    if (!isRequestFailure(error)) throw error
+    throw new RegistryError(Code.Store, `The topic ${TOPIC} ${failure}: ${error.message}`)
+  })
 }

@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto'
 import { ScratchDirectory } from '../broker/directories/scratch-directory.ts'
 import type { GivenSettings } from '../broker/embedded-settings.ts'
 import { checkTopics, type GivenTopic } from '../broker/given-topics.ts'
+import { KeyType } from '../client/routing/metadata.ts'
 import { checkOptions, type OptionKinds } from '../config/options.ts'
 import { loadSettings } from '../config/settings.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
@@ -29,7 +30,6 @@ import { type NodeStart, NodeThread } from './node-thread.ts'
 const NODES_MAX = 9
 /** Another process may take a port between its choice and its use. */
 const STARTS_MAX = 3
-const [GROUP_KEY, TRANSACTION_KEY] = [0, 1]
 
 /** The options of `Cluster.start`. */
 export interface ClusterOptions {
@@ -258,8 +258,8 @@ export class Cluster {
   async #partitionOf(id: Coordinated): Promise<[topic: string, partition: number]> {
     const [topic, keyType, key] =
       typeof id === 'string'
-        ? [OFFSETS_TOPIC, GROUP_KEY, id]
-        : [TRANSACTIONS_TOPIC, TRANSACTION_KEY, id.transactionalId]
+        ? [OFFSETS_TOPIC, KeyType.Group, id]
+        : [TRANSACTIONS_TOPIC, KeyType.Transaction, id.transactionalId]
     return [topic, coordinatorPartition(key, await this.#leaders.coordinatorPartitions(topic, keyType))]
   }
 

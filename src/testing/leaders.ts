@@ -1,14 +1,13 @@
 // Creates the topics of a `Cluster`, and finds and moves its leaders. A change is done when every node that can respond shows it.
 import { type GivenTopic, newTopics } from '../broker/given-topics.ts'
 import { topicsOf } from '../client/admin/topics.ts'
-import { createTopics, findCoordinator, listOffsets } from '../client/apis.ts'
-import { Client, RefusedError, throwIfError } from '../client/client.ts'
+import { createTopics, listOffsets } from '../client/apis.ts'
+import { Client, throwIfError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
-import { metadataOf } from '../client/routing/metadata.ts'
+import { lookUpCoordinator, metadataOf } from '../client/routing/metadata.ts'
+import { ignoreTransient, isTransient, retrying } from '../client/routing/retries.ts'
 import type { PasswordLogin } from '../client/security.ts'
-import { realClock } from '../lib/real-env.ts'
-import { setTimeout } from '../lib/timers.ts'
-import { ErrorCode, isRetriable } from '../model/error-codes.ts'
+import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataResponsePartition } from '../wire/generated/03-metadata.ts'
 import { electLeadersApi } from '../wire/generated/43-elect-leaders.ts'
 import { alterPartitionReassignmentsApi } from '../wire/generated/45-alter-partition-reassignments.ts'
@@ -75,7 +74,7 @@ export class Leaders {
   /** The first call creates the coordinators' topic. Resolves to the number of its partitions. */
   coordinatorPartitions(topic: string, keyType: number): Promise<number> {
     return this.#until(`${topic} was not created`, async (clients) => {
-      await first(clients).request(findCoordinator, { key: 'any', keyType, coordinatorKeys: ['any'] })
+      await lookUpCoordinator(first(clients), 'any', keyType).catch(ignoreTransient)
       const known = await Promise.all([...clients.values()].map((client) => topicsOf(client, [topic])))
       return Math.min(...known.map(([found]) => found!.partitions.length)) || null
     })
@@ -106,28 +105,26 @@ export class Leaders {
   }
 
   /** Repeats the attempt until its result is not null. */
-  async #until<Result>(problem: string, attempt: (clients: Clients) => Promise<Result | null>): Promise<Result> {
-    const endMs = realClock.nowMs() + PATIENCE_MS
-    for (let cause: unknown; ; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
-      if (realClock.nowMs() > endMs) throw new Error(`${problem} after ${PATIENCE_MS / 1000} s`, { cause })
+  #until<Result>(problem: string, attempt: (clients: Clients) => Promise<Result | null>): Promise<Result> {
+    const notYet = new Error('the nodes do not show it yet')
+    // A login may fail only because its user has not reached the node yet.
+    const mayRetry = (error: unknown) => error === notYet || error instanceof ConnectionError || isTransient(error)
+    return retrying({ timeoutMs: PATIENCE_MS, backoffMsMin: POLL_MS, mayRetry }, async () => {
       if (this.#awake().length === 0) throw new Error(`${problem}: no node runs`)
+      const options = { timeoutMs, ...(this.#sasl && { sasl: this.#sasl }) }
       const clients = new Map<number, Client>()
       try {
         for (const { id, nodesPort: port } of this.#awake())
-          clients.set(
-            id,
-            await Client.connect({ host: HOST, port }, { timeoutMs, ...(this.#sasl && { sasl: this.#sasl }) }),
-          )
+          clients.set(id, await Client.connect({ host: HOST, port }, options))
         const result = await attempt(clients)
-        if (result !== null) return result
-      } catch (error) {
-        if (!(error instanceof ConnectionError || (error instanceof RefusedError && isRetriable(error.code))))
-          throw error
-        cause = error
+        if (result === null) throw notYet
+        return result
       } finally {
         for (const client of clients.values()) client.close()
       }
-    }
+    }).catch((cause) => {
+      throw mayRetry(cause) ? new Error(`${problem} after ${PATIENCE_MS / 1000} s`, { cause }) : cause
+    })
   }
 }
 

@@ -1,5 +1,6 @@
 // The calls of a node's tier thread. Shards reach it through the control thread, so all arguments are plain data. Every call may reject.
 
+import type { NodeRoute } from '../client/routing/node-link.ts'
 import { inheritedConfigs } from '../config/tier/inherited-configs.ts'
 import { defaultFolder } from '../config/tier/topic-tiering.ts'
 import type { ServerProperty } from '../config/topic-configs.ts'
@@ -8,7 +9,6 @@ import type { SnapshotProducer } from '../log/producers/producer-state.ts'
 import type { TimedOffset } from '../log/read/record-search.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Heartbeat } from './cluster/heartbeats.ts'
-import type { NodeRoute } from './cluster/saved-states.ts'
 import type { Manifest, Run, TopicDescription } from './format/manifest.ts'
 import type { Aborted } from './format/run-index.ts'
 import type { Compaction } from './partition/compaction.ts'

@@ -2,10 +2,10 @@
 //
 // Thread: control. The tier's thread does the work.
 import { someOf } from '../../backup/state.ts'
+import type { NodeRoute } from '../../client/routing/node-link.ts'
 import { isTrue, TIER_PAUSED } from '../../config/tier/topic-tiering.ts'
 import { setTimeout } from '../../lib/timers.ts'
 import { tieredTopics } from '../../metadata/protections.ts'
-import type { NodeRoute } from '../../tier/cluster/saved-states.ts'
 import type { TierDeletionsOptions } from './tier-deletions.ts'
 
 /** Some stores take one write a second to a key. A restore watches a heartbeat for two intervals. */

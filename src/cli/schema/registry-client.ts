@@ -4,9 +4,7 @@ import type { IncomingMessage } from 'node:http'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { configsOf } from '../../client/admin/configs.ts'
 import { ConnectionError } from '../../client/connection.ts'
-import { secured } from '../../client/routing/connect.ts'
-import { VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
-import { metadataOf } from '../../client/routing/metadata.ts'
+import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import { type ClientSecurity, PLAINTEXT } from '../../client/security.ts'
 import { formatAddress, isLoopback } from '../../config/listeners.ts'
 import { boundedBytes } from '../../lib/bounded-bytes.ts'
@@ -15,7 +13,7 @@ import type { GetSchema } from '../../registry/record-codecs.ts'
 import { bearerTokenOf } from '../../sasl/client/bearer-token.ts'
 import { Profile } from '../profile/profile.ts'
 import { safe } from '../records/record-text.ts'
-import { connectToFirst, type RemoteOptions } from '../remote.ts'
+import { connectToFirst, type RemoteOptions, usingCluster } from '../remote.ts'
 import { InputError } from '../terminal.ts'
 
 const [LISTENER, HTTPS] = ['millrace.schema.registry.listener', 'millrace.http.ssl']
@@ -120,21 +118,17 @@ export class RegistryClient {
 
   async #askBrokers(): Promise<URL[]> {
     const first = await connectToFirst(this.#options.bootstrap)
-    const { brokers } = await metadataOf(first, []).finally(() => first.close())
-    const asked = await Promise.allSettled(
-      brokers.map(async (broker) => {
-        const client = await connectToFirst([secured(broker, this.#security)], VIEW_TIMEOUT_MS)
-        const [described] = await configsOf(client, [{ broker: `${broker.nodeId}` }], [LISTENER, HTTPS]).finally(() =>
-          client.close(),
-        )
+    const urls = await usingCluster(first, NO_TIMEOUT, async (cluster) => {
+      const found = new Map<number, URL>()
+      await cluster.eachBroker(async (broker, nodeId) => {
+        const [described] = await configsOf(broker, [{ broker: `${nodeId}` }], [LISTENER, HTTPS])
         const setting = (key: string) => described!.configs.find(({ name }) => name === key)?.value ?? ''
         const port = Number(setting(LISTENER).split(':').at(-1))
-        return port > 0
-          ? new URL(`${setting(HTTPS) === 'true' ? 'https' : 'http'}://${formatAddress({ host: broker.host, port })}`)
-          : []
-      }),
-    )
-    const urls = asked.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))
+        const address = formatAddress({ host: cluster.addresses.get(nodeId)!.host, port })
+        if (port > 0) found.set(nodeId, new URL(`${setting(HTTPS) === 'true' ? 'https' : 'http'}://${address}`))
+      })
+      return cluster.brokerIds.flatMap((nodeId) => found.get(nodeId) ?? [])
+    }).finally(() => first.close())
     if (urls.length > 0) return urls
     throw new InputError(`no broker shows this user a port in ${LISTENER}: name the schema registry with --registry`)
   }

@@ -2,13 +2,13 @@
 //
 // An ongoing transaction is aborted by its coordinator, by fencing the producer. Where no coordinator can end it, this command writes the
 // marker to the partition itself (KIP-664). If the coordinator has already decided the outcome, the marker carries that outcome.
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../../client/admin/cluster.ts'
 import { type OpenTransaction, openTransactionsIn } from '../../client/admin/open-transactions.ts'
 import { RefusedError, throwIfError } from '../../client/client.ts'
 import { nameOf, type TopicPartition } from '../../client/partitions.ts'
+import { initProducer } from '../../client/producer/record-sender.ts'
+import { retrying } from '../../client/routing/retries.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { initProducerIdApi } from '../../wire/generated/22-init-producer-id.ts'
 import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
 import { forEachNamed, type Result } from '../remote.ts'
 import { partitionsOf, transactionOf } from './describe.ts'
@@ -62,16 +62,10 @@ async function abort(cluster: Cluster, id: string): Promise<Outcome> {
 /** Fences the producer with InitProducerId, and waits until its transaction has been aborted. */
 async function fence(cluster: Cluster, { transactionalId, transactionTimeoutMs }: TransactionState): Promise<void> {
   const coordinator = await cluster.transactionCoordinatorOf(transactionalId)
-  const endMs = performance.now() + END_MS_MAX
-  for (;;) {
-    const { errorCode } = await coordinator.request(initProducerIdApi, {
-      ...{ transactionalId, transactionTimeoutMs, producerId: -1, producerEpoch: -1 },
-      ...{ enable2Pc: transactionTimeoutMs === NO_TIMEOUT_MS, keepPreparedTxn: false },
-    })
-    if (errorCode === ErrorCode.None) return
-    if (errorCode !== ErrorCode.ConcurrentTransactions || performance.now() > endMs) throwIfError(errorCode, null)
-    await sleep(POLL_MS)
-  }
+  const mayRetry = (error: unknown) => error instanceof RefusedError && error.code === ErrorCode.ConcurrentTransactions
+  await retrying({ timeoutMs: END_MS_MAX, backoffMsMin: POLL_MS, mayRetry }, () =>
+    initProducer(coordinator, transactionalId, transactionTimeoutMs, transactionTimeoutMs === NO_TIMEOUT_MS),
+  )
 }
 
 /** Writes the marker to one partition, with the newest producer and coordinator epochs that the partition has seen. */

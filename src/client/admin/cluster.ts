@@ -11,6 +11,7 @@ import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from 
 import { Brokers, NO_TIMEOUT, PARTITIONS_PER_REQUEST, type PartitionResult, unknownOf } from '../routing/brokers.ts'
 import type { Connections } from '../routing/connections.ts'
 import { addressesIn, metadataOf } from '../routing/metadata.ts'
+import type { NodeLink } from '../routing/node-link.ts'
 import { errorLines } from './errors.ts'
 
 /** In DeleteRecords, this offset stands for the high watermark. */
@@ -38,6 +39,12 @@ export class Cluster extends Brokers {
   /** The caller keeps ownership of the client and the connections. */
   static async around(client: Client, connections: Connections, timeoutMs: number): Promise<Cluster> {
     return new Cluster(client, addressesIn(await metadataOf(client, [])), connections, timeoutMs)
+  }
+
+  /** The link's node is the bootstrap broker, and `client` is its connection in `lane`. */
+  static through({ connections, route }: NodeLink, timeoutMs: number, lane = '') {
+    const around = async (client: Client) => ({ client, cluster: await Cluster.around(client, connections, timeoutMs) })
+    return connections.call(route.address, around, timeoutMs, lane)
   }
 
   /** Resolves to the offsets in the order of `wanted`. `timestamp` is a time, or a special value such as LATEST. */

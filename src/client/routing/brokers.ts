@@ -7,7 +7,7 @@ import { chunksOf } from '../../lib/chunks.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { DescribeClusterResponse } from '../../wire/generated/60-describe-cluster.ts'
 import { describeCluster } from '../apis.ts'
-import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { type Client, isRequestFailure, RefusedError, throwIfError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import { type Connections, VIEW_TIMEOUT_MS } from './connections.ts'
@@ -220,7 +220,7 @@ export class Brokers {
 
 /** Turns a connection failure or an error response into a value. Rethrows any other error. */
 export function unknownOf(error: unknown): Unknown {
-  if (error instanceof ConnectionError || error instanceof RefusedError) return { unknown: error.message }
+  if (isRequestFailure(error)) return { unknown: error.message }
   throw error
 }
 

@@ -7,16 +7,13 @@ import { readState } from '../../backup/read-state.ts'
 import type { ClusterState } from '../../backup/state.ts'
 import { Cluster } from '../../client/admin/cluster.ts'
 import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
-import { Connections } from '../../client/routing/connections.ts'
-import type { RegistryLinks } from '../../registry/contract.ts'
+import { NodeLink, type NodeRoute } from '../../client/routing/node-link.ts'
 import { Damaged, damageOf, decodeDocument, encodeDocument } from '../format/documents.ts'
 import { CLUSTER_FOLDER, type Store } from '../stores/store.ts'
 
 const FOLDER = `${CLUSTER_FOLDER}states/`
 /** A string cannot be much longer. */
 export const STATE_BYTES_MAX = 500 << 20
-
-export type NodeRoute = RegistryLinks['broker']
 
 export interface NamedState extends ClusterState {
   readonly name: string
@@ -26,21 +23,16 @@ export class SavedStates {
   readonly #store: Store
   /** The state that this process has saved last. */
   #last: ClusterState | undefined
+  /** Its connections end with the thread. */
+  #link: NodeLink | undefined
 
   constructor(store: Store) {
     this.#store = store
   }
 
-  async save(name: string, { address, tls, login }: NodeRoute): Promise<void> {
-    const connections = new Connections({ clientId: 'millrace-state', security: { tls, login } })
-    const state = await connections
-      .call(
-        address,
-        async (client) =>
-          readState({ client, cluster: await Cluster.around(client, connections, NO_TIMEOUT) }, this.#last?.schemas),
-        NO_TIMEOUT,
-      )
-      .finally(() => connections.close())
+  async save(name: string, route: NodeRoute): Promise<void> {
+    this.#link = this.#link?.renewed(route) ?? new NodeLink(route, { clientId: 'millrace-state' })
+    const state = await readState(await Cluster.through(this.#link, NO_TIMEOUT), this.#last?.schemas)
     const last = this.#last ?? (await this.#read(name).catch((error) => damageOf(error) && null))
     // Schemas go back when their topic is deleted, or the disk comes from a backup. Records in the store may still need them.
     if (
