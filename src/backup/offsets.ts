@@ -1,9 +1,8 @@
 // Saves and restores the committed offsets of consumer groups, and the start offsets of share groups.
-import { commitOffsets } from '../client/admin/group-offsets.ts'
 import { listAllGroups } from '../client/admin/groups.ts'
 import { alterShareOffsets, shareOffsetsAt } from '../client/admin/share-groups.ts'
-import { offsetFetch } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
+import { commitOffsets, fetchOffsets } from '../client/offset-requests.ts'
 import { nameOf } from '../client/partitions.ts'
 import { chunksOf } from '../lib/chunks.ts'
 import { groupBy } from '../lib/group-by.ts'
@@ -81,7 +80,7 @@ async function restoreGroup(
 }
 
 async function groupsAt(coordinator: Client, groupIds: string[], isShareGroup: boolean): Promise<SavedGroup[]> {
-  const found = await (isShareGroup ? shareOffsetsAt : committedAt)(coordinator, groupIds)
+  const found = await (isShareGroup ? shareOffsetsAt : fetchOffsets)(coordinator, groupIds)
   return found.map(({ groupId, errorCode, offsets: rows }) => {
     const failure = `the offsets of the group ${groupId} cannot be read`
     if (errorCode !== ErrorCode.GroupIdNotFound) throwIfError(errorCode, failure)
@@ -92,21 +91,4 @@ async function groupsAt(coordinator: Client, groupIds: string[], isShareGroup: b
     })
     return { groupId, isShareGroup, offsets }
   })
-}
-
-async function committedAt(coordinator: Client, groupIds: readonly string[]) {
-  const groups = groupIds.map((groupId) => ({ groupId, memberId: null, memberEpoch: -1, topics: null }))
-  const response = await coordinator.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: false })
-  return response.groups.map(({ groupId, errorCode, topics }) => ({
-    ...{ groupId, errorCode },
-    offsets: topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map(({ partitionIndex: partition, committedOffset: offset, metadata, errorCode }) => ({
-        topic,
-        partition,
-        offset,
-        metadata,
-        errorCode,
-      })),
-    ),
-  }))
 }

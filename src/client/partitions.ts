@@ -1,4 +1,5 @@
 // Names, orders and groups topic partitions. Pure.
+import { groupBy } from '../lib/group-by.ts'
 
 export interface TopicPartition {
   readonly topic: string
@@ -22,11 +23,6 @@ export function inOrder(a: TopicPartition, b: TopicPartition): number {
 }
 
 export function byTopic(partitions: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
-  const topics = new Map<string, number[]>()
-  for (const { topic, partition } of partitions) {
-    const known = topics.get(topic)
-    if (known === undefined) topics.set(topic, [partition])
-    else known.push(partition)
-  }
-  return Array.from(topics, ([topic, partitions]) => ({ topic, partitions }))
+  const topics = groupBy(partitions, ({ topic }) => topic)
+  return Array.from(topics, ([topic, all]) => ({ topic, partitions: all.map(({ partition }) => partition) }))
 }

@@ -133,9 +133,8 @@ export async function fetchRecords(
 }
 
 export async function fetchOnce(client: Client, topic: string, partition: number, offset: number, bounds: FetchBounds) {
-  const { bytes, response } = await fetchWithinQuota(client, fetchRequest(topic, [[partition, offset]], bounds))
-  throwIfError(response.errorCode)
-  const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)
+  const { bytes, data } = await fetchWithinQuota(client, fetchRequest(topic, [[partition, offset]], bounds))
+  const { errorCode, recordsOffset, recordsLength, highWatermark } = data
   throwIfError(errorCode)
   const byteLength = Math.max(0, recordsLength)
   const { records, nextOffset } = recordsIn(bytes, recordsOffset, recordsOffset + byteLength)

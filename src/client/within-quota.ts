@@ -2,8 +2,8 @@
 import { setTimeout } from '../lib/timers.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { FetchRequest } from '../wire/generated/01-fetch.ts'
-import { type FetchAnswer, fetch } from './apis.ts'
-import type { Client } from './client.ts'
+import { fetch } from './apis.ts'
+import { type Client, throwIfError } from './client.ts'
 import { ConnectionError } from './connection.ts'
 
 /** A budget may recover between a fetch and its response, which is then empty without a pause. */
@@ -12,12 +12,16 @@ const MUTATION_WAIT_MS_MIN = 10
 /** The quota may be raised during a long pause. */
 const MUTATION_WAIT_MS_MAX = 2000
 
-/** `request` has no session. Resolves to a response with its partitions, or with an error. The broker itself delays each repetition. */
-export async function fetchWithinQuota(client: Pick<Client, 'request'>, request: FetchRequest): Promise<FetchAnswer> {
+/**
+ * `request` has one partition and no session. Resolves to that partition's part of the response, whose error code the caller checks. The
+ * broker itself delays each repetition.
+ */
+export async function fetchWithinQuota(client: Pick<Client, 'request'>, request: FetchRequest) {
   for (let unexplained = 0; unexplained < UNEXPLAINED_FETCHES_MAX; ) {
-    const fetched = await client.request(fetch, request)
-    const { errorCode, responses, throttleTimeMs } = fetched.response
-    if (errorCode !== ErrorCode.None || responses.count > 0) return fetched
+    const { bytes, response } = await client.request(fetch, request)
+    const { errorCode, responses, throttleTimeMs } = response
+    throwIfError(errorCode)
+    if (responses.count > 0) return { bytes, data: responses.at(0).partitions.at(0) }
     if (throttleTimeMs <= 0) unexplained++
   }
   throw new ConnectionError("the broker's Fetch response has no partition")

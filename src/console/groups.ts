@@ -6,8 +6,8 @@ import { describeAt, describeGroup, historyOf, listAllGroups, progressOf } from 
 import { pastRebalance } from '../client/admin/rebalances.ts'
 import { shareOffsetsAt } from '../client/admin/share-groups.ts'
 import { unknownLines } from '../client/admin/unknown-offsets.ts'
-import { offsetFetch } from '../client/apis.ts'
 import { type Client, RefusedError } from '../client/client.ts'
+import { fetchOffsets } from '../client/offset-requests.ts'
 import { nameOf, type TopicPartition } from '../client/partitions.ts'
 import { unknownOf } from '../client/routing/brokers.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
@@ -158,18 +158,8 @@ async function committedAt(
     add(groupId, errorCode, started)
   }
   if (others.length === 0) return committed
-  const fetched = await coordinator.request(offsetFetch, {
-    groupId: '',
-    topics: null,
-    groups: others.map((groupId) => ({ groupId, memberId: null, memberEpoch: -1, topics: null })),
-    requireStable: false,
-  })
-  for (const { groupId, errorCode, topics } of fetched.groups) {
-    const offsets = topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map(({ partitionIndex: partition, committedOffset: offset }) => ({ topic, partition, offset })),
-    )
+  for (const { groupId, errorCode, offsets } of await fetchOffsets(coordinator, others))
     add(groupId, errorCode, offsets)
-  }
   return committed
 }
 

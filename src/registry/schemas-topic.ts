@@ -1,8 +1,8 @@
 // Reads and writes `_schemas` as a client of the brokers. It creates the topic, and refuses one that could lose schemas. Nothing is retried.
 import { configsOf } from '../client/admin/configs.ts'
 import { createTopic, type NewTopic } from '../client/admin/topics.ts'
-import { listOffsets } from '../client/apis.ts'
 import { type Client, type RefusedError, throwIfError } from '../client/client.ts'
+import { offsetsAt } from '../client/offset-requests.ts'
 import { batchOf, fetchOnce, produceBatch } from '../client/records.ts'
 import { metadataOf } from '../client/routing/metadata.ts'
 import { NodeLink, type NodeRoute, PartitionLeader } from '../client/routing/node-link.ts'
@@ -16,6 +16,7 @@ import { Code, refuse } from './state/errors.ts'
 import type { StoredRecord } from './state/records.ts'
 
 export const TOPIC = '_schemas'
+const PARTITION = { topic: TOPIC, partition: 0 }
 const TIMEOUT_MS = 5000
 const FETCH_BYTES = 1 << 20
 const UNCOMPRESSED_BYTES_MAX = 256 << 10
@@ -30,7 +31,7 @@ export class SchemasTopic {
 
   constructor(nodeId: number, broker: NodeRoute, newTopic: () => Promise<NewTopic>) {
     this.#newTopic = newTopic
-    this.#leader = new PartitionLeader({ topic: TOPIC, partition: 0 }, nodeId, (local) => this.#describe(local))
+    this.#leader = new PartitionLeader(PARTITION, nodeId, (local) => this.#describe(local))
     this.#link = new NodeLink(broker, { clientId: 'millrace-schema-registry' })
   }
 
@@ -40,10 +41,9 @@ export class SchemasTopic {
 
   /** Unlike a fetch, ListOffsets fails while a new leader's high watermark may lack acknowledged records (KIP-207). */
   offset(of: 'start' | 'end'): Promise<number> {
-    const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: of === 'end' ? LATEST : EARLIEST }]
-    const request = { replicaId: -1, isolationLevel: 0, topics: [{ name: TOPIC, partitions }], timeoutMs: TIMEOUT_MS }
+    const mark = of === 'end' ? LATEST : EARLIEST
     return this.#atLeader('read', async (leader) => {
-      const { errorCode, offset } = (await leader.request(listOffsets, request)).topics[0]!.partitions[0]!
+      const { errorCode, offset } = (await offsetsAt(leader, [PARTITION], mark, { timeoutMs: TIMEOUT_MS }))[0]!
       throwIfError(errorCode)
       return offset
     })

@@ -1,13 +1,15 @@
 // Creates the topics of a `Cluster`, and finds and moves its leaders. A change is done when every node that can respond shows it.
 import { type GivenTopic, newTopics } from '../broker/given-topics.ts'
 import { topicsOf } from '../client/admin/topics.ts'
-import { createTopics, listOffsets } from '../client/apis.ts'
+import { createTopics } from '../client/apis.ts'
 import { Client, throwIfError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
+import { offsetsAt } from '../client/offset-requests.ts'
 import { lookUpCoordinator, metadataOf } from '../client/routing/metadata.ts'
 import { ignoreTransient, isTransient, retrying } from '../client/routing/retries.ts'
 import type { PasswordLogin } from '../client/security.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { LATEST } from '../model/offset-marks.ts'
 import type { MetadataResponsePartition } from '../wire/generated/03-metadata.ts'
 import { electLeadersApi } from '../wire/generated/43-elect-leaders.ts'
 import { alterPartitionReassignmentsApi } from '../wire/generated/45-alter-partition-reassignments.ts'
@@ -17,7 +19,6 @@ const PATIENCE_MS = 20_000
 const POLL_MS = 10
 const timeoutMs = 3000
 const PREFERRED_ELECTION = 0
-const LATEST = -1
 
 type Clients = ReadonlyMap<number, Client>
 
@@ -141,7 +142,6 @@ async function led(clients: Clients, topic: string, partitionIndex: number): Pro
   if (view === undefined) throw new RangeError(`there is no partition ${topic}-${partitionIndex}`)
   const leader = clients.get(view.leaderId)
   if (leader === undefined || views.some((each) => each?.leaderId !== view.leaderId)) return null
-  const topics = [{ name: topic, partitions: [{ partitionIndex, currentLeaderEpoch: -1, timestamp: LATEST }] }]
-  const response = await leader.request(listOffsets, { replicaId: -1, isolationLevel: 0, topics, timeoutMs })
-  return response.topics[0]!.partitions[0]!.errorCode === ErrorCode.None ? view : null
+  const [end] = await offsetsAt(leader, [{ topic, partition: partitionIndex }], LATEST, { timeoutMs })
+  return end!.errorCode === ErrorCode.None ? view : null
 }

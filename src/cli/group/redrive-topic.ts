@@ -31,12 +31,11 @@ export class RedriveTopic {
   read(partition: number, offset: number): Promise<FetchedBatches | null> {
     const { leaders } = this
     return leaders.retryAtLeader(partition, this.#failing.signal, async (leader) => {
-      const { bytes, response } = await fetchWithinQuota(
+      const { bytes, data } = await fetchWithinQuota(
         leader,
         fetchRequest(leaders.topic, [[partition, offset]], FETCH_BOUNDS),
       )
-      throwIfError(response.errorCode)
-      const { errorCode, recordsOffset, recordsLength, highWatermark } = response.responses.at(0).partitions.at(0)
+      const { errorCode, recordsOffset, recordsLength, highWatermark } = data
       if (errorCode === ErrorCode.OffsetOutOfRange) return null
       throwIfError(errorCode)
       const batches = readBatches(bytes.subarray(recordsOffset, recordsOffset + Math.max(0, recordsLength)), [])

@@ -4,10 +4,10 @@
 // written, so a run that fails may return a record twice, and loses none.
 import { type Cluster, chosenPartitions } from '../../client/admin/cluster.ts'
 import { configsOf } from '../../client/admin/configs.ts'
-import { commitOffsets } from '../../client/admin/group-offsets.ts'
 import { committedOffsetsAt } from '../../client/admin/groups.ts'
 import { shareOffsetsOf } from '../../client/admin/share-groups.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
+import { commitOffsets } from '../../client/offset-requests.ts'
 import { inOrder, nameOf, type TopicPartition } from '../../client/partitions.ts'
 import type { FetchedRecord } from '../../client/records.ts'
 import { CoordinatorConnection } from '../../client/routing/coordinator-connection.ts'

@@ -5,8 +5,9 @@ import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../model/offset-marks.ts'
 import { type WritableTxnMarker, writeTxnMarkersApi } from '../../wire/generated/27-write-txn-markers.ts'
 import { describeProducersApi, type ProducerState } from '../../wire/generated/61-describe-producers.ts'
-import { deleteRecords, listOffsets } from '../apis.ts'
+import { deleteRecords } from '../apis.ts'
 import type { Client } from '../client.ts'
+import { ANY_REPLICA, offsetsAt } from '../offset-requests.ts'
 import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
 import { Brokers, NO_TIMEOUT, PARTITIONS_PER_REQUEST, type PartitionResult, unknownOf } from '../routing/brokers.ts'
 import type { Connections } from '../routing/connections.ts'
@@ -16,9 +17,6 @@ import { errorLines } from './errors.ts'
 
 /** In DeleteRecords, this offset stands for the high watermark. */
 const HIGH_WATERMARK = -1
-/** The replica ids in ListOffsets: a consumer gets the leader's offsets, and a debugging tool those of any replica. */
-const CONSUMER = -1
-const ANY_REPLICA = -2
 const TIMEOUT_MS = 30_000
 
 type Marker = Omit<WritableTxnMarker, 'topics'>
@@ -49,17 +47,10 @@ export class Cluster extends Brokers {
 
   /** Resolves to the offsets in the order of `wanted`. `timestamp` is a time, or a special value such as LATEST. */
   offsets(wanted: readonly TopicPartition[], timestamp: number): Promise<FoundOffset[]> {
+    const needsEcho = timestamp === DURABLE || timestamp === LOG_END_TIMESTAMP
     const send = async (leader: Client, partitions: readonly TopicPartition[]) => {
-      const { topics } = await leader.request(listOffsets, {
-        replicaId: CONSUMER,
-        ...offsetsRequest(partitions, timestamp),
-      })
-      return topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp: echoed }) => {
-          const isUnknown = (timestamp === DURABLE || timestamp === LOG_END_TIMESTAMP) && echoed !== timestamp
-          return { topic, partition, errorCode, offset: isUnknown ? -1 : offset, timestamp: echoed }
-        }),
-      )
+      const found = await offsetsAt(leader, partitions, timestamp)
+      return found.map((each) => (needsEcho && each.timestamp !== timestamp ? { ...each, offset: -1 } : each))
     }
     // A search by time may read from a slow disk.
     return this.callLeaders<FoundOffset>(wanted, { offset: -1 }, send, timestamp < 0 ? this.timeoutMs : NO_TIMEOUT)
@@ -77,14 +68,10 @@ export class Cluster extends Brokers {
         wanted.filter(({ replicas }) => replicas.includes(id)),
         PARTITIONS_PER_REQUEST,
       )) {
-        const request = { replicaId: ANY_REPLICA, ...offsetsRequest(chunk, LOG_END_TIMESTAMP) }
-        const { topics } = await this.call(id, (broker) => broker.request(listOffsets, request))
+        const send = (broker: Client) => offsetsAt(broker, chunk, LOG_END_TIMESTAMP, { replicaId: ANY_REPLICA })
+        const found = await this.call(id, send)
         responding.add(id)
-        for (const { name: topic, partitions } of topics) {
-          for (const { partitionIndex: partition, offset, timestamp } of partitions) {
-            if (timestamp === LOG_END_TIMESTAMP) ends.set(keyOf({ topic, partition }, id), offset)
-          }
-        }
+        for (const each of found) if (each.timestamp === LOG_END_TIMESTAMP) ends.set(keyOf(each, id), each.offset)
       }
     })
     await Promise.all(calls.map((each) => each.catch(unknownOf)))
@@ -152,17 +139,6 @@ export function causeOf({ errorCode, connectionFailure }: PartitionResult): stri
 
 function namedTopics(partitions: readonly TopicPartition[]) {
   return byTopic(partitions).map(({ topic, partitions }) => ({ name: topic, partitionIndexes: partitions }))
-}
-
-function offsetsRequest(wanted: readonly TopicPartition[], timestamp: number) {
-  return {
-    isolationLevel: 0,
-    topics: byTopic(wanted).map(({ topic, partitions }) => ({
-      name: topic,
-      partitions: partitions.map((partitionIndex) => ({ partitionIndex, currentLeaderEpoch: -1, timestamp })),
-    })),
-    timeoutMs: TIMEOUT_MS,
-  }
 }
 
 /** Resolves to the chosen partitions that exist, each once, and an error for each that does not. */

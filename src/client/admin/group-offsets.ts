@@ -1,9 +1,9 @@
 // Resets and deletes the committed offsets of a group, which must not be consuming them.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import { ZERO_UUID } from '../../model/uuid.ts'
-import { offsetCommit, offsetDelete } from '../apis.ts'
+import { offsetDelete } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
+import { commitOffsets } from '../offset-requests.ts'
 import { byTopic, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
 import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
@@ -61,32 +61,6 @@ async function startOffsetsAt(coordinator: Client, groupId: string) {
   const offsets = await shareOffsetsOf(coordinator, groupId)
   for (const { offset, errorCode } of offsets) if (offset < 0) throwIfGroupError(errorCode)
   return offsets.filter(({ offset }) => offset >= 0)
-}
-
-export async function commitOffsets(
-  coordinator: Client,
-  groupId: string,
-  resets: readonly (TopicPartition & { readonly newOffset: number; readonly metadata?: string })[],
-) {
-  const byName = new Map(resets.map((reset) => [nameOf(reset), reset]))
-  const { topics } = await coordinator.request(offsetCommit, {
-    groupId,
-    generationIdOrMemberEpoch: -1,
-    memberId: '',
-    groupInstanceId: null,
-    retentionTimeMs: -1,
-    topics: byTopic(resets).map(({ topic, partitions }) => ({
-      name: topic,
-      topicId: ZERO_UUID,
-      partitions: partitions.map((partition) => ({
-        partitionIndex: partition,
-        committedOffset: byName.get(nameOf({ topic, partition }))!.newOffset,
-        committedLeaderEpoch: -1,
-        committedMetadata: byName.get(nameOf({ topic, partition }))!.metadata ?? '',
-      })),
-    })),
-  })
-  return topics
 }
 
 export async function deleteOffsets(cluster: Cluster, groupId: string, choices: readonly TopicChoice[]) {

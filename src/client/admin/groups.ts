@@ -15,9 +15,10 @@ import {
   shareGroupDescribeApi,
 } from '../../wire/generated/77-share-group-describe.ts'
 import { type DescribedStreamsGroup, streamsGroupDescribeApi } from '../../wire/generated/89-streams-group-describe.ts'
-import { describeGroups, listGroups, offsetFetch } from '../apis.ts'
+import { describeGroups, listGroups } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
+import { fetchOffsets } from '../offset-requests.ts'
 import { inOrder, nameOf, type TopicPartition } from '../partitions.ts'
 import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
 import { configsOf } from './configs.ts'
@@ -248,20 +249,9 @@ export async function committedOffsetsAt(
   coordinator: Client,
   groupId: string,
 ): Promise<(TopicPartition & { readonly offset: number })[]> {
-  const { groups } = await coordinator.request(offsetFetch, {
-    groupId: '',
-    topics: null,
-    groups: [{ groupId, memberId: null, memberEpoch: -1, topics: null }],
-    requireStable: false,
-  })
-  const { errorCode, topics } = groups[0]!
-  throwIfGroupError(errorCode)
-  return topics.flatMap(({ name, partitions }) =>
-    partitions.map(({ partitionIndex, committedOffset, errorCode }) => {
-      throwIfGroupError(errorCode)
-      return { topic: name, partition: partitionIndex, offset: committedOffset }
-    }),
-  )
+  const group = (await fetchOffsets(coordinator, [groupId]))[0]!
+  for (const { errorCode } of [group, ...group.offsets]) throwIfGroupError(errorCode)
+  return group.offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
 }
 
 function memberOf({ protocolType }: DescribedGroup, member: DescribedGroupMember): GroupMember {

@@ -5,9 +5,10 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { subscribedTopicsOf } from '../../wire/consumer-protocol.ts'
 import type { JoinGroupResponseMember } from '../../wire/generated/11-join-group.ts'
-import { heartbeat, joinGroup, leaveGroup, offsetCommit, offsetFetch, syncGroup } from '../apis.ts'
+import { heartbeat, joinGroup, leaveGroup, offsetFetch, syncGroup } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
+import { commitOffsets } from '../offset-requests.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import { partitionsOf } from '../routing/metadata.ts'
 import type { Router } from '../routing/router.ts'
@@ -84,20 +85,11 @@ export class GroupMember {
   }
 
   /** `offsets` has the next offset of each partition. Resolves to false if the generation is over, and nothing was committed. */
-  commit(name: string, offsets: ReadonlyMap<number, number>): Promise<boolean> {
-    const partitions = Array.from(offsets, ([partitionIndex, committedOffset]) => ({
-      partitionIndex,
-      committedOffset,
-      committedLeaderEpoch: -1,
-      committedMetadata: '',
-    }))
+  commit(topic: string, offsets: ReadonlyMap<number, number>): Promise<boolean> {
+    const partitions = Array.from(offsets, ([partition, newOffset]) => ({ topic, partition, newOffset }))
     return this.#coordinator.request(async (coordinator) => {
-      const { topics } = await coordinator.request(offsetCommit, {
-        ...this.#self,
-        generationIdOrMemberEpoch: this.#generationId,
-        retentionTimeMs: -1,
-        topics: [{ name, topicId: ZERO_UUID, partitions }],
-      })
+      const member = { memberId: this.#memberId, generationIdOrMemberEpoch: this.#generationId }
+      const topics = await commitOffsets(coordinator, this.#group, partitions, member)
       return topics[0]!.partitions.every(({ errorCode }) => isCurrent(errorCode))
     })
   }

@@ -1,11 +1,8 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import { listOffsets } from '../apis.ts'
 import type { Client } from '../client.ts'
+import { offsetsAt } from '../offset-requests.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'
-
-const CONSUMER = -1
-const TIMEOUT_MS = 30_000
 
 /** The values are those of the protocol. */
 export const ISOLATION_LEVELS = { read_uncommitted: 0, read_committed: 1 } as const
@@ -47,16 +44,11 @@ export async function boundsOf(
   { start, until = 'end', isolation }: Range,
 ): Promise<Bounds[]> {
   const list = async (timestamp: number, level = isolation) => {
-    const wanted = partitions.map((partitionIndex) => {
-      return { partitionIndex, currentLeaderEpoch: leaders.leadershipOf(partitionIndex).leaderEpoch, timestamp }
+    const wanted = partitions.map((partition) => {
+      return { topic: leaders.topic, partition, currentLeaderEpoch: leaders.leadershipOf(partition).leaderEpoch }
     })
-    const { topics } = await leader.request(listOffsets, {
-      replicaId: CONSUMER,
-      isolationLevel: ISOLATION_LEVELS[level],
-      topics: [{ name: leaders.topic, partitions: wanted }],
-      timeoutMs: TIMEOUT_MS,
-    })
-    const found = new Map(topics[0]?.partitions.map((each) => [each.partitionIndex, each]))
+    const listed = await offsetsAt(leader, wanted, timestamp, { isolationLevel: ISOLATION_LEVELS[level] })
+    const found = new Map(listed.map((each) => [each.partition, each]))
     return partitions.map((each) => found.get(each) ?? { errorCode: ErrorCode.UnknownTopicOrPartition, offset: -1 })
   }
   // In this order, an end below the high watermark proves an open transaction, and no record of the time lies before the end unseen.

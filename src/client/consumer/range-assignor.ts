@@ -1,4 +1,5 @@
 // Kafka's `range` assignor: the members that subscribe to a topic share its partitions in ranges of equal length.
+import { writeConsumerProtocolAssignment } from '../../wire/generated/consumer-protocol.ts'
 import { Writer } from '../../wire/writer.ts'
 import type { AssignedTopic } from '../consumer-assignment.ts'
 
@@ -45,12 +46,7 @@ export function subscriptionTo(topics: readonly string[]): Uint8Array {
 export function assignmentOf(topics: readonly AssignedTopic[]): Uint8Array {
   const writer = new Writer()
   writer.writeInt16(VERSION)
-  writer.writeArrayCount(topics.length, false)
-  for (const { topic, partitions } of topics) {
-    writer.writeString(topic, false)
-    writer.writeArrayCount(partitions.length, false)
-    writer.writeInt32s(partitions)
-  }
-  writer.writeBytes(NO_USER_DATA, false)
+  const assignedPartitions = topics.map(({ topic, partitions }) => ({ topic, partitions: [...partitions] }))
+  writeConsumerProtocolAssignment(writer, VERSION, { assignedPartitions, userData: NO_USER_DATA })
   return writer.written()
 }

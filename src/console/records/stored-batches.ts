@@ -58,10 +58,8 @@ export async function fetchBatches(source: Source, offset: number, maxBytes: num
 async function fetchOnce({ topic, partition, leader }: Source, offset: number, maxBytes: number, isolation: number) {
   const request = fetchRequest(topic, [[partition, offset]], { maxBytes })
   request.isolationLevel = isolation
-  const { bytes, response } = await fetchWithinQuota(leader, request)
-  throwIfError(response.errorCode)
-  const found = response.responses.at(0).partitions.at(0)
-  const { errorCode, recordsOffset, recordsLength, highWatermark, abortedTransactions: aborted } = found
+  const { bytes, data } = await fetchWithinQuota(leader, request)
+  const { errorCode, recordsOffset, recordsLength, highWatermark, abortedTransactions: aborted } = data
   throwIfError(errorCode, errorCode === ErrorCode.TopicAuthorizationFailed ? `this user may not read ${topic}` : null)
   const aborts = new Aborts(Array.from({ length: Math.max(0, aborted?.count ?? 0) }, (_, row) => aborted!.at(row)))
   const batches = Array.from(
