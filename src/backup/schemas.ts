@@ -82,7 +82,7 @@ async function offsetOf({ cluster }: Session, mark: number): Promise<number> {
 }
 
 async function leaderOf({ cluster }: Session) {
-  const leader = (await cluster.connectToLeaders(TOPIC))?.get(0)
+  const leader = (await cluster.connectToLeaders(TOPIC)).get(0)
   if (!leader) throw new RefusedError(ErrorCode.LeaderNotAvailable, `${TOPIC} has no leader`)
   return leader
 }

@@ -1,9 +1,7 @@
-// Lists the offsets of partitions, and fetches and commits those of groups. The caller chooses the broker, and checks the error codes.
-import { groupBy } from '../lib/group-by.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import { listOffsets, offsetCommit, offsetFetch } from './apis.ts'
 import type { Client } from './client.ts'
-import type { TopicPartition } from './partitions.ts'
+import { type TopicPartition, topicRows } from './partitions.ts'
 
 /** The replica ids in ListOffsets: a consumer gets the leader's offsets, and a debugging tool those of any replica. */
 const CONSUMER = -1
@@ -49,15 +47,7 @@ export async function commitOffsets(
 ) {
   const topics = topicRows(offsets, ({ newOffset, metadata = '' }) => {
     return { committedOffset: newOffset, committedLeaderEpoch: -1, committedMetadata: metadata }
-  })
+  }).map((topic) => ({ ...topic, topicId: ZERO_UUID }))
   const request = { groupId, ...member, groupInstanceId: null, retentionTimeMs: -1, topics }
   return (await coordinator.request(offsetCommit, request)).topics
-}
-
-function topicRows<Each extends TopicPartition, Fields>(all: readonly Each[], fieldsOf: (each: Each) => Fields) {
-  return [...groupBy(all, ({ topic }) => topic)].map(([name, partitions]) => ({
-    name,
-    topicId: ZERO_UUID,
-    partitions: partitions.map((each) => ({ partitionIndex: each.partition, ...fieldsOf(each) })),
-  }))
 }

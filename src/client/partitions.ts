@@ -26,3 +26,11 @@ export function byTopic(partitions: readonly TopicPartition[]): { topic: string;
   const topics = groupBy(partitions, ({ topic }) => topic)
   return Array.from(topics, ([topic, all]) => ({ topic, partitions: all.map(({ partition }) => partition) }))
 }
+
+/** Nests the partitions under their topics, as most requests have them. */
+export function topicRows<Each extends TopicPartition, Fields>(all: readonly Each[], fieldsOf: (each: Each) => Fields) {
+  return [...groupBy(all, ({ topic }) => topic)].map(([name, partitions]) => ({
+    name,
+    partitions: partitions.map((each) => ({ partitionIndex: each.partition, ...fieldsOf(each) })),
+  }))
+}

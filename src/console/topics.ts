@@ -4,6 +4,7 @@ import { lackingOnCluster } from '../client/admin/health/rights.ts'
 import { topicsOf } from '../client/admin/topics.ts'
 import { unknownLines } from '../client/admin/unknown-offsets.ts'
 import { type Client, throwIfError } from '../client/client.ts'
+import { leadersIn } from '../client/routing/metadata.ts'
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
@@ -158,17 +159,12 @@ export function configRowsOf(result: DescribeConfigsResult): ConfigRow[] {
 /** Resolves to each partition's size on its leader, for `topic` or for all if it is null. An unreachable broker is left out. */
 async function sizesOf(
   { client, cluster }: Link,
-  topics: readonly Pick<MetadataResponseTopic, 'name' | 'partitions'>[],
+  topics: readonly MetadataResponseTopic[],
   topic: string | null,
 ): Promise<Sizes> {
   if ((await lackingOnCluster(client, [Operation.Describe])).length > 0)
     return { bytes: new Map(), failures: [], isDenied: true }
-  const leaders = new Map(
-    topics.map(({ name, partitions }) => [
-      name ?? '',
-      new Map(partitions.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId])),
-    ]),
-  )
+  const leaders = leadersIn(topics)
   const requested = topic === null ? null : [{ topic, partitions: [...(leaders.get(topic)?.keys() ?? [])] }]
   const sizes = new Map<string, Map<number, number>>()
   const failures = await cluster.eachBroker(async (broker, nodeId) => {
@@ -179,7 +175,7 @@ async function sizesOf(
       const known = sizes.get(name) ?? new Map<number, number>()
       sizes.set(name, known)
       for (const { partitionIndex, partitionSize } of partitions) {
-        if (topicLeaders.get(partitionIndex) === nodeId) known.set(partitionIndex, partitionSize)
+        if (topicLeaders.get(partitionIndex)?.leaderId === nodeId) known.set(partitionIndex, partitionSize)
       }
     }
   })

@@ -4,7 +4,7 @@
 // first step that fails ends the run, and another run plans the rest.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type Client, RefusedError } from '../../client/client.ts'
+import { type Client, isRequestFailure } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import { formatAddress } from '../../config/listeners.ts'
 import { type Amount, showingProgress } from '../progress.ts'
@@ -128,7 +128,7 @@ async function hasSettled(plan: () => Promise<Plan>): Promise<boolean> {
       const { steps, refusals } = await plan()
       if (steps.length + refusals.length === 0) return true
     } catch (error) {
-      if (error instanceof RefusedError || error instanceof ConnectionError) return false
+      if (isRequestFailure(error)) return false
       throw error
     }
     await sleep(SETTLE_MS)

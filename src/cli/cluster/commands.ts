@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { errorLines } from '../../client/admin/errors.ts'
 import type { Client } from '../../client/client.ts'
-import { byTopic } from '../../client/partitions.ts'
+import { topicRows } from '../../client/partitions.ts'
 import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import { KnownBrokers } from '../../client/routing/known-brokers.ts'
 import type { SettingsError } from '../../config/settings.ts'
@@ -205,10 +205,7 @@ async function cancelReassignments(client: Client): Promise<Result> {
   const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: TIMEOUT_MS,
     allowReplicationFactorChange: true,
-    topics: byTopic(reassignments).map(({ topic, partitions }) => ({
-      name: topic,
-      partitions: partitions.map((partitionIndex) => ({ partitionIndex, replicas: null })),
-    })),
+    topics: topicRows(reassignments, () => ({ replicas: null })),
   })
   const errors = responses.flatMap(({ name, partitions }) =>
     partitions.flatMap((each) => errorLines(`${name}-${each.partitionIndex}`, each.errorCode, each.errorMessage)),

@@ -3,7 +3,7 @@
 
 import { errorLines } from '../../client/admin/errors.ts'
 import type { Client } from '../../client/client.ts'
-import { byTopic, nameOf } from '../../client/partitions.ts'
+import { byTopic, nameOf, topicRows } from '../../client/partitions.ts'
 import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import type { Clock } from '../../lib/env.ts'
 import { electLeadersApi } from '../../wire/generated/43-elect-leaders.ts'
@@ -122,17 +122,10 @@ function meetsGoal(each: FoundPartition, { leaving, replicationFactor }: Goal): 
 /** Resolves to the errors. */
 async function begin(client: Client, reassignments: readonly Reassignment[]): Promise<string[]> {
   if (reassignments.length === 0) return []
-  const replicasOf = new Map(reassignments.map((reassignment) => [nameOf(reassignment), [...reassignment.replicas]]))
   const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: TIMEOUT_MS,
     allowReplicationFactorChange: true,
-    topics: byTopic(reassignments).map(({ topic, partitions }) => ({
-      name: topic,
-      partitions: partitions.map((partition) => ({
-        partitionIndex: partition,
-        replicas: replicasOf.get(nameOf({ topic, partition }))!,
-      })),
-    })),
+    topics: topicRows(reassignments, ({ replicas }) => ({ replicas: [...replicas] })),
   })
   if (errorCode !== 0) return errorLines('the controller', errorCode, errorMessage)
   return responses.flatMap(({ name: topic, partitions }) =>

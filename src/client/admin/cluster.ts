@@ -8,7 +8,7 @@ import { describeProducersApi, type ProducerState } from '../../wire/generated/6
 import { deleteRecords } from '../apis.ts'
 import type { Client } from '../client.ts'
 import { ANY_REPLICA, offsetsAt } from '../offset-requests.ts'
-import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
+import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import { Brokers, NO_TIMEOUT, PARTITIONS_PER_REQUEST, type PartitionResult, unknownOf } from '../routing/brokers.ts'
 import type { Connections } from '../routing/connections.ts'
 import { addressesIn, metadataOf } from '../routing/metadata.ts'
@@ -90,10 +90,7 @@ export class Cluster extends Brokers {
     const before = offset === 'everything' ? HIGH_WATERMARK : offset
     return this.callLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
       const { topics } = await leader.request(deleteRecords, {
-        topics: byTopic(partitions).map(({ topic, partitions }) => ({
-          name: topic,
-          partitions: partitions.map((partitionIndex) => ({ partitionIndex, offset: before })),
-        })),
+        topics: topicRows(partitions, () => ({ offset: before })),
         timeoutMs: TIMEOUT_MS,
       })
       return topics.flatMap(({ name: topic, partitions }) =>

@@ -4,7 +4,7 @@ import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import { offsetDelete } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { commitOffsets } from '../offset-requests.ts'
-import { byTopic, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
+import { nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
 import { committedOffsetsAt, describeAt } from './groups.ts'
@@ -70,10 +70,7 @@ export async function deleteOffsets(cluster: Cluster, groupId: string, choices: 
   const { partitions, errors } = await chosenPartitions(cluster, choices)
   const { errorCode, topics } = await coordinator.request(offsetDelete, {
     groupId,
-    topics: byTopic(partitions).map(({ topic, partitions }) => ({
-      name: topic,
-      partitions: partitions.map((partitionIndex) => ({ partitionIndex })),
-    })),
+    topics: topicRows(partitions, () => ({})),
   })
   if (errorCode !== ErrorCode.None) {
     return { value: null, errors: groupErrorLines(groupId, errorCode) }

@@ -3,6 +3,7 @@ import { listOf } from '../../config/config-value.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../model/ids.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
+import { readAssignment } from '../../wire/consumer-protocol.ts'
 import type { DescribedGroup, DescribedGroupMember } from '../../wire/generated/15-describe-groups.ts'
 import type { ListedGroup } from '../../wire/generated/16-list-groups.ts'
 import {
@@ -15,9 +16,9 @@ import {
   shareGroupDescribeApi,
 } from '../../wire/generated/77-share-group-describe.ts'
 import { type DescribedStreamsGroup, streamsGroupDescribeApi } from '../../wire/generated/89-streams-group-describe.ts'
+import type { NamedPartitions } from '../../wire/generated/consumer-protocol.ts'
 import { describeGroups, listGroups } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
-import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
 import { fetchOffsets } from '../offset-requests.ts'
 import { inOrder, nameOf, type TopicPartition } from '../partitions.ts'
 import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
@@ -41,7 +42,7 @@ export interface GroupMember {
   readonly host: string
   readonly clientId: string
   /** It is null if the assignment cannot be decoded. */
-  readonly assignment: readonly AssignedTopic[] | null
+  readonly assignment: readonly NamedPartitions[] | null
 }
 
 export interface GroupOffset extends TopicPartition {
@@ -256,7 +257,7 @@ export async function committedOffsetsAt(
 
 function memberOf({ protocolType }: DescribedGroup, member: DescribedGroupMember): GroupMember {
   const { memberId, groupInstanceId, clientHost, clientId, memberAssignment } = member
-  const assignment = protocolType === CONSUMER ? assignedTopicsOf(memberAssignment) : null
+  const assignment = protocolType === CONSUMER ? (readAssignment(memberAssignment)?.assignedPartitions ?? null) : null
   return { memberId, instanceId: groupInstanceId, host: clientHost, clientId, assignment }
 }
 
@@ -311,7 +312,7 @@ function ofShareGroup({
   }
 }
 
-function assignedTopic({ topicName, partitions }: { topicName: string; partitions: number[] }): AssignedTopic {
+function assignedTopic({ topicName, partitions }: { topicName: string; partitions: number[] }): NamedPartitions {
   return { topic: topicName, partitions }
 }
 

@@ -61,7 +61,6 @@ interface Tally {
 /** Throws a `RefusedError`, also if the topic does not exist. */
 export async function hotSpotsOf(cluster: Cluster, topic: string, minutes: number, wallMs: number): Promise<HotSpots> {
   const leaders = await cluster.connectToLeaders(topic)
-  if (leaders === null) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `there is no topic ${topic}`)
   const all = Array.from(leaders.keys(), (partition) => ({ topic, partition }))
   const { counted, problems } = await recentRecords(cluster, all, minutes, wallMs)
   const uncounted = all.length - counted.length

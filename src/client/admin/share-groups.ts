@@ -5,7 +5,7 @@ import { describeShareGroupOffsetsApi } from '../../wire/generated/90-describe-s
 import { alterShareGroupOffsetsApi } from '../../wire/generated/91-alter-share-group-offsets.ts'
 import { deleteShareGroupOffsetsApi } from '../../wire/generated/92-delete-share-group-offsets.ts'
 import { type Client, throwIfError } from '../client.ts'
-import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition } from '../partitions.ts'
+import { inOrder, nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import type { PartitionResult } from '../routing/brokers.ts'
 import { shareAcknowledge } from '../share-requests.ts'
 import type { Cluster } from './cluster.ts'
@@ -116,14 +116,8 @@ export async function alterShareOffsets(
   groupId: string,
   resets: readonly (TopicPartition & { readonly newOffset: number })[],
 ) {
-  const newOffsets = new Map(resets.map((reset) => [nameOf(reset), reset.newOffset]))
-  const topics = byTopic(resets).map(({ topic, partitions }) => ({
-    topicName: topic,
-    partitions: partitions.map((partition) => ({
-      partitionIndex: partition,
-      startOffset: newOffsets.get(nameOf({ topic, partition }))!,
-    })),
-  }))
+  const rows = topicRows(resets, ({ newOffset }) => ({ startOffset: newOffset }))
+  const topics = rows.map(({ name, partitions }) => ({ topicName: name, partitions }))
   const { errorCode, errorMessage, responses } = await coordinator.request(alterShareGroupOffsetsApi, {
     groupId,
     topics,

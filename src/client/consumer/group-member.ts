@@ -3,11 +3,11 @@
 // It uses the classic protocol with the `range` assignor, which all clients support. Heartbeat responses announce a rebalance.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
-import { subscribedTopicsOf } from '../../wire/consumer-protocol.ts'
+import { readAssignment, subscribedTopicsOf } from '../../wire/consumer-protocol.ts'
 import type { JoinGroupResponseMember } from '../../wire/generated/11-join-group.ts'
+import type { NamedPartitions } from '../../wire/generated/consumer-protocol.ts'
 import { heartbeat, joinGroup, leaveGroup, offsetFetch, syncGroup } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
-import { type AssignedTopic, assignedTopicsOf } from '../consumer-assignment.ts'
 import { commitOffsets } from '../offset-requests.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import { partitionsOf } from '../routing/metadata.ts'
@@ -38,7 +38,7 @@ export class GroupMember {
   }
 
   /** Resolves to the assigned partitions when the rebalance completes. */
-  async join(): Promise<readonly AssignedTopic[]> {
+  async join(): Promise<readonly NamedPartitions[]> {
     for (;;) {
       const partitions = await this.#coordinator.request((coordinator) => this.#joinOnce(coordinator), JOIN_MS)
       if (partitions !== null) return partitions
@@ -104,7 +104,7 @@ export class GroupMember {
   }
 
   /** Resolves to null if it has to join again. */
-  async #joinOnce(coordinator: Client): Promise<readonly AssignedTopic[] | null> {
+  async #joinOnce(coordinator: Client): Promise<readonly NamedPartitions[] | null> {
     this.#assigned = null
     const joined = await coordinator.request(joinGroup, {
       ...this.#self,
@@ -127,7 +127,7 @@ export class GroupMember {
       assignments: isLeader ? await this.#assign(coordinator, joined.members) : [],
     })
     if (!isCurrent(synced.errorCode)) return null
-    return assignedTopicsOf(synced.assignment) ?? []
+    return readAssignment(synced.assignment)?.assignedPartitions ?? []
   }
 
   /** The group's leader assigns every topic that some member subscribes to. */

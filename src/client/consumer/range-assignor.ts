@@ -1,7 +1,6 @@
 // Kafka's `range` assignor: the members that subscribe to a topic share its partitions in ranges of equal length.
-import { writeConsumerProtocolAssignment } from '../../wire/generated/consumer-protocol.ts'
+import { type NamedPartitions, writeConsumerProtocolAssignment } from '../../wire/generated/consumer-protocol.ts'
 import { Writer } from '../../wire/writer.ts'
-import type { AssignedTopic } from '../consumer-assignment.ts'
 
 const VERSION = 0
 /** Subscriptions and assignments carry no user data. */
@@ -16,8 +15,8 @@ export interface Subscription {
 export function assignRanges(
   subscriptions: readonly Subscription[],
   partitions: ReadonlyMap<string, readonly number[]>,
-): ReadonlyMap<string, readonly AssignedTopic[]> {
-  const assigned = new Map<string, AssignedTopic[]>(subscriptions.map(({ memberId }) => [memberId, []]))
+): ReadonlyMap<string, NamedPartitions[]> {
+  const assigned = new Map<string, NamedPartitions[]>(subscriptions.map(({ memberId }) => [memberId, []]))
   for (const [topic, all] of partitions) {
     const readers = subscriptions
       .filter(({ topics }) => topics.includes(topic))
@@ -43,10 +42,9 @@ export function subscriptionTo(topics: readonly string[]): Uint8Array {
   return writer.written()
 }
 
-export function assignmentOf(topics: readonly AssignedTopic[]): Uint8Array {
+export function assignmentOf(assignedPartitions: NamedPartitions[]): Uint8Array {
   const writer = new Writer()
   writer.writeInt16(VERSION)
-  const assignedPartitions = topics.map(({ topic, partitions }) => ({ topic, partitions: [...partitions] }))
   writeConsumerProtocolAssignment(writer, VERSION, { assignedPartitions, userData: NO_USER_DATA })
   return writer.written()
 }

@@ -139,10 +139,10 @@ export class Brokers {
     return partitionsOf(this.client, topics)
   }
 
-  /** Resolves to a client of each partition's leader (null if it is offline or unreachable), or to null if there is no such topic. */
-  async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null> | null> {
+  /** Resolves to a client of each partition's leader (null if it is offline or unreachable). Rejects if there is no such topic. */
+  async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null>> {
     const leaders = (await this.#leadersOf([topic])).get(topic)
-    if (leaders === undefined) return null
+    if (leaders === undefined) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `there is no topic ${topic}`)
     const connected = Array.from(leaders, async ([partition, { leaderId: nodeId }]) => {
       const leader = this.addresses.has(nodeId) ? this.call(nodeId, itself) : Promise.resolve(null)
       return [
@@ -201,10 +201,10 @@ export class Brokers {
 
   /** Resolves to the leaders by topic and partition. A topic that does not exist is left out. So is one that the user may not describe, which is added to `denied`. */
   async #leadersOf(names: Iterable<string>, denied = new Set<string>()) {
-    const response = await metadataOf(this.client, names)
-    for (const { name, errorCode } of response.topics)
+    const { topics } = await metadataOf(this.client, names)
+    for (const { name, errorCode } of topics)
       if (errorCode === ErrorCode.TopicAuthorizationFailed) denied.add(name ?? '')
-    return leadersIn(response)
+    return leadersIn(topics)
   }
 
   #isUnreachable(error: unknown): boolean {

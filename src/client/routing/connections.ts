@@ -1,5 +1,4 @@
 // A pool of connections to brokers, by address. A connection is opened on first use, and reopened after it has closed.
-import { setTimeout as sleep } from 'node:timers/promises'
 import { formatAddress } from '../../config/listeners.ts'
 import type { Client, ClientOptions } from '../client.ts'
 import { type Address, AuthenticationError, ConnectionError } from '../connection.ts'
@@ -77,24 +76,47 @@ export async function connectToAny(
   timeoutMs = Number.POSITIVE_INFINITY,
 ): Promise<Client> {
   const endings: AbortController[] = []
-  const attempts: Promise<Client>[] = []
-  let chosen: Client | null = null
-  for (const address of addresses) {
+  const attempt = (address: SecuredAddress) => {
     const ending = new AbortController()
     endings.push(ending)
-    attempts.push(within(timeoutMs, address, ending, connectTo(address, { ...options, signal: ending.signal })))
-    const { tls, login } = options.security ?? address.security ?? PLAINTEXT
-    const headStartMs = tls === null && login === null ? HEAD_START_MS : SECURED_HEAD_START_MS
-    const turnEnded = Promise.race([attempts.at(-1), sleep(headStartMs, null, { ref: false })])
-    chosen = (await Promise.race([Promise.any(attempts), turnEnded]).catch(() => null)) ?? null
-    if (chosen !== null) break
+    return within(timeoutMs, address, ending, connectTo(address, { ...options, signal: ending.signal }))
   }
-  chosen ??= await Promise.any(attempts).catch(({ errors }: AggregateError) => {
-    const other = errors.find((error) => !(error instanceof ConnectionError))
-    throw other ?? joinedFailure(errors)
-  })
+  const { tls, login } = options.security ?? addresses[0]!.security ?? PLAINTEXT
+  const headStartMs = tls === null && login === null ? HEAD_START_MS : SECURED_HEAD_START_MS
+  const chosen = await firstToRespond(addresses, headStartMs, attempt)
   for (const [i, ending] of endings.entries()) if (addresses[i] !== chosen.address) ending.abort()
   return chosen
+}
+
+/** Tries the next address after each failure, and after `headStartMs`. Rejects when all have failed, or with a final error. */
+export function firstToRespond<Response>(
+  addresses: readonly SecuredAddress[],
+  headStartMs: number,
+  attempt: (address: SecuredAddress) => Promise<Response>,
+  isFinal: (error: unknown) => boolean = () => false,
+): Promise<Response> {
+  const failures: Error[] = []
+  let [next, failedCount] = [0, 0]
+  let timer: NodeJS.Timeout | undefined
+  return new Promise<Response>((resolve, reject) => {
+    const tryNext = () => {
+      clearTimeout(timer)
+      if (next === addresses.length) return
+      const i = next++
+      timer = setTimeout(tryNext, headStartMs)
+      attempt(addresses[i]!).then(resolve, (error) => {
+        if (isFinal(error)) return reject(error)
+        failures[i] = error
+        if (++failedCount < addresses.length) return tryNext()
+        // An error response says more than the connection failures of other brokers.
+        reject(failures.find((each) => !(each instanceof ConnectionError)) ?? joinedFailure(failures))
+      })
+    }
+    tryNext()
+  }).finally(() => {
+    clearTimeout(timer)
+    next = addresses.length
+  })
 }
 
 /** Makes one error of several, with a line for each. A rejected login stays one. */

@@ -1,7 +1,7 @@
 // Asks one broker where requests belong. Everything that routes gets its leaders and coordinators here.
 import { ErrorCode } from '../../model/error-codes.ts'
 import { ZERO_UUID } from '../../model/uuid.ts'
-import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
+import type { MetadataResponse, MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
 import { findCoordinator, metadata } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import type { Address } from '../connection.ts'
@@ -35,7 +35,7 @@ export function addressesIn({ brokers }: MetadataResponse): Map<number, Address>
 }
 
 /** Returns the leaders by topic and partition. A topic with an error is left out. */
-export function leadersIn({ topics }: MetadataResponse): Map<string, Map<number, Leadership>> {
+export function leadersIn(topics: readonly MetadataResponseTopic[]): Map<string, Map<number, Leadership>> {
   return new Map(
     topics
       .filter(({ errorCode }) => errorCode === ErrorCode.None)
@@ -45,7 +45,7 @@ export function leadersIn({ topics }: MetadataResponse): Map<string, Map<number,
 
 /** Resolves to the partitions of each topic that exists, by topic name. */
 export async function partitionsOf(broker: Client, names: Iterable<string>): Promise<Map<string, number[]>> {
-  const leaders = leadersIn(await metadataOf(broker, names))
+  const leaders = leadersIn((await metadataOf(broker, names)).topics)
   return new Map(Array.from(leaders, ([topic, partitions]) => [topic, [...partitions.keys()].sort((a, b) => a - b)]))
 }
 

@@ -62,7 +62,8 @@ export class PartitionLeader {
     try {
       if (this.#known === null || this.#known.untilMs < realClock.nowMs()) {
         const response = await connections.call(route.address, this.#describe, timeoutMs, lane)
-        const leaderId = leadersIn(response).get(this.#where.topic)?.get(this.#where.partition)?.leaderId ?? NO_LEADER
+        const { topic, partition } = this.#where
+        const leaderId = leadersIn(response.topics).get(topic)?.get(partition)?.leaderId ?? NO_LEADER
         const address = leaderId === this.#localId ? route.address : addressesIn(response).get(leaderId)
         if (address === undefined) throw new RefusedError(ErrorCode.LeaderNotAvailable, 'it has no leader')
         this.#known = { address, untilMs: realClock.nowMs() + LEADER_AGE_MS_MAX }

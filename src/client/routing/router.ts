@@ -8,7 +8,7 @@ import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
 import type { SecuredAddress } from './connect.ts'
-import { Connections, joinedFailure } from './connections.ts'
+import { Connections, firstToRespond, joinedFailure } from './connections.ts'
 import { addressesIn } from './metadata.ts'
 import { isTransient, type Notify } from './retries.ts'
 
@@ -99,37 +99,13 @@ export class Router {
     const known = [...this.#bootstrap, ...this.#addresses.values()]
     const all = [...new Map(known.map((each) => [formatAddress(each), each])).values()]
     const first = turn % all.length
-    const waiting = [...all.slice(first), ...all.slice(0, first)]
-    const failures: Error[] = []
-    let timer: NodeJS.Timeout | undefined
-    return new Promise<Response>((resolve, reject) => {
-      const onFailure = (error: unknown) => {
-        if (!isTransient(error)) return reject(error)
-        if (failures.push(error) === all.length) reject(summaryOf(failures))
-        else sendNext()
-      }
-      const sendNext = () => {
-        clearTimeout(timer)
-        const address = waiting.shift()
-        if (address === undefined) return
-        timer = setTimeout(sendNext, STAGGER_MS)
-        this.use('any', address, (broker) => send(broker, address), ANY_BROKER_MS).then(resolve, onFailure)
-      }
-      sendNext()
-    }).finally(() => {
-      clearTimeout(timer)
-      waiting.length = 0
-    })
+    const inTurn = [...all.slice(first), ...all.slice(0, first)]
+    const attempt = (address: Address) => this.use('any', address, (broker) => send(broker, address), ANY_BROKER_MS)
+    return firstToRespond(inTurn, STAGGER_MS, attempt, (error) => !isTransient(error))
   }
 
   close(): void {
     this.#closing.abort()
     this.#connections.close()
   }
-}
-
-/** An error response says more than the connection failures of other brokers. */
-function summaryOf(failures: readonly Error[]): Error {
-  const responded = failures.find((error) => !(error instanceof ConnectionError))
-  return responded ?? joinedFailure(failures)
 }

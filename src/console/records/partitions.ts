@@ -1,4 +1,4 @@
-// Finds the leaders of a topic's partitions, and parses lists of positions in them.
+// Checks the partitions that a request names against those of the topic, and parses lists of positions in them.
 import { type Client, RefusedError } from '../../client/client.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Link } from '../broker-link.ts'
@@ -22,9 +22,7 @@ export class Leaders {
 
   static async of({ client, cluster }: Link, topic: string): Promise<Leaders> {
     await describeTopic(client, topic)
-    const leaders = await cluster.connectToLeaders(topic)
-    if (leaders === null) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `there is no topic ${topic}`)
-    return new Leaders(topic, leaders)
+    return new Leaders(topic, await cluster.connectToLeaders(topic))
   }
 
   get partitions(): readonly number[] {

@@ -1,7 +1,7 @@
 // Produces a record, and replays chosen ones. Records are written one at a time with acks=all and never retried, so a failure can say
 // exactly how far it came.
 import { randomInt } from 'node:crypto'
-import { RefusedError } from '../../client/client.ts'
+import { isRequestFailure, RefusedError } from '../../client/client.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
 import { produceRecords, type RecordToProduce } from '../../client/records.ts'
@@ -61,7 +61,7 @@ async function write(
     if (error instanceof RefusedError && error.code === ErrorCode.TopicAuthorizationFailed)
       throw new RefusedError(error.code, `this user may not write to ${topic}${progress}`)
     if (error instanceof ConnectionError) error.message += ', so the record may or may not have been written'
-    if (error instanceof ConnectionError || error instanceof RefusedError) error.message += progress
+    if (isRequestFailure(error)) error.message += progress
     throw error
   }
 }
