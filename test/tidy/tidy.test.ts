@@ -41,6 +41,12 @@ describe('the project', () => {
     )
     expect(importers.map(([path]) => path).filter((path) => !path.startsWith('src/cli/'))).toEqual([])
   })
+  test('only the client asks brokers for leaders and coordinators', () => {
+    const asking = /\.request\(\s*(metadata|findCoordinator)(Api)?\b/
+    const askers = sources.map(({ path }) => path).filter((path) => asking.test(files.get(path)!))
+    // The dry run of a deletion asks for the user's rights.
+    expect(askers.sort()).toEqual(['src/client/admin/topics.ts', 'src/client/routing/metadata.ts'])
+  })
   test('no file is two nouns', () => expect(longFiles(files)).toEqual([]))
   test('no folder is crowded', () => expect(crowdedFolders(files)).toEqual([]))
   test('no trace of a machine, nothing left for later', () => expect(traces(files)).toEqual([]))
