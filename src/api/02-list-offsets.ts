@@ -82,9 +82,9 @@ function byPartition(topics: readonly ListOffsetsTopic[]): Map<string, Map<numbe
   for (const { name, partitions } of topics) {
     const known = byTopic.get(name) ?? new Map<number, Requested>()
     byTopic.set(name, known)
-    for (const requested of partitions) {
-      const isDuplicate = known.has(requested.partitionIndex)
-      known.set(requested.partitionIndex, { ...requested, isDuplicate })
+    for (const { partitionIndex, timestamp, currentLeaderEpoch } of partitions) {
+      const isDuplicate = known.has(partitionIndex)
+      known.set(partitionIndex, { partitionIndex, timestamp, currentLeaderEpoch, isDuplicate })
     }
   }
   return byTopic
@@ -103,10 +103,11 @@ async function listOffset(
   const isServedByFollower = error === ErrorCode.NotLeaderOrFollower && isServedByFollowers(timestamp, isolation)
   if (error !== ErrorCode.None && !isServedByFollower) return { ...none, errorCode: error }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]!
-  const result = await context.queries.offsetFor(route, timestamp, currentLeaderEpoch, isolation, request.timeoutMs)
+  const { timeoutMs } = request
+  const result = await context.callOwner(route, 'offsetFor', { timestamp, currentLeaderEpoch, isolation, timeoutMs })
   const isNewError = result.error === ErrorCode.OffsetNotAvailable && context.apiVersion < NOT_AVAILABLE_FROM
   return {
-    ...none,
+    partitionIndex,
     errorCode: isNewError ? ErrorCode.LeaderNotAvailable : result.error,
     timestamp: result.timestamp,
     offset: result.offset,

@@ -53,7 +53,7 @@ async function deleteFrom(
   const errorCode = validate(topic, partitionIndex, context)
   if (errorCode !== ErrorCode.None) return { partitionIndex, lowWatermark: -1, errorCode }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]!
-  const { error, logStartOffset } = await context.deleteRecords(route, offset, timeoutMs)
+  const { error, logStartOffset } = await context.callOwner(route, 'deleteBefore', { offset, timeoutMs })
   return { partitionIndex, lowWatermark: logStartOffset, errorCode: error }
 }
 

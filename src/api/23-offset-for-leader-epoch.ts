@@ -32,7 +32,7 @@ async function epochEnd(
   const error = await validate(topic, requested, context)
   if (error !== ErrorCode.None) return { errorCode: error, partition, leaderEpoch: -1, endOffset: -1 }
   const route = context.routes.topicByName(topic)!.partitions[partition]!
-  const result = await context.queries.epochEnd(route, leaderEpoch, currentLeaderEpoch)
+  const result = await context.callOwner(route, 'epochEnd', { leaderEpoch, currentLeaderEpoch })
   return { errorCode: result.error, partition, leaderEpoch: result.leaderEpoch, endOffset: result.endOffset }
 }
 

@@ -10,7 +10,6 @@ import type { ApiError, CommandOf, CommandType, ResultOf } from '../controller/c
 import type { SupportedFeature } from '../controller/features.ts'
 import type { ProducerIdPool } from '../controller/producer-id-pool.ts'
 import type { SharePartitionKey } from '../coordinator/share/state-apis.ts'
-import type { FetchIsolation } from '../log/read/commit-limit.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Operation } from '../model/acl.ts'
 import type { Caller } from '../model/caller.ts'
@@ -36,6 +35,7 @@ import type { Api } from '../wire/generated/apis.ts'
 import type { BrokerConfig, StoreCheck } from './broker-config.ts'
 import type { CoordinatorCalls } from './coordinator-calls.ts'
 import type { BareRequest } from './envelope.ts'
+import type { CallOwner } from './owner-calls.ts'
 
 /** An entry of the ApiVersions response. */
 export interface AdvertisedApi {
@@ -58,16 +58,11 @@ export interface ShardContext extends RequestContext {
   /** The SASL state of the connection. It is null on a listener without SASL. */
   readonly login: Login | null
   readonly routes: Routes
-  readonly queries: PartitionQueries
+  readonly callOwner: CallOwner
   /** Whether Metadata responses list the broker. */
   isShown(brokerId: number): boolean
   /** Resolves when new metadata makes `isKnown` true, or after a short timeout. The image may have changed by then. */
   awaitMetadata(isKnown: () => boolean): Promise<void>
-  /**
-   * Deletes the records before `offset` (-1: the high watermark) on the shard that owns the partition, and waits up to
-   * `timeoutMs` for the other replicas to do the same. Never rejects.
-   */
-  deleteRecords(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionResult>
   /** Writes a transaction marker on the shard that owns the partition. Never rejects. */
   writeMarker(route: PartitionRoute, marker: MarkerRequest): Promise<ErrorCode>
   /** This is a single node, so its metadata is never behind another node's. */
@@ -100,30 +95,6 @@ export interface ShardContext extends RequestContext {
   takeProducerId(): Promise<number>
 }
 
-/** Queries to the shard that owns a partition. They never reject: a failure is a result with an error. */
-export interface PartitionQueries {
-  /**
-   * `timestamp` may be one of Kafka's special values (-1 latest, -2 earliest, -3 max timestamp …). The isolation
-   * decides where the partition ends; the default is the high watermark.
-   */
-  offsetFor(
-    route: PartitionRoute,
-    timestamp: number,
-    currentLeaderEpoch: number,
-    isolation?: FetchIsolation,
-    timeoutMs?: number,
-  ): Promise<OffsetResult>
-  epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndResult>
-}
-
-export interface OffsetResult {
-  readonly error: ErrorCode
-  /** -1 if there is none. */
-  readonly offset: number
-  readonly timestamp: number
-  readonly leaderEpoch: number
-}
-
 /** The commit or abort marker for one partition. */
 export interface MarkerRequest {
   readonly producerId: number
@@ -132,19 +103,6 @@ export interface MarkerRequest {
   readonly coordinatorEpoch: number
   /** From transaction version 2 on, each transaction has its own producer epoch (KIP-890). */
   readonly transactionVersion: number
-}
-
-export interface DeletionResult {
-  readonly error: ErrorCode
-  /** -1 if there is none. */
-  readonly logStartOffset: number
-}
-
-export interface EpochEndResult {
-  readonly error: ErrorCode
-  /** -1 if unknown. */
-  readonly leaderEpoch: number
-  readonly endOffset: number
 }
 
 export interface ControlContext extends RequestContext {

@@ -5,11 +5,12 @@
 import { read as readDescriptor } from 'node:fs'
 import { promisify } from 'node:util'
 import { fromWords } from '../lib/int64.ts'
+import { HIGH_WATERMARK } from '../log/read/commit-limit.ts'
 import { releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../memory/slices.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import { FetchMessage, FetchResponseMessage } from '../shard/cross-shard/messages/fetch.ts'
-import { ListOffsetsMessage, ListOffsetsResponseMessage } from '../shard/cross-shard/messages/list-offsets.ts'
+import { OwnerCallMessage, OwnerResultMessage } from '../shard/cross-shard/messages/owner-call.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
 import type { CallerChannels } from './caller-channels.ts'
 import { type EngineError, LogReadError, readError } from './errors.ts'
@@ -122,15 +123,15 @@ export class Reads {
   }
 
   async #offsetFor({ route, name }: ReadTarget, timestamp: number): Promise<number> {
-    const request = new ListOffsetsMessage()
+    const request = new OwnerCallMessage<'offsetFor'>()
     request.handle = route.handle
-    request.timestamp = timestamp
-    request.currentLeaderEpoch = NO_EPOCH
-    const response = await this.#track(() =>
-      this.#caller.request(route.shard, request, new ListOffsetsResponseMessage()),
+    request.method = 'offsetFor'
+    request.argument = { timestamp, currentLeaderEpoch: NO_EPOCH, isolation: HIGH_WATERMARK, timeoutMs: 0 }
+    const { result } = await this.#track(() =>
+      this.#caller.request(route.shard, request, new OwnerResultMessage<'offsetFor'>()),
     )
-    if (response.error !== ErrorCode.None) throw readError(response.error, name, timestamp)
-    return response.offset
+    if (result.error !== ErrorCode.None) throw readError(result.error, name, timestamp)
+    return result.offset
   }
 
   #track<Result>(begin: () => Promise<Result>): Promise<Result> {

@@ -88,10 +88,9 @@ export class ShardRequests implements ColdRequests {
       advertisedApis: brokerApis.advertised,
       supportedFeatures,
       routes: this.#shard.routes,
-      queries: this.#shard.queries,
+      callOwner: this.#shard.callOwner,
       isShown: (brokerId) => this.#shard.shownBrokers.has(brokerId),
       awaitMetadata: (isKnown) => this.#shard.metadataWaits.until(isKnown),
-      deleteRecords: (...deletion) => this.#shard.deletions.deleteBefore(...deletion),
       writeMarker: async (route, marker) => (await this.#shard.markers.write(route, marker)).error,
       createTopics: settings['auto.create.topics.enable'] ? (names) => this.#control.createTopics(names, caller) : null,
       createInternalTopic: async (name) => {

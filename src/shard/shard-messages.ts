@@ -7,10 +7,9 @@ import type { CoordinatorRequests } from './coordinators/coordinator-requests.ts
 import { AcceptedConnection } from './cross-shard/messages/accepted.ts'
 import * as kind from './cross-shard/messages/kinds.ts'
 import { metadataVersionOf } from './cross-shard/messages/message.ts'
+import type { OwnerCalls } from './cross-shard/owner-calls.ts'
 import type { ShardChannels } from './cross-shard/shard-channels.ts'
 import type { CrossShardFetches } from './fetch/cross-shard-fetches.ts'
-import type { Queries } from './fetch/queries.ts'
-import type { RecordDeletions } from './fetch/record-deletions.ts'
 import type { Produces } from './produce/produces.ts'
 import type { ShardOptions } from './shard-options.ts'
 import type { Shares } from './share/shares.ts'
@@ -22,8 +21,7 @@ interface Receivers {
   readonly channels: ShardChannels
   readonly produces: Produces
   readonly crossShardFetches: CrossShardFetches
-  readonly queries: Queries
-  readonly deletions: RecordDeletions
+  readonly ownerCalls: OwnerCalls
   readonly markers: MarkerWrites
   readonly coordinatorRequests: CoordinatorRequests
   readonly shares: Shares
@@ -43,17 +41,15 @@ export class ShardMessages {
   }
 
   onMessage(thread: number, words: Int32Array, at: number): void {
-    const { coordinatorRequests, deletions, markers, crossShardFetches, channels, produces, queries } = this.#shard
+    const { coordinatorRequests, markers, crossShardFetches, channels, produces, ownerCalls } = this.#shard
     switch (words[at]) {
       case kind.PRODUCE_RESPONSE:
       case kind.FETCH_RESPONSE:
-      case kind.LIST_OFFSETS_RESPONSE:
-      case kind.EPOCH_END_RESPONSE:
+      case kind.OWNER_RESULT:
         channels.deliver(thread, words, at)
         return
       case kind.WATCH_RESPONSE:
       case kind.COORDINATOR_RESPONSE:
-      case kind.DELETE_RECORDS_RESPONSE:
       case kind.WRITE_MARKER_RESPONSE:
         channels.deliverUncredited(words, at)
         return
@@ -81,14 +77,8 @@ export class ShardMessages {
       case kind.CANCEL:
         crossShardFetches.onCancel(thread, words, at)
         return
-      case kind.LIST_OFFSETS:
-        queries.onShardListOffsets(thread, words, at)
-        return
-      case kind.EPOCH_END:
-        queries.onShardEpochEnd(thread, words, at)
-        return
-      case kind.DELETE_RECORDS:
-        deletions.onShardRequest(thread, words, at)
+      case kind.OWNER_CALL:
+        ownerCalls.onCall(thread, words, at)
         return
       case kind.WRITE_MARKER:
         markers.onShardRequest(thread, words, at)

@@ -3,6 +3,7 @@
 // Owner: the shard. shard.ts drives the parts at a start, in each tick and at a shutdown.
 
 import { FetchSessions } from '../api/fetch-sessions.ts'
+import type { CallOwner } from '../api/owner-calls.ts'
 import { LIMITS } from '../config/limits.ts'
 import { RACK_AWARE_SELECTOR } from '../config/replica-selector.ts'
 import type { Settings } from '../config/settings.ts'
@@ -33,12 +34,13 @@ import { Coordinators } from './coordinators/coordinators.ts'
 import type { GroupCoordinator } from './coordinators/group-coordinator.ts'
 import { GroupCoordinators } from './coordinators/group-coordinators.ts'
 import { ShareCoordinators } from './coordinators/share-coordinators.ts'
+import { OwnerCalls } from './cross-shard/owner-calls.ts'
 import { ShardChannels } from './cross-shard/shard-channels.ts'
 import { CommitWaits } from './fetch/commit-waits.ts'
 import { CrossShardFetches } from './fetch/cross-shard-fetches.ts'
 import { Fetches } from './fetch/fetches.ts'
 import { PartitionReads } from './fetch/partition-reads.ts'
-import { Queries } from './fetch/queries.ts'
+import { epochEndOf, Queries } from './fetch/queries.ts'
 import { RecordDeletions } from './fetch/record-deletions.ts'
 import { TierReads } from './fetch/tier-reads.ts'
 import { BrokerRequests } from './inter-broker/broker-requests.ts'
@@ -95,8 +97,8 @@ export abstract class ShardParts {
   readonly produces: Produces
   readonly fetches: Fetches
   readonly shares: Shares
-  readonly queries: Queries
-  readonly deletions: RecordDeletions
+  readonly ownerCalls: OwnerCalls
+  readonly callOwner: CallOwner
   readonly markers: MarkerWrites
   /** Requests for the coordinators of groups and transactions. */
   readonly coordinatorRequests: CoordinatorRequests
@@ -264,7 +266,7 @@ export abstract class ShardParts {
     this.crossShardFetches = new CrossShardFetches({ ...common, reads, wake })
     const findRecord: SearchInBackground = (search) => background.findRecord(search)
     const lookup = new TimeLookup(disk, files, arenas, holds, indexes, findRecord)
-    this.queries = new Queries({
+    const queries = new Queries({
       ...common,
       lookup,
       tierCalls,
@@ -272,13 +274,13 @@ export abstract class ShardParts {
       sync: (log) => directWrites.sync(log),
       lossMs: options.lossMs,
     })
-    this.deletions = new RecordDeletions({
-      ...common,
-      starts,
-      commits,
-      replicas: lowWatermarkWaits,
-      wake,
+    const deletions = new RecordDeletions({ ...common, starts, commits, replicas: lowWatermarkWaits })
+    this.ownerCalls = new OwnerCalls(common, {
+      offsetFor: (log, query) => queries.offsetFor(log, query),
+      epochEnd: async (log, query) => epochEndOf(log, query),
+      deleteBefore: (log, deletion) => deletions.deleteBefore(log, deletion),
     })
+    this.callOwner = this.ownerCalls.call
 
     const { crc32c } = native
     const commitMsOf = ({ topic }: PartitionRoute) =>
@@ -293,7 +295,7 @@ export abstract class ShardParts {
       ...{ disk, files, indexes, tables, aborted, totals, crc32c, tierReads },
       shardCount: shared.shards,
       shareStates: this.shareStates,
-      queries: this.queries,
+      callOwner: this.callOwner,
       errorOf: (failure) => reads.errorOf(failure),
       deadLetters: new DeadLetters({
         ...common,
@@ -320,7 +322,7 @@ export abstract class ShardParts {
       takeProducerId: () => this.takeProducerId(),
       trustedMs,
     })
-    const shareCoordinators = new ShareCoordinators({ ...common, deletions: this.deletions })
+    const shareCoordinators = new ShareCoordinators({ ...common, callOwner: this.callOwner })
     this.coordinators = new Coordinators({
       ...common,
       kinds: [groups, this.transactions.coordinators, shareCoordinators],
@@ -348,10 +350,10 @@ export abstract class ShardParts {
       wake,
     })
     const messages: ShardMessages = new ShardMessages(this, options.onAccepted)
-    const { logs, queries, transactions } = this
+    const { logs, callOwner, transactions } = this
     const localBroker: LocalBroker = new LocalBroker({
       ...common,
-      queries,
+      callOwner,
       awaitMetadata: (isKnown) => this.metadataWaits.until(isKnown),
       coordinators: (topic, apiVersion) => this.coordinatorRequests.internalCalls(topic, apiVersion),
       writeMarkers: (request) => this.markers.writeAll(request),

@@ -12,9 +12,12 @@ const image = imageOf(topicRecord('a', 1), partitionRecord(1, 0), partitionRecor
 /** Each partition returns the requested timestamp as its offset. */
 const context = shardContext(image, {
   routes: { topicByName: () => ({ partitions: [{}, {}] }) } as never,
-  queries: {
-    offsetFor: async (_route: unknown, offset: number) => ({ error: 0, offset, timestamp: -1, leaderEpoch: 0 }),
-  } as never,
+  callOwner: (async (_route: unknown, _method: string, { timestamp: offset }: { timestamp: number }) => ({
+    error: 0,
+    offset,
+    timestamp: -1,
+    leaderEpoch: 0,
+  })) as never,
 })
 
 const queried = (partitionIndex: number, timestamp: number) => ({ partitionIndex, currentLeaderEpoch: -1, timestamp })
@@ -58,7 +61,7 @@ test('a special timestamp that the version lacks is rejected, whether or not the
 
 test('a follower reports its log end offset to a replica, and nothing else', async () => {
   const image = imageOf(topicRecord('a', 1), partitionRecord(1, 0, { replicas: [2, 1], leader: 2 }))
-  const follower = shardContext(image, { routes: context.routes, queries: context.queries })
+  const follower = shardContext(image, { routes: context.routes, callOwner: context.callOwner })
   const errorOf = async (replicaId: number, mark: number) => {
     const { topics } = await send(11, { ...request(['a', [queried(0, mark)]]), replicaId }, follower)
     return topics[0]!.partitions[0]!.errorCode

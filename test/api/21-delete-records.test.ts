@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { deleteRecords } from '../../src/api/21-delete-records.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import type { PartitionRoute } from '../../src/storage/routes.ts'
 import { Routes } from '../../src/storage/routes.ts'
 import { deleteRecordsApi } from '../../src/wire/generated/21-delete-records.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
@@ -25,10 +26,10 @@ test.each(versionsOf(deleteRecordsApi))('v%i: each valid partition is sent to it
   const calls: [string, number, number][] = []
   const context = shardContext(image, {
     routes,
-    deleteRecords: async ({ topic, partition }, offset) => {
+    callOwner: (async ({ topic, partition }: PartitionRoute, _method: string, { offset }: { offset: number }) => {
       calls.push([topic.image.name, partition, offset])
       return { error: ErrorCode.None, logStartOffset: 7 }
-    },
+    }) as never,
   })
   const topic = (name: string, ...partitions: [number, number][]) => ({
     name,

@@ -110,9 +110,7 @@ test.each([
     node.isDiskStuck = isStuck
     const sent = send(2000, 1)
     await node.tick()
-    const { queries, routes } = node.shards[0]!
-    const route = routes.topicByName('t')!.partitions[0]!
-    const results = [LATEST, MAX_TIMESTAMP, 1500].map((timestamp) => queries.offsetFor(route, timestamp, -1))
+    const results = [LATEST, MAX_TIMESTAMP, 1500].map((timestamp) => node.offsetFor(0, 't', 0, timestamp))
     const offsets = (await node.settle(Promise.all(results))).map(({ offset }) => offset)
     expect(offsets).toEqual(expected)
     node.isDiskStuck = false

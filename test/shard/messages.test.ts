@@ -21,8 +21,16 @@ const modules = await Promise.all(
 const classes = modules.flat().filter(([, value]) => typeof value === 'function' && value.prototype?.read)
 /** Their offsets are positions in an arena. */
 const IN_ARENA: unknown[] = [CallMessage, ProduceMessage, CoordinatorMessage, CoordinatorResponseMessage]
+/** The fields that are not single numbers. */
+const GIVEN: Record<string, object> = {
+  OwnerCallMessage: {
+    method: 'offsetFor',
+    argument: { timestamp: 2 ** 63, currentLeaderEpoch: -1, isolation: 1, timeoutMs: 5 },
+  },
+  OwnerResultMessage: { method: 'epochEnd', result: { error: 6, leaderEpoch: -1, endOffset: 2 ** 53 - 1 } },
+}
 
-test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (_, Message) => {
+test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (name, Message) => {
   const random = new Random(20261220)
   for (let round = 0; round < 200; round++) {
     const sent = new (Message as new () => AnyMessage)()
@@ -36,7 +44,7 @@ test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (_
       else Object.assign(sent, { [field]: typeof value === 'boolean' ? random.below(2) === 0 : number })
     }
     const words = new Int32Array(3 * MESSAGE_WORDS).fill(77)
-    sent.write(words, MESSAGE_WORDS)
+    Object.assign(sent, GIVEN[name]).write(words, MESSAGE_WORDS)
     expect(new (Message as new () => AnyMessage)().read(words, MESSAGE_WORDS)).toEqual(sent)
     expect(words.subarray(0, MESSAGE_WORDS).every((word) => word === 77)).toBe(true)
     expect(words.subarray(2 * MESSAGE_WORDS).every((word) => word === 77)).toBe(true)
@@ -46,8 +54,8 @@ test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (_
 
 test('each kind has a distinct number', () => {
   const words = new Int32Array(MESSAGE_WORDS)
-  const kinds = classes.map(([, Message]) => {
-    ;new (Message as new () => AnyMessage)().write(words, 0)
+  const kinds = classes.map(([name, Message]) => {
+    Object.assign(new (Message as new () => AnyMessage)(), GIVEN[name]).write(words, 0)
     return words[0]
   })
   expect(new Set(kinds).size).toBe(classes.length)

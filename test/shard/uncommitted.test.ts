@@ -100,10 +100,9 @@ test.each([
 
 test('a request for the latest offset waits for the fsync, but not for a slow follower', async () => {
   await start()
-  const { queries, routes } = node.shards[0]!
   const endOf = async (topic: string) => {
     const since = node.clock.nowMs()
-    const { offset } = await node.settle(queries.offsetFor(routes.topicByName(topic)!.partitions[0]!, LATEST, -1))
+    const { offset } = await node.settle(node.offsetFor(0, topic, 0, LATEST))
     return [offset, node.clock.nowMs() - since < 100]
   }
   await append('journaled', 1)

@@ -1,8 +1,8 @@
 // The shards of one node without sockets or threads: real shards on a fake disk, ticked by hand. So the power can be
 // cut at every write, and what is recovered can be compared with what was acknowledged.
 import type { ProduceCall } from '../../src/api/00-produce.ts'
-import type { DeletionResult } from '../../src/api/define-api.ts'
 import { openGate } from '../../src/api/gate.ts'
+import type { DeletionResult, OffsetResult } from '../../src/api/owner-calls.ts'
 import { movePartition } from '../../src/broker/threads/partition-mover.ts'
 import { cleanLog } from '../../src/cleaner/clean-log.ts'
 import { KeyHash } from '../../src/cleaner/key-hash.ts'
@@ -12,6 +12,7 @@ import { loadSettings, type Settings } from '../../src/config/settings.ts'
 import { removeOldJournals } from '../../src/journal/files.ts'
 import type { Clock } from '../../src/lib/env.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
+import { HIGH_WATERMARK } from '../../src/log/read/commit-limit.ts'
 import { findRecord } from '../../src/log/read/record-search.ts'
 import { Arena, ArenaView } from '../../src/memory/arena.ts'
 import type { ImageCopy, MetadataBatch } from '../../src/metadata/image.ts'
@@ -434,7 +435,14 @@ export class SmallNode {
   /** Deletes the records before `offset`, as if the request had arrived on shard `via`. */
   deleteBefore(via: number, topic: string, partition: number, offset: number): Promise<DeletionResult> {
     const shard = this.shards[via]!
-    return shard.deletions.deleteBefore(shard.routes.topicByName(topic)!.partitions[partition]!, offset, 30_000)
+    const route = shard.routes.topicByName(topic)!.partitions[partition]!
+    return shard.callOwner(route, 'deleteBefore', { offset, timeoutMs: 30_000 })
+  }
+
+  offsetFor(via: number, topic: string, partition: number, timestamp: number): Promise<OffsetResult> {
+    const { routes, callOwner } = this.shards[via]!
+    const query = { timestamp, currentLeaderEpoch: -1, isolation: HIGH_WATERMARK, timeoutMs: 0 }
+    return callOwner(routes.topicByName(topic)!.partitions[partition]!, 'offsetFor', query)
   }
 
   /** Advances the clock by `ms`, and runs a tick. */

@@ -1,6 +1,8 @@
 // Creates the share coordinators of a shard, and drives their machines: to `Coordinator` they add the pruning of the log.
 //
 // Owner: the shard that owns the partition of __share_group_state.
+
+import type { CallOwner } from '../../api/owner-calls.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { CoordinatorEvent } from '../../coordinator/contract.ts'
 import { CoordinatorMemory } from '../../coordinator/memory.ts'
@@ -9,14 +11,13 @@ import { ShareStateMachine } from '../../coordinator/share/share-state-machine.t
 import type { MetadataImage } from '../../metadata/image.ts'
 import { SHARE_STATE_TOPIC } from '../../model/ids.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
-import type { RecordDeletions } from '../fetch/record-deletions.ts'
 import { Coordinator, type CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 
 export interface ShareCoordinatorsOptions {
   image: MetadataImage
   settings: Settings
-  deletions: Pick<RecordDeletions, 'deleteBefore'>
+  callOwner: CallOwner
 }
 
 export class ShareCoordinators implements CoordinatorKind {
@@ -35,7 +36,7 @@ export class ShareCoordinators implements CoordinatorKind {
   }
 
   create(route: PartitionRoute, host: CoordinatorHost): ShareCoordinator {
-    const { image, settings, deletions } = this.#options
+    const { image, settings, callOwner } = this.#options
     const machine = new ShareStateMachine({
       settings: {
         updatesPerSnapshot: settings['share.coordinator.snapshot.update.records.per.snapshot'],
@@ -50,7 +51,7 @@ export class ShareCoordinators implements CoordinatorKind {
       partitionCountOf: (topicId) => image.topics.byId(topicId)?.partitions.length ?? 0,
       logEndOffset: () => route.log?.endOffset ?? 0,
     })
-    const coordinator = new ShareCoordinator(route, host, machine, deletions)
+    const coordinator = new ShareCoordinator(route, host, machine, callOwner)
     this.#coordinators.add(coordinator)
     return coordinator
   }
@@ -70,17 +71,12 @@ export class ShareCoordinators implements CoordinatorKind {
 
 class ShareCoordinator extends Coordinator<CoordinatorEvent, ShareStateEffects> implements ShareStateEffects {
   readonly #machine: ShareStateMachine
-  readonly #deletions: ShareCoordinatorsOptions['deletions']
+  readonly #callOwner: CallOwner
 
-  constructor(
-    route: PartitionRoute,
-    host: CoordinatorHost,
-    machine: ShareStateMachine,
-    deletions: ShareCoordinatorsOptions['deletions'],
-  ) {
+  constructor(route: PartitionRoute, host: CoordinatorHost, machine: ShareStateMachine, callOwner: CallOwner) {
     super(route, host, machine)
     this.#machine = machine
-    this.#deletions = deletions
+    this.#callOwner = callOwner
   }
 
   forEachStarted(visit: VisitShareState): void {
@@ -93,6 +89,7 @@ class ShareCoordinator extends Coordinator<CoordinatorEvent, ShareStateEffects> 
 
   /** Nothing waits for the followers, which learn the log start offset from their fetches. The next round repeats a failed deletion. */
   prune(offset: number): void {
-    if (offset > this.route.log!.logStartOffset) void this.#deletions.deleteBefore(this.route, offset, 0)
+    if (offset > this.route.log!.logStartOffset)
+      void this.#callOwner(this.route, 'deleteBefore', { offset, timeoutMs: 0 })
   }
 }

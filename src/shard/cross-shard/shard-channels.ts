@@ -63,6 +63,10 @@ export class ShardChannels {
     this.#roomMin = 2 * options.credits
   }
 
+  get creditsMax(): number {
+    return this.#options.credits
+  }
+
   /** Returns a ticket whose response goes to `requester`. */
   issueTicket(requester: Requester): number {
     const ticket = this.#freeTickets.pop() ?? this.#requesters.length

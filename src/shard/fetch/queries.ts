@@ -2,13 +2,12 @@
 //
 // Owner: the shard.
 
-import type { EpochEndResult, OffsetResult, PartitionQueries } from '../../api/define-api.ts'
+import type { OffsetResult, OwnerArgument, OwnerResult } from '../../api/owner-calls.ts'
 import type { Clock } from '../../lib/env.ts'
 import { firstArrival } from '../../log/arrivals.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import {
   type FetchIsolation,
-  HIGH_WATERMARK,
   isHighWatermarkStale,
   isServedByFollowers,
   LOG_END,
@@ -34,12 +33,8 @@ import {
   timestampOfLoss,
   timestampOfLossAge,
 } from '../../model/offset-marks.ts'
-import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { CallTier } from '../../tier/contract.ts'
 import { type TierCalls, TierTimeout } from '../../upkeep/tiering/tier-calls.ts'
-import { EpochEndMessage, EpochEndResponseMessage as EpochEndReply } from '../cross-shard/messages/epoch-end.ts'
-import { ListOffsetsMessage, ListOffsetsResponseMessage } from '../cross-shard/messages/list-offsets.ts'
-import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { CommitWaits } from './commit-waits.ts'
 import { findInBothTiers, tierEnd } from './tier-offsets.ts'
 
@@ -47,8 +42,6 @@ import { findInBothTiers, tierEnd } from './tier-offsets.ts'
 const TIER_TIMEOUT_MS = 30_000
 
 export interface QueriesOptions {
-  shardIndex: number
-  routes: Routes
   lookup: TimeLookup
   tierCalls: TierCalls
   commits: CommitWaits
@@ -57,14 +50,10 @@ export interface QueriesOptions {
   /** See `LastRun`. */
   lossMs: number
   clock: Clock
-  channels: ShardChannels
-  metadataVersion: () => number
   onReadFailure: (error: Error) => void
-  /** Schedules a tick, because a handler may call between two. */
-  wake: () => void
 }
 
-export class Queries implements PartitionQueries {
+export class Queries {
   readonly #options: QueriesOptions
   /** `lossMs` on the monotonic clock, which stays right when the wall clock is set. */
   readonly #lostAtMs: number
@@ -75,88 +64,8 @@ export class Queries implements PartitionQueries {
     this.#lostAtMs = lossMs < 0 ? Number.NEGATIVE_INFINITY : clock.nowMs() - Math.max(0, clock.wallMs() - lossMs)
   }
 
-  /** `timestamp` may also be one of the negative marks in model/offset-marks.ts. */
-  offsetFor(
-    route: PartitionRoute,
-    timestamp: number,
-    currentLeaderEpoch: number,
-    isolation: FetchIsolation = HIGH_WATERMARK,
-    timeoutMs = 0,
-  ): Promise<OffsetResult> {
-    if (route.moved !== null) {
-      return route.moved.then(() => this.offsetFor(route, timestamp, currentLeaderEpoch, isolation, timeoutMs))
-    }
-    const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
-    if (route.shard === shardIndex) {
-      return this.#offsetHere(routes.logOf(route), timestamp, currentLeaderEpoch, isolation, timeoutMs)
-    }
-    return new Promise((resolve) => {
-      const request = new ListOffsetsMessage()
-      request.ticket = channels.issueTicket({
-        onResponse: (words, at) => {
-          const { error, offset, timestamp, leaderEpoch } = new ListOffsetsResponseMessage().read(words, at)
-          resolve({ error: error as ErrorCode, offset, timestamp, leaderEpoch })
-        },
-      })
-      request.handle = route.handle
-      request.metadataVersion = metadataVersion()
-      request.timestamp = timestamp
-      request.currentLeaderEpoch = currentLeaderEpoch
-      request.isolation = isolation
-      request.timeoutMs = timeoutMs
-      channels.request(route.shard, request)
-      wake()
-    })
-  }
-
-  epochEnd(route: PartitionRoute, leaderEpoch: number, currentLeaderEpoch: number): Promise<EpochEndResult> {
-    if (route.moved !== null) return route.moved.then(() => this.epochEnd(route, leaderEpoch, currentLeaderEpoch))
-    const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
-    if (route.shard === shardIndex) {
-      return Promise.resolve(epochEndOf(routes.logOf(route), leaderEpoch, currentLeaderEpoch))
-    }
-    return new Promise((resolve) => {
-      const request = new EpochEndMessage()
-      request.ticket = channels.issueTicket({
-        onResponse: (words, at) => {
-          const { error, leaderEpoch, endOffset } = new EpochEndReply().read(words, at)
-          resolve({ error: error as ErrorCode, leaderEpoch, endOffset })
-        },
-      })
-      request.handle = route.handle
-      request.metadataVersion = metadataVersion()
-      request.leaderEpoch = leaderEpoch
-      request.currentLeaderEpoch = currentLeaderEpoch
-      channels.request(route.shard, request)
-      wake()
-    })
-  }
-
-  onShardListOffsets(thread: number, words: Int32Array, at: number): void {
-    const { routes, channels, wake } = this.#options
-    const { ticket, handle, ...request } = new ListOffsetsMessage().read(words, at)
-    const { timestamp, currentLeaderEpoch, isolation, timeoutMs } = request
-    const log = routes.logOf(routes.byHandle(handle))
-    this.#offsetHere(log, timestamp, currentLeaderEpoch, isolation, timeoutMs).then((result) => {
-      channels.respond(thread, Object.assign(new ListOffsetsResponseMessage(), result, { ticket }))
-      wake()
-    })
-  }
-
-  onShardEpochEnd(thread: number, words: Int32Array, at: number): void {
-    const { routes, channels } = this.#options
-    const { ticket, handle, leaderEpoch, currentLeaderEpoch } = new EpochEndMessage().read(words, at)
-    const result = epochEndOf(routes.logOf(routes.byHandle(handle)), leaderEpoch, currentLeaderEpoch)
-    channels.respond(thread, Object.assign(new EpochEndReply(), result, { ticket }))
-  }
-
-  async #offsetHere(
-    log: PartitionLog | null,
-    timestamp: number,
-    currentLeaderEpoch: number,
-    isolation: FetchIsolation,
-    timeoutMs: number,
-  ): Promise<OffsetResult> {
+  async offsetFor(log: PartitionLog | null, query: OwnerArgument<'offsetFor'>): Promise<OffsetResult> {
+    const { timestamp, currentLeaderEpoch, isolation, timeoutMs } = query
     const error = checkEpoch(log, currentLeaderEpoch)
     const isServedAsFollower = error === ErrorCode.NotLeaderOrFollower && isServedByFollowers(timestamp, isolation)
     if (log === null || (error !== ErrorCode.None && !isServedAsFollower)) {
@@ -277,7 +186,8 @@ export class Queries implements PartitionQueries {
  * The current epoch ends at the log end, for consumers too. A new leader's high watermark may be behind what they have read, and they would
  * take that for a truncation.
  */
-function epochEndOf(log: PartitionLog | null, leaderEpoch: number, currentLeaderEpoch: number): EpochEndResult {
+export function epochEndOf(log: PartitionLog | null, query: OwnerArgument<'epochEnd'>): OwnerResult<'epochEnd'> {
+  const { leaderEpoch, currentLeaderEpoch } = query
   const error = checkEpoch(log, currentLeaderEpoch)
   if (log === null || error !== ErrorCode.None) return { error, leaderEpoch: -1, endOffset: -1 }
   // The current epoch has begun, even if it has no records.

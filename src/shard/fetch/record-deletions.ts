@@ -1,14 +1,10 @@
 // Serves DeleteRecords (KIP-107) on the shard that owns the partition.
 //
-// Owner: the shard. upkeep/log-starts.ts advances the log start offset. A request to another shard holds no credit, because it waits for a
-// disk.
-import type { DeletionResult } from '../../api/define-api.ts'
+// Owner: the shard. upkeep/log-starts.ts advances the log start offset.
+import type { DeletionResult, OwnerArgument } from '../../api/owner-calls.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
-import { DeleteRecordsMessage, DeleteRecordsResponseMessage } from '../cross-shard/messages/delete-records.ts'
-import type { ShardChannels } from '../cross-shard/shard-channels.ts'
 import type { LowWatermarkWaits } from '../replica/low-watermark-waits.ts'
 import type { CommitWaits } from './commit-waits.ts'
 
@@ -16,15 +12,10 @@ import type { CommitWaits } from './commit-waits.ts'
 const HIGH_WATERMARK = -1
 
 export interface RecordDeletionsOptions {
-  shardIndex: number
-  routes: Routes
   starts: LogStarts
   commits: CommitWaits
   replicas: LowWatermarkWaits
-  channels: ShardChannels
-  metadataVersion: () => number
   onFailure: (error: Error) => void
-  wake: () => void
 }
 
 export class RecordDeletions {
@@ -34,40 +25,10 @@ export class RecordDeletions {
     this.#options = options
   }
 
-  /** `offset` is -1 for the high watermark. `timeoutMs` limits the wait for other replicas. The promise never rejects. */
-  deleteBefore(route: PartitionRoute, offset: number, timeoutMs: number): Promise<DeletionResult> {
-    const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
-    // No message between shards can carry a larger offset, and no log reaches one.
-    if (!Number.isSafeInteger(offset)) return Promise.resolve(failed(ErrorCode.OffsetOutOfRange))
-    if (route.moved !== null) return route.moved.then(() => this.deleteBefore(route, offset, timeoutMs))
-    if (route.shard === shardIndex) return this.#deleteHere(routes.logOf(route), offset, timeoutMs)
-    return new Promise((resolve) => {
-      const request = new DeleteRecordsMessage()
-      request.ticket = channels.issueTicket({
-        onResponse: (words, at) => {
-          const { error, logStartOffset } = new DeleteRecordsResponseMessage().read(words, at)
-          resolve({ error: error as ErrorCode, logStartOffset })
-        },
-      })
-      request.handle = route.handle
-      request.metadataVersion = metadataVersion()
-      request.offset = offset
-      request.timeoutMs = timeoutMs
-      channels.send(route.shard, request)
-      wake()
-    })
-  }
-
-  onShardRequest(thread: number, words: Int32Array, at: number): void {
-    const { routes, channels, wake } = this.#options
-    const { ticket, handle, offset, timeoutMs } = new DeleteRecordsMessage().read(words, at)
-    this.#deleteHere(routes.logOf(routes.byHandle(handle)), offset, timeoutMs).then((result) => {
-      channels.send(thread, Object.assign(new DeleteRecordsResponseMessage(), result, { ticket }))
-      wake()
-    })
-  }
-
-  async #deleteHere(log: PartitionLog | null, offset: number, timeoutMs: number): Promise<DeletionResult> {
+  async deleteBefore(log: PartitionLog | null, deletion: OwnerArgument<'deleteBefore'>): Promise<DeletionResult> {
+    const { offset, timeoutMs } = deletion
+    // No log reaches a larger offset.
+    if (!Number.isSafeInteger(offset)) return failed(ErrorCode.OffsetOutOfRange)
     if (log === null) return failed(ErrorCode.UnknownTopicOrPartition)
     if (log.isClosed) return failed(log.closedError)
     if (!log.config.cleanupPolicy.delete) return failed(ErrorCode.PolicyViolation)

@@ -2,7 +2,7 @@
 // could bring them back as the next leader. Replicas on brokers that are down are not waited for.
 //
 // Owner: the shard. A follower sends its log start offset with each fetch. That is used only while a request waits.
-import type { DeletionResult } from '../../api/define-api.ts'
+import type { DeletionResult } from '../../api/owner-calls.ts'
 import { Deadlines, type Timed } from '../../lib/deadlines.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'

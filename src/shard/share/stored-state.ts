@@ -1,8 +1,9 @@
 // Loads and writes one share partition's state in `__share_group_state`, under one leader epoch.
 //
 // Owner: the shard.
-import type { PartitionQueries } from '../../api/define-api.ts'
+import type { CallOwner } from '../../api/owner-calls.ts'
 import type { Clock } from '../../lib/env.ts'
+import { HIGH_WATERMARK } from '../../log/read/commit-limit.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import type { LimitedLog } from '../../observe/limited-log.ts'
@@ -16,7 +17,7 @@ import type { SharePartitionKey, ShareStates } from '../inter-broker/share-state
 
 export interface StateStoreOptions {
   shareStates: Pick<ShareStates, 'read' | 'write'>
-  queries: PartitionQueries
+  callOwner: CallOwner
   clock: Clock
   limitedLog: LimitedLog
 }
@@ -106,8 +107,9 @@ export class StateStore {
 
   /** The end is looked up before the time, so that a record that comes between the two is not skipped. */
   async #resolve(reset: ShareGroupConfigs['autoOffsetReset']) {
-    const { queries, clock } = this.#options
-    const offsetFor = (timestamp: number) => queries.offsetFor(this.#route, timestamp, this.#leaderEpoch)
+    const { callOwner, clock } = this.#options
+    const query = { currentLeaderEpoch: this.#leaderEpoch, isolation: HIGH_WATERMARK, timeoutMs: 0 }
+    const offsetFor = (timestamp: number) => callOwner(this.#route, 'offsetFor', { ...query, timestamp })
     const edge = await offsetFor(reset === 'earliest' ? EARLIEST : LATEST)
     if (typeof reset === 'string' || edge.error !== ErrorCode.None) return edge
     const found = await offsetFor(Math.max(0, Math.floor(clock.wallMs() - reset.durationMs)))

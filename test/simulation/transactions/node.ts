@@ -35,7 +35,6 @@ import {
 import { Coordinators, type CoordinatorsOptions } from '../../../src/shard/coordinators/coordinators.ts'
 import type { GroupCoordinator } from '../../../src/shard/coordinators/group-coordinator.ts'
 import { GroupCoordinators } from '../../../src/shard/coordinators/group-coordinators.ts'
-import type { Queries } from '../../../src/shard/fetch/queries.ts'
 import type { Brokers } from '../../../src/shard/inter-broker/broker-requests.ts'
 import { LocalBroker } from '../../../src/shard/inter-broker/local-broker.ts'
 import type { AppendCaller } from '../../../src/shard/produce/append.ts'
@@ -213,15 +212,13 @@ export class Node {
     const awaitCommitted: CoordinatorsOptions['awaitCommitted'] = (caller, index, route) =>
       this.#produces.awaitCommitted(caller, index, route, COMMIT_MS_MAX)
     const sync = (log: PartitionLog) => this.#sync(log)
-    const queries: Pick<Queries, 'offsetFor'> = {
-      offsetFor: async ({ log }) => {
-        // Followers are not simulated: only the leader can sync for the whole ISR.
-        const leads = log !== null && this.#replicas.get(log)!.partition.leader === nodeId
-        const error = leads ? log.partition.checkLeaderEpoch(-1) : ErrorCode.NotLeaderOrFollower
-        if (error === ErrorCode.None) await sync(log!)
-        const ageMs = host.lossMs < 0 ? Number.POSITIVE_INFINITY : clock.wallMs() - host.lossMs
-        return { error, offset: -1, timestamp: timestampOfLossAge(ageMs), leaderEpoch: -1 }
-      },
+    const offsetFor = async ({ log }: PartitionRoute) => {
+      // Followers are not simulated: only the leader can sync for the whole ISR.
+      const leads = log !== null && this.#replicas.get(log)!.partition.leader === nodeId
+      const error = leads ? log.partition.checkLeaderEpoch(-1) : ErrorCode.NotLeaderOrFollower
+      if (error === ErrorCode.None) await sync(log!)
+      const ageMs = host.lossMs < 0 ? Number.POSITIVE_INFINITY : clock.wallMs() - host.lossMs
+      return { error, offset: -1, timestamp: timestampOfLossAge(ageMs), leaderEpoch: -1 }
     }
     const isDurable = (topic: string) => !host.partitions.some((each) => each.topic === topic && each.isSyncedLate)
     const syncs = new PartitionSyncs({ ...common, isDurable })
@@ -263,7 +260,7 @@ export class Node {
     this.#context = {
       ...common,
       caller: CALLER,
-      queries,
+      callOwner: offsetFor,
       authorizer: allowAll,
       writeMarker: async (...given: Parameters<typeof write>) => (await write(...given)).error,
       awaitMetadata: () => clock.sleep(METADATA_WAIT_MS),
