@@ -29,13 +29,13 @@ import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import { LogStarts } from '../upkeep/log-starts.ts'
 import type { ShareStartOf } from '../upkeep/retention-holds.ts'
 import type { OtherReplicasRecords } from '../upkeep/segment-repairs.ts'
-import { TierCalls } from '../upkeep/tiering/tier-calls.ts'
-import { TierFiles } from '../upkeep/tiering/tier-files.ts'
-import { Tiering } from '../upkeep/tiering/tiering.ts'
 import { Upkeep } from '../upkeep/upkeep.ts'
 import type { InternTable } from '../wire/intern.ts'
 import { FollowerAppends } from './replica/follower-appends.ts'
 import type { ShardOptions } from './shard-options.ts'
+import { TierCalls } from './tier/tier-calls.ts'
+import { TierFiles } from './tier/tier-files.ts'
+import { Tiering } from './tier/tiering.ts'
 
 export interface LocalLogsOptions {
   shard: ShardOptions

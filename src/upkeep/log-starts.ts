@@ -3,7 +3,7 @@
 // Owner: the shard. First the records to delete are drained, so that the journal need not keep them. Then the new start
 // offset is made durable in the journal, and takes effect at that moment. Last, the segments before it are deleted. So
 // recovery, which knows the start offsets, never misses a segment that it needs, and brings no deleted record back.
-// A tiered log stores its start in its own file before all that: see tiering/tier-files.ts.
+// A tiered log stores its start in its own file before all that: see shard/tier/tier-files.ts.
 
 import { forEachLimited } from '../lib/limited.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
@@ -11,7 +11,6 @@ import type { PartitionLog } from '../log/partition-log.ts'
 import type { LogManager } from '../storage/log-manager.ts'
 import type { Drainer } from '../storage/write/drainer.ts'
 import type { JournalEntryWriter } from '../storage/write/journal-entry-writer.ts'
-import type { TierFiles } from './tiering/tier-files.ts'
 
 /** The number of logs that are drained, or lose their files, concurrently. */
 const AT_ONCE = 8
@@ -23,7 +22,7 @@ export interface NewLogStart {
 }
 
 export interface LogStartsOptions {
-  tierFiles: TierFiles
+  tierFiles: { advanceStart(log: PartitionLog, offset: number): Promise<void> }
   manager: LogManager
   drainer: Drainer
   entries: JournalEntryWriter

@@ -4,7 +4,7 @@ import type { StateRequest } from '../../src/coordinator/share/state-apis.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { SHARE_STATE_TOPIC } from '../../src/model/ids.ts'
 import type { Brokers } from '../../src/shard/inter-broker/broker-requests.ts'
-import { ShareStates } from '../../src/shard/inter-broker/share-state.ts'
+import { ShareStates } from '../../src/shard/share/share-state.ts'
 import { imageOf } from '../api/harness.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 

@@ -3,12 +3,12 @@
 // Owner: the shard that owns the partition.
 import type { GroupEffects, GroupEvent, ReceivedMarker, VisitCommitted } from '../../coordinator/groups/contract.ts'
 import type { GroupMachine } from '../../coordinator/groups/group-machine.ts'
+import type { SharePartitionKey } from '../../coordinator/share/state-apis.ts'
 import { markerBatch } from '../../log/producers/transaction-marker.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitApi } from '../../wire/generated/28-txn-offset-commit.ts'
-import type { SharePartitionKey, ShareStates } from '../inter-broker/share-state.ts'
 import type { InternalTransaction } from '../produce/append.ts'
 import type { Produces } from '../produce/produces.ts'
 import { errorForProducer } from '../produce/transaction-verification.ts'
@@ -20,7 +20,13 @@ const ABORTABLE_FROM = 4
 
 export interface GroupServices {
   readonly verifyTransaction: Produces['verifyTransaction']
-  readonly shareStates: Pick<ShareStates, 'initialize' | 'delete'>
+  readonly shareStates: {
+    initialize(
+      key: SharePartitionKey,
+      state: { stateEpoch: number; startOffset: number },
+    ): Promise<{ errorCode: number }>
+    delete(key: SharePartitionKey): Promise<{ errorCode: number }>
+  }
 }
 
 export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> implements GroupEffects {

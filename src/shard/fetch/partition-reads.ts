@@ -26,7 +26,7 @@ import type { EpochEnd } from '../../replication/leader-epochs.ts'
 import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import { countReplica, type ReplicaListeners, validateReplica } from '../replica/replica-fetches.ts'
 import type { ReplicationThrottles } from '../replica/replication-throttles.ts'
-import type { TierReads } from './tier-reads.ts'
+import type { TierReads } from '../tier/tier-reads.ts'
 
 export interface PartitionReadsOptions {
   image: MetadataImage

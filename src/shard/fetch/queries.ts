@@ -34,9 +34,9 @@ import {
   timestampOfLossAge,
 } from '../../model/offset-marks.ts'
 import type { CallTier } from '../../tier/contract.ts'
-import { type TierCalls, TierTimeout } from '../../upkeep/tiering/tier-calls.ts'
+import { type TierCalls, TierTimeout } from '../tier/tier-calls.ts'
+import { findInBothTiers, tierEnd } from '../tier/tier-offsets.ts'
 import type { CommitWaits } from './commit-waits.ts'
-import { findInBothTiers, tierEnd } from './tier-offsets.ts'
 
 /** A request without a timeout of its own waits this long for the tier. */
 const TIER_TIMEOUT_MS = 30_000

@@ -7,8 +7,6 @@ import type { Arena } from '../../memory/arena.ts'
 import type { Truncations } from '../../storage/removal/truncations.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
-import type { TierFiles } from '../../upkeep/tiering/tier-files.ts'
-import type { Tiering } from '../../upkeep/tiering/tiering.ts'
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
@@ -16,6 +14,8 @@ import {
   batchIsControl,
   batchLastOffset,
 } from '../../wire/record-batch.ts'
+import type { TierFiles } from '../tier/tier-files.ts'
+import type { Tiering } from '../tier/tiering.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerAppends } from './follower-appends.ts'
 import type { ReplicaRecords } from './replica-records.ts'

@@ -13,7 +13,7 @@ import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import { BATCH_HEADER_BYTES } from '../../wire/record-batch.ts'
-import type { Lease, TierReads } from '../fetch/tier-reads.ts'
+import type { Lease, TierReads } from '../tier/tier-reads.ts'
 
 /** A run ends after this many batches or bytes. */
 const RUN_BATCHES = 2048

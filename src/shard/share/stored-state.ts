@@ -13,7 +13,7 @@ import { StateBatches } from '../../share/state-batches.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import type { PartitionResult as Page } from '../../wire/generated/84-read-share-group-state.ts'
 import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
-import type { SharePartitionKey, ShareStates } from '../inter-broker/share-state.ts'
+import type { SharePartitionKey, ShareStates } from './share-state.ts'
 
 export interface StateStoreOptions {
   shareStates: Pick<ShareStates, 'read' | 'write'>

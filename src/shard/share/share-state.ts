@@ -22,7 +22,7 @@ import { coordinatorPartition } from '../../model/coordinator-partition.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { NO_BROKER, SHARE_STATE_TOPIC } from '../../model/ids.ts'
 import type { StateBatch, StateWrite } from '../../share/contract.ts'
-import type { Brokers } from './broker-requests.ts'
+import type { Brokers } from '../inter-broker/broker-requests.ts'
 import { ShareStateRequests } from './share-state-requests.ts'
 
 export type { SharePartitionKey }

@@ -5,8 +5,8 @@
 import type { Settings } from '../../config/settings.ts'
 import { EARLIEST } from '../../model/offset-marks.ts'
 import type { ShareCoordinators } from '../coordinators/share-coordinators.ts'
+import { LeaderOffsets, type LeaderOffsetsOptions } from '../reports/leader-offsets.ts'
 import type { Notices } from '../share/notices.ts'
-import { LeaderOffsets, type LeaderOffsetsOptions } from './leader-offsets.ts'
 
 const INTERVAL_MS_MIN = 1000
 

@@ -22,7 +22,7 @@ import {
 } from '../../tier/format/manifest.ts'
 import type { Compaction } from '../../tier/partition/compaction.ts'
 import type { Leader } from '../../tier/partition/tier-writer.ts'
-import type { LogStarts } from '../log-starts.ts'
+import type { LogStarts } from '../../upkeep/log-starts.ts'
 import { type ComparisonOptions, compareAt } from './comparison.ts'
 import { type Guard, guardOf } from './guard.ts'
 import { bytesFrom, bytesOf, compactionOf, evictableEnd, replaceable, sealedWithin, uploadable } from './plans.ts'

@@ -2,7 +2,7 @@
 //
 // Owner: the shard. A queue has one request in flight. The calls of one tick, and those that arrive meanwhile, share the next.
 import type { PartitionRow, SharePartitionKey, StateApi, StateResult } from '../../coordinator/share/state-apis.ts'
-import type { Brokers } from './broker-requests.ts'
+import type { Brokers } from '../inter-broker/broker-requests.ts'
 
 /** A write may have many ranges, so the size of a request is bounded by its number of partitions. */
 const PARTITIONS_MAX = 100
