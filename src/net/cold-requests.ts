@@ -88,17 +88,17 @@ export class ShardRequests implements ColdRequests {
       advertisedApis: brokerApis.advertised,
       supportedFeatures,
       routes: this.#shard.routes,
-      callOwner: this.#shard.callOwner,
+      callOwner: this.#shard.reading.ownerCalls.call,
       isShown: (brokerId) => this.#shard.shownBrokers.has(brokerId),
-      awaitMetadata: (isKnown) => this.#shard.metadataWaits.until(isKnown),
-      writeMarker: async (route, marker) => (await this.#shard.markers.write(route, marker)).error,
+      awaitMetadata: (isKnown) => this.#shard.reading.metadataWaits.until(isKnown),
+      writeMarker: async (route, marker) => (await this.#shard.coordination.markers.write(route, marker)).error,
       createTopics: settings['auto.create.topics.enable'] ? (names) => this.#control.createTopics(names, caller) : null,
       createInternalTopic: async (name) => {
         await this.#control.createTopics([name], caller)
       },
       lagsAt: (positions) => this.#shard.reports.lagsAt(positions),
       endOffsets: (partitions) => this.#shard.reports.endOffsets(partitions),
-      shareSummary: (key) => this.#shard.shareStates.readSummary(key),
+      shareSummary: (key) => this.#shard.shareGroups.get().shareStates.readSummary(key),
       telemetry: this.#shard.telemetry,
       peer: () => peerOf(connection, caller),
       sendAsCaller: async (codec, request) => {
@@ -106,9 +106,9 @@ export class ShardRequests implements ColdRequests {
         return body.length === 0 ? null : responseOf(codec, body)
       },
       takeProducerId: () => this.#shard.takeProducerId(),
-      groups: this.#shard.coordinatorRequests.callsOf(OFFSETS_TOPIC, caller, apiVersion, call),
-      transactions: this.#shard.coordinatorRequests.callsOf(TRANSACTIONS_TOPIC, caller, apiVersion, call),
-      shareCoordinators: this.#shard.coordinatorRequests.callsOf(SHARE_STATE_TOPIC, caller, apiVersion, call),
+      groups: this.#shard.coordination.requests.callsOf(OFFSETS_TOPIC, caller, apiVersion, call),
+      transactions: this.#shard.coordination.requests.callsOf(TRANSACTIONS_TOPIC, caller, apiVersion, call),
+      shareCoordinators: this.#shard.coordination.requests.callsOf(SHARE_STATE_TOPIC, caller, apiVersion, call),
     }
   }
 }

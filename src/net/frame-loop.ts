@@ -231,7 +231,7 @@ export class FrameLoop {
 
   /** This tick's reading of the clock; outside of a tick a fresh one. */
   nowMicros(): number {
-    const { tick } = this.#shard!
+    const { tick } = this.#shard!.core
     if (!this.#isTicking) tick.read(this.#options.clock.nowMs())
     return tick.micros
   }
@@ -281,7 +281,7 @@ export class FrameLoop {
         return
       }
       const { shardIndex, clock } = this.#options
-      shard.sleep.awake(shardIndex)
+      shard.core.sleep.awake(shardIndex)
       const nowMs = clock.nowMs()
       shard.beginTick(nowMs)
       this.#throttles.beginTick(nowMs)
@@ -303,9 +303,9 @@ export class FrameLoop {
       this.#throttles.endTick(nowMs)
       if (this.#moves !== null) this.#moveOne(shard, this.#moves)
       if (this.#onSettled !== null && shard.isQuiet) this.#onSettled()
-      shard.sleep.fallAsleep(shardIndex)
+      shard.core.sleep.fallAsleep(shardIndex)
       if (shard.hasMore || this.#unblocked.count > 0) {
-        shard.sleep.awake(shardIndex)
+        shard.core.sleep.awake(shardIndex)
         this.#wakeSelf()
       }
       shard.endTick()
@@ -431,7 +431,7 @@ export class FrameLoop {
     if (nowMs < this.#relieveAtMs) return
     this.#relieveAtMs = nowMs + SHORT_RETRY_MS
     shard.relieveMemory()
-    shard.channels.publish()
+    shard.core.channels.publish()
     if (nowMs >= this.#evictAtMs) {
       this.connections.hurry(this.nowMicros() - LIMITS.slowReaderMs * 1000)
       // A muted connection may hold memory for its next requests. Their use is charged, so its next pause is longer.
@@ -498,15 +498,15 @@ export class FrameLoop {
   #end(connection: Connection, call: Call): void {
     connection.leave(call.costBytes)
     const { apiKey, arrivedAt, begunAt, readyAt } = call
-    this.#shard!.histograms.observeRequest(apiKey, arrivedAt, begunAt, readyAt, this.nowMicros())
+    this.#shard!.core.histograms.observeRequest(apiKey, arrivedAt, begunAt, readyAt, this.nowMicros())
     connection.home.onServed(call.shard, call.costBytes)
     call.finish(true)
     if (connection.login !== null) this.connections.followLogin(connection)
     this.#moves?.onResponse(connection)
   }
 
-  #moveOne({ channels, metadataVersion }: Shard, moves: ConnectionMoves): void {
-    const to = moves.carryOut(metadataVersion)
+  #moveOne({ core: { channels }, image }: Shard, moves: ConnectionMoves): void {
+    const to = moves.carryOut(image.version)
     if (to < 0) return
     channels.send(to, moves.message)
     channels.publish()

@@ -120,7 +120,7 @@ export class Requests {
     this.#introductions = new Introductions(log)
     this.#produces = new CallPool(() => new ProduceCall(this.#produces, gate), KEPT_CALLS)
     this.#fetches = new CallPool(() => new FetchCall(this.#fetches, gate), KEPT_CALLS)
-    this.#reader = new Reader(shard.names, shard.topicIds)
+    this.#reader = new Reader(shard.core.names, shard.core.topicIds)
   }
 
   get quotas(): Quotas {
@@ -137,7 +137,7 @@ export class Requests {
    * the shard has no room for another request.
    */
   begin(connection: Connection, offset: number, length: number, hasRoom: boolean): boolean {
-    const { arena } = this.#shard
+    const { arena } = this.#shard.core
     const reader = this.#reader
     this.#frameBytes = length
     this.#budgetBytes = connection.isTrusted ? LIMITS.requestDecodeBytesMax : LIMITS.firstRequestDecodeBytesMax
@@ -236,16 +236,16 @@ export class Requests {
       this.#fetches.give(call)
       throw error
     }
-    this.#charge(call, call.partBytes(this.#shard.fetches))
+    this.#charge(call, call.partBytes(this.#shard.reading.fetches))
     connection.add(call)
-    const isExempt = call.start(this.#shard.fetches)
+    const isExempt = call.start(this.#shard.reading.fetches)
     if (!isExempt) this.charged = caller
   }
 
   /** A call that rejects has found a broken invariant, which ends the shard like any unhandled rejection. */
   #beginShare(connection: Connection, caller: Caller): void {
     const { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId } = this.#header
-    const [reader, gate, { shares }] = [this.#reader, this.#gate, this.#shard]
+    const [reader, gate, { shares }] = [this.#reader, this.#gate, this.#shard.shareGroups.get()]
     const call: ShareCall =
       apiKey === shareFetchApi.key
         ? new ShareFetchCall(shares, gate, readShareFetchRequest(reader, apiVersion, this.#shareFetch))

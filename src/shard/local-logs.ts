@@ -2,16 +2,9 @@
 //
 // Owner: the shard. All shards go through the steps of a start together: `recover`, `recoverStrays`, `checkpoint`, `open`.
 
-import type { CoordinatorCalls } from '../api/coordinator-calls.ts'
-import type { Env } from '../lib/env.ts'
-import type { PatientDisk } from '../lib/patient-disk.ts'
+import { Lazy } from '../lib/lazy.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import { AbortedSearch } from '../log/read/aborted-search.ts'
 import type { RollSource } from '../log/segment/segment-list.ts'
-import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
-import type { MetadataImage } from '../metadata/image.ts'
-import type { Counters } from '../observe/counters.ts'
-import type { Histograms, TickClock } from '../observe/histograms.ts'
 import { ShardDirectory } from '../storage/disk/shard-directory.ts'
 import { LogManager } from '../storage/log-manager.ts'
 import { LogMoves } from '../storage/log-moves.ts'
@@ -23,63 +16,49 @@ import {
 } from '../storage/recovery/shard-recovery.ts'
 import { recoverStrays } from '../storage/recovery/stray-recovery.ts'
 import { Truncations } from '../storage/removal/truncations.ts'
-import type { Routes } from '../storage/routes.ts'
 import { type LastCheckpoint, Storage } from '../storage/storage.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import { LogStarts } from '../upkeep/log-starts.ts'
-import type { ShareStartOf } from '../upkeep/retention-holds.ts'
-import type { OtherReplicasRecords } from '../upkeep/segment-repairs.ts'
+import { BY_NAME_VERSION, type ShareStartOf } from '../upkeep/retention-holds.ts'
 import { Upkeep } from '../upkeep/upkeep.ts'
-import type { InternTable } from '../wire/intern.ts'
+import { ClusterGroups } from './coordinators/cluster-groups.ts'
 import { FollowerAppends } from './replica/follower-appends.ts'
+import type { FollowedLogs } from './replica/follower-changes.ts'
+import { ReplicaRecords } from './replica/replica-records.ts'
+import type { ShardCore } from './shard-core.ts'
 import type { ShardOptions } from './shard-options.ts'
-import { TierCalls } from './tier/tier-calls.ts'
-import { TierFiles } from './tier/tier-files.ts'
-import { Tiering } from './tier/tiering.ts'
+import { assembleTier, type ShardTier } from './tier/shard-tier.ts'
 
 export interface LocalLogsOptions {
   shard: ShardOptions
-  env: Env & { readonly disk: PatientDisk }
-  image: MetadataImage
-  routes: Routes
-  names: InternTable
-  topicIds: InternTable
-  counters: Counters
-  histograms: Histograms
-  tick: TickClock
-  holds: DescriptorHolds
-  groups: Pick<CoordinatorCalls, 'send'>
   shareStartOf: ShareStartOf
-  replicas: OtherReplicasRecords
   /** Called when the ISR of a partition that this broker leads is known. */
   onLed: (log: PartitionLog) => void
   /** Called when the log directory has failed, so that the users of these logs stop. */
   onLost: () => void
-  wake: () => void
+  onTierBuilt: () => void
 }
 
 export class LocalLogs {
   readonly directory: ShardDirectory
   readonly storage: Storage
   readonly manager: LogManager
-  readonly followerAppends: FollowerAppends
-  readonly truncations: Truncations
   readonly moves: LogMoves
   readonly starts: LogStarts
   readonly upkeep: Upkeep
-  readonly tierFiles: TierFiles
-  readonly tierCalls: TierCalls
-  readonly tiering: Tiering
+  /** The first tiered log builds it, at a start or when a topic's config changes. */
+  readonly tier: Lazy<ShardTier>
+  readonly followed: FollowedLogs
   readonly rolls: RollSource
   readonly #options: LocalLogsOptions
   /** The checkpoint that recovery read. */
   #lastCheckpoint: LastCheckpoint | null = null
 
-  constructor(options: LocalLogsOptions) {
+  constructor(core: ShardCore, options: LocalLogsOptions) {
     this.#options = options
-    const { shard, env, image, routes, names, topicIds, counters, histograms, tick, holds, wake } = options
-    const { shardIndex, nodeId, shared, native, settings, log, directories: all, arena, arenas } = shard
-    const onFailure = (error: Error) => this.storage.onFailure(error)
+    const { shard } = options
+    const { shared, directories: all } = shard
+    const { nodeId, settings, image, clock, random, disk, wakeAgain: wake } = core
     this.directory = new ShardDirectory({
       directories: all,
       release: () => this.#releaseDirectory(),
@@ -87,7 +66,7 @@ export class LocalLogs {
       onFatal: shard.onFatal,
     })
     this.storage = new Storage({
-      shardIndex,
+      ...core,
       shards: all?.shards ?? shared.shards,
       runEpoch: shard.runEpoch,
       directory: shard.directory,
@@ -97,35 +76,19 @@ export class LocalLogs {
       segmentFilesMax: shared.segmentFilesMax,
       indexBytesMax: settings['millrace.shard.index.bytes.max'],
       isRingWanted: settings['millrace.io.uring.enable'],
-      env,
-      native,
-      arena,
-      arenas,
-      holds,
+      env: { ...shard.env, disk },
       doorbell: shard.doorbell,
-      counters,
-      histograms,
-      tick,
       logs: () => this.manager.logs,
       storeLogStarts: shard.storeLogStarts,
       onWriteDurable: () => this.manager.removeLeaving(),
       onFull: (isFull) => shard.onDisk?.(isFull),
       onFailure: (error) => this.directory.onFailure(error),
-      log,
       wake,
     })
     const { files, drainer, directWrites, directories, entries, rows, fileChanges, batches, sleeping } = this.storage
-    this.rolls = { wallMs: env.clock.wallMs(), chance: () => env.random.uint32() / 2 ** 32 }
+    this.rolls = { wallMs: clock.wallMs(), chance: () => random.uint32() / 2 ** 32 }
     this.manager = new LogManager({
-      shardIndex,
-      nodeId,
-      hasFollowers: shard.hasFollowers ?? false,
-      disk: env.disk,
-      image,
-      routes,
-      names,
-      topicIds,
-      settings,
+      ...core,
       directories,
       files,
       drainer,
@@ -143,42 +106,26 @@ export class LocalLogs {
       onRouteChanged: () => this.storage.onRouteChanged(),
       beginEpoch: (log) => this.storage.beginEpoch(log),
       onLed: options.onLed,
-      claimTier: (log, lead) => this.tiering.claim(log, lead),
-      onFailure,
+      claimTier: (log, lead) => this.tier.get().replicas.claim(log, lead),
+      onTiered: () => this.tier.get(),
     })
     const wallMs = () => this.rolls.wallMs
     const journal = () => this.storage.journal
-    this.followerAppends = new FollowerAppends({
-      shardIndex,
-      native,
-      arena,
-      journal,
-      drainer,
-      directWrites,
-      batches,
-      tick,
-      wallMs,
-    })
-    this.truncations = new Truncations({
-      disk: env.disk,
-      crc32c: native.crc32c,
+    const followerAppends = new FollowerAppends({ ...core, journal, drainer, directWrites, batches, wallMs })
+    const truncations = new Truncations({
+      ...core,
       wallMs,
       files,
-      holds,
       drainer,
       fileChanges,
       entries,
       journaled: (log) => this.storage.journaled(log),
       onRouteChanged: () => this.storage.onRouteChanged(),
-      onFailure,
     })
     this.moves = new LogMoves({
-      hasFollowers: shard.hasFollowers ?? false,
+      ...core,
       passJournal: () => this.storage.passJournal(),
       endCleaning: (log) => this.upkeep.leave(log),
-      disk: env.disk,
-      native,
-      arenas,
       manager: this.manager,
       drainer,
       files,
@@ -186,55 +133,34 @@ export class LocalLogs {
       fileChanges,
       entries,
       checkpoint: () => this.storage.checkpointAgain(),
-      nowMs: () => env.clock.nowMs(),
-      wallMs: () => env.clock.wallMs(),
+      nowMs: () => clock.nowMs(),
+      wallMs: () => clock.wallMs(),
     })
-    this.tierFiles = new TierFiles(env.disk, this.storage)
     this.starts = new LogStarts({
-      tierFiles: this.tierFiles,
+      advanceTierStart: (log, offset) => this.tier.get().files.advanceStart(log, offset),
       manager: this.manager,
       drainer,
       entries,
-      truncateFully: (log, offset) => this.truncations.truncateFully(log, offset),
+      truncateFully: (log, offset) => truncations.truncateFully(log, offset),
     })
     const areAllInSync = ({ identity }: PartitionLog) => {
       const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
       return partition === undefined || partition.isr.length === partition.replicas.length
     }
-    this.upkeep = new Upkeep({
-      shard,
-      disk: env.disk,
-      holds,
-      storage: this.storage,
-      manager: this.manager,
-      starts: this.starts,
-      counters,
-      groups: options.groups,
-      shareStartOf: options.shareStartOf,
-      areAllInSync,
-      replicas: options.replicas,
-      onFailure,
-      wake,
-    })
-    this.tierCalls = new TierCalls(shard.tier, env.clock, wake)
-    this.tiering = new Tiering({
-      image,
-      log,
-      wake,
-      areAllInSync,
-      clock: env.clock,
-      storage: this.storage,
-      manager: this.manager,
-      starts: this.starts,
-      calls: this.tierCalls,
-      disk: env.disk,
-      tierFiles: this.tierFiles,
-      aborted: new AbortedSearch(env.disk, this.storage.indexes),
-      intervalMs: settings['remote.log.manager.task.interval.ms'],
-      rollMs: settings['millrace.tier.roll.ms'],
-      compacts: settings['log.cleaner.enable'] && settings['log.cleaner.threads'] > 0,
-      trustedMs: () => this.upkeep.trustedMs(),
-    })
+    const { storage, manager, starts } = this
+    const logs = { storage, manager, starts, areAllInSync }
+    const replicas = new ReplicaRecords(nodeId, image, core.brokerRequests)
+    const groups = new ClusterGroups({ ...core, apiVersion: BY_NAME_VERSION })
+    this.upkeep = new Upkeep({ ...core, ...logs, shard, groups, shareStartOf: options.shareStartOf, replicas, wake })
+    this.tier = new Lazy(
+      () => assembleTier(core, { ...logs, trustedMs: () => this.upkeep.trustedMs() }, shard.tier),
+      (tier) => {
+        if (storage.isOpen) tier.replicas.open()
+        options.onTierBuilt()
+      },
+    )
+    const isDiskFull = () => storage.isFull
+    this.followed = { followerAppends, truncations, starts, directWrites, replicas, isDiskFull, tier: this.tier.get }
   }
 
   /** Opens the logs and recovers them up to the last durable record. The metadata must be applied first. */
@@ -306,7 +232,7 @@ export class LocalLogs {
   #releaseDirectory(): void {
     this.#options.onLost()
     this.upkeep.close()
-    this.tiering.close()
+    this.tier.built?.replicas.close()
     this.manager.loseDirectory()
     this.storage.lose()
   }

@@ -2,29 +2,26 @@
 //
 // Owner: the shard. A request from a shard with newer metadata waits until this shard has applied that metadata, so that a
 // partition handle always means the same partition to both.
+
+import type { Lazy } from '../lib/lazy.ts'
 import { MESSAGE_WORDS } from '../ring/descriptor.ts'
-import type { CoordinatorRequests } from './coordinators/coordinator-requests.ts'
+import type { Coordination } from './coordination.ts'
 import { AcceptedConnection } from './cross-shard/messages/accepted.ts'
 import * as kind from './cross-shard/messages/kinds.ts'
 import { metadataVersionOf } from './cross-shard/messages/message.ts'
-import type { OwnerCalls } from './cross-shard/owner-calls.ts'
-import type { ShardChannels } from './cross-shard/shard-channels.ts'
-import type { CrossShardFetches } from './fetch/cross-shard-fetches.ts'
+import type { Reading } from './fetch/reading.ts'
 import type { Produces } from './produce/produces.ts'
+import type { ShardCore } from './shard-core.ts'
 import type { ShardOptions } from './shard-options.ts'
-import type { Shares } from './share/shares.ts'
-import type { MarkerWrites } from './transactions/marker-writes.ts'
+import type { ShareGroups } from './share/share-groups.ts'
 
 /** The parts of a shard that receive messages. */
 interface Receivers {
-  readonly metadataVersion: number
-  readonly channels: ShardChannels
+  readonly core: ShardCore
   readonly produces: Produces
-  readonly crossShardFetches: CrossShardFetches
-  readonly ownerCalls: OwnerCalls
-  readonly markers: MarkerWrites
-  readonly coordinatorRequests: CoordinatorRequests
-  readonly shares: Shares
+  readonly reading: Reading
+  readonly coordination: Coordination
+  readonly shareGroups: Lazy<ShareGroups>
   relieve(): void
 }
 
@@ -41,23 +38,23 @@ export class ShardMessages {
   }
 
   onMessage(thread: number, words: Int32Array, at: number): void {
-    const { coordinatorRequests, markers, crossShardFetches, channels, produces, ownerCalls } = this.#shard
+    const { core, produces, reading, coordination, shareGroups } = this.#shard
     switch (words[at]) {
       case kind.PRODUCE_RESPONSE:
       case kind.FETCH_RESPONSE:
       case kind.OWNER_RESULT:
-        channels.deliver(thread, words, at)
+        core.channels.deliver(thread, words, at)
         return
       case kind.WATCH_RESPONSE:
       case kind.COORDINATOR_RESPONSE:
       case kind.WRITE_MARKER_RESPONSE:
-        channels.deliverUncredited(words, at)
+        core.channels.deliverUncredited(words, at)
         return
       case kind.RELIEVE:
         this.#shard.relieve()
         return
     }
-    if (metadataVersionOf(words, at) > this.#shard.metadataVersion) {
+    if (metadataVersionOf(words, at) > core.image.version) {
       this.#parked.push({ thread, words: words.slice(at, at + MESSAGE_WORDS) })
       return
     }
@@ -69,28 +66,28 @@ export class ShardMessages {
         produces.onShardProduce(thread, words, at)
         return
       case kind.FETCH:
-        crossShardFetches.onFetch(thread, words, at)
+        reading.crossShardFetches.onFetch(thread, words, at)
         return
       case kind.WATCH:
-        crossShardFetches.onWatch(thread, words, at)
+        reading.crossShardFetches.onWatch(thread, words, at)
         return
       case kind.CANCEL:
-        crossShardFetches.onCancel(thread, words, at)
+        reading.crossShardFetches.onCancel(thread, words, at)
         return
       case kind.OWNER_CALL:
-        ownerCalls.onCall(thread, words, at)
+        reading.ownerCalls.onCall(thread, words, at)
         return
       case kind.WRITE_MARKER:
-        markers.onShardRequest(thread, words, at)
+        coordination.markers.onShardRequest(thread, words, at)
         return
       case kind.CALL:
-        this.#shard.shares.shards.onMessage(thread, words, at)
+        shareGroups.get().shares.shards.onMessage(thread, words, at)
         return
       case kind.COORDINATOR_REQUEST:
-        coordinatorRequests.onShardRequest(thread, words, at)
+        coordination.requests.onShardRequest(thread, words, at)
         return
       case kind.COORDINATOR_CANCEL:
-        coordinatorRequests.onShardGone(thread, words, at)
+        coordination.requests.onShardGone(thread, words, at)
     }
   }
 

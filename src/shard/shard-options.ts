@@ -13,7 +13,8 @@ import type { BrokerLinks } from './inter-broker/broker-links.ts'
 import type { AreRegistered } from './produce/schema-validation.ts'
 import type { SharedMemory } from './shared-memory.ts'
 
-export interface ShardOptions extends UpkeepSetup {
+/** The options that `ShardCore` is made of. */
+export interface CoreOptions extends Pick<UpkeepSetup, 'settings' | 'env' | 'log'> {
   shardIndex: number
   nodeId: number
   /**
@@ -23,10 +24,22 @@ export interface ShardOptions extends UpkeepSetup {
   hasFollowers?: boolean
   /** A light load is expected, so the first partitions begin on one shard: see `Routes.beginTogether`. */
   beginsTogether?: boolean
-  /** The shard has a thread to itself and no sockets, so work arrives only through the rings. False if omitted. */
-  hasOnlyRings?: boolean
   /** The connections to other brokers. If omitted, the shard follows no partition. */
   links?: BrokerLinks
+  /** If omitted, the node has one log directory. */
+  directories?: ShardDirectories
+  native: Native
+  shared: SharedMemory
+  arena: Arena
+  /** The arenas of all shards by number, including this shard's. */
+  arenas: readonly ArenaView[]
+  /** Schedules a tick of a thread, which may be this one. */
+  wake: (thread: number) => void
+}
+
+export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
+  /** The shard has a thread to itself and no sockets, so work arrives only through the rings. False if omitted. */
+  hasOnlyRings?: boolean
   /** Decides which topics a regular expression of a consumer group may match. If omitted, all. */
   authorizer?: Authorizer
   /** The number of starts of this data directory. */
@@ -34,15 +47,10 @@ export interface ShardOptions extends UpkeepSetup {
   directory: string
   /** The directory is on a file system in memory. */
   isOnlyMemory: boolean
-  /** If omitted, the node has one log directory. */
-  directories?: ShardDirectories
   /** The log directory has failed, and the shard goes on without it. */
   onDirectoryLost?: (error: Error) => void
   /** The log directory has run out of space for records, or has space again. */
   onDisk?: (isFull: boolean) => void
-  native: Native
-  shared: SharedMemory
-  arena: Arena
   /** The log start offsets that deletions have raised, as of the start. */
   logStarts: readonly PartitionOffset[]
   /** Stores new log start offsets of this shard's partitions, and resolves when they are durable. */
@@ -53,12 +61,10 @@ export interface ShardOptions extends UpkeepSetup {
   lossMs: number
   /** The offsets up to which the logs are compacted, as of the start. */
   cleanOffsets: readonly PartitionOffset[]
-  /** The arenas of all shards by number, including this shard's. */
-  arenas: readonly ArenaView[]
   /** The reactor's doorbell, which the disk queues ring. */
   doorbell: number
   background: Background
-  /** Requests ISR changes from the controller; the responses go to `Shard.isrChanges`. If omitted, the ISR never changes. */
+  /** Requests ISR changes from the controller; the responses go to `IsrChanges`. If omitted, the ISR never changes. */
   alterIsr?: (changes: readonly IsrChange[]) => void
   /** Takes a producer id from the control thread's pool, or resolves to -1 if none is available now. Never rejects. */
   takeProducerId?: () => Promise<number>
@@ -70,8 +76,6 @@ export interface ShardOptions extends UpkeepSetup {
   areRegistered?: AreRegistered
   /** Calls the tier's thread. If omitted, nothing is uploaded. */
   tier?: RelayToTier
-  /** Schedules a tick of a thread, which may be this one. */
-  wake: (thread: number) => void
   /** Called when the broker cannot go on. */
   onFatal: (error: Error) => void
   /** Called when another shard is short of memory. */

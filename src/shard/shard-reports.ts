@@ -5,6 +5,7 @@
 import type { LogSize, PartitionName } from '../api/define-api.ts'
 import type { RejectedMarker } from '../coordinator/transactions/contract.ts'
 import type { Clock } from '../lib/env.ts'
+import type { Lazy } from '../lib/lazy.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { LATEST } from '../model/offset-marks.ts'
 import type { QueueNotice } from '../share/contract.ts'
@@ -14,7 +15,7 @@ import { type TierReport, totalOf } from '../tier/contract.ts'
 import type { CleaningState } from '../upkeep/cleaning.ts'
 import type { HeldState } from '../upkeep/retention-holds.ts'
 import type { GroupCoordinators } from './coordinators/group-coordinators.ts'
-import type { BrokerRequests } from './inter-broker/broker-requests.ts'
+import type { Brokers } from './inter-broker/broker-requests.ts'
 import type { LocalLogs } from './local-logs.ts'
 import {
   type GroupLag,
@@ -29,8 +30,7 @@ import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
-import type { Notices } from './share/notices.ts'
-import type { TierReads } from './tier/tier-reads.ts'
+import type { ShareGroups } from './share/share-groups.ts'
 import type { HeldPartition } from './transactions/hanging-transactions.ts'
 import type { Transactions } from './transactions/transactions.ts'
 
@@ -44,12 +44,11 @@ export interface ShardReportsOptions {
   clock: Clock
   routes: Routes
   logs: LocalLogs
-  tierReads: TierReads
   coordinators: GroupCoordinators
   shareCoordinators: GroupLagsOptions['shareCoordinators']
-  notices: Notices
+  shareGroups: Lazy<ShareGroups>
   transactions: Transactions
-  brokerRequests: BrokerRequests
+  brokerRequests: Brokers
   settingsOf: GroupLagsOptions['settingsOf']
   /** The time of this tick. */
   nowMs: () => number
@@ -86,12 +85,11 @@ export class ShardReports {
   }
 
   get tier(): TierReport {
-    const { logs, tierReads } = this.#options
-    return totalOf([logs.tiering.report, ...tierReads.problems.map((problem) => ({ problem, failures: 1 }))])
+    return this.#options.logs.tier.built?.report() ?? totalOf([])
   }
 
   get queueNotices(): QueueNotice[] {
-    return this.#options.notices.report()
+    return this.#options.shareGroups.built?.shares.notices.report() ?? []
   }
 
   get cleaning(): CleaningState {

@@ -9,18 +9,12 @@ import type { MovedLog } from '../storage/log-moves.ts'
 import type { RecoveryReport } from '../storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import { relieve } from './cross-shard/messages/relieve.ts'
-import type { ShardPart } from './shard-part.ts'
 import { ShardParts } from './shard-parts.ts'
 
 export class Shard extends ShardParts {
-  // The hooks of every tick are looked up once. A lookup across a dozen classes in each tick would double the cost of an idle one.
-  readonly #runs = this.parts.flatMap((part) => part.run?.bind(part) ?? [])
-  readonly #deadlines = this.parts.flatMap((part) => part.nextDeadlineMs?.bind(part) ?? [])
-  readonly #resumable = this.parts.filter((part) => 'hasMore' in part)
-
   applyMetadata(batch: MetadataBatch): void {
     this.image.apply(batch)
-    for (const part of this.parts) part.onMetadataApplied?.()
+    this.parts.onMetadataApplied()
   }
 
   /** Opens this shard's logs and recovers them up to the last durable record. The metadata must be applied first. */
@@ -43,10 +37,10 @@ export class Shard extends ShardParts {
     await this.logs.directory.use(async () => {
       this.logs.storage.open()
       this.logs.manager.removeLeaving()
-      this.coordinators.open()
-      this.logs.tiering.open()
+      this.coordination.coordinators.open()
+      this.logs.tier.built?.replicas.open()
       this.logs.upkeep.open(this.options.env.clock.nowMs())
-      this.followers?.open(this.logs.manager.localRoutes())
+      this.replication?.followers?.open(this.logs.manager.localRoutes())
     })
   }
 
@@ -65,15 +59,15 @@ export class Shard extends ShardParts {
   /** Step 1, on every shard. Resolves to false if the partition has to stay. `partitionMoved` follows in either case. */
   async holdPartition(topicId: Uuid, partition: number): Promise<boolean> {
     const route = this.routes.topicById(topicId)?.partitions[partition]
-    if (route === undefined || this.shares.partitions.isInUse(route)) return false
+    if (route === undefined || this.shareGroups.built?.shares.partitions.isInUse(route)) return false
     const isHeld = this.moving.hold(route)
-    this.followers?.onMoving(route)
+    this.replication?.followers?.onMoving(route)
     return isHeld
   }
 
   /** Step 2, on the old owner. Resolves to false if the partition has to stay. */
   async givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
-    return this.followers?.isChanging !== true && this.logs.moves.give(this.moving.route!, to, take)
+    return this.replication?.followers?.isChanging !== true && this.logs.moves.give(this.moving.route!, to, take)
   }
 
   /** Step 3, on the new owner, while `givePartition` waits. */
@@ -87,7 +81,7 @@ export class Shard extends ShardParts {
     if (route === null) return
     if (route.shard !== shard) this.routes.move(route, shard)
     this.moving.arrive()
-    this.followers?.onMoved(route)
+    this.replication?.followers?.onMoved(route)
   }
 
   // --- a tick --------------------------------------------------------------------------------------------------------
@@ -95,28 +89,27 @@ export class Shard extends ShardParts {
   /** Called before the requests of this tick are decoded. Their timeouts count from `nowMs`. */
   beginTick(nowMs: number): void {
     this.isTicking = true
-    this.tick.read(nowMs)
+    this.core.tick.read(nowMs)
     this.logs.storage.spareTime.awake(nowMs)
     const wallMs = this.options.env.clock.wallMs()
     this.produces.beginTick(nowMs, wallMs)
     this.logs.rolls.wallMs = wallMs
-    this.fetches.nowMs = nowMs
-    this.isrChanges.nowMs = nowMs
+    this.reading.fetches.nowMs = nowMs
+    if (this.replication !== null) this.replication.isrChanges.nowMs = nowMs
   }
 
   /** Does the tick's work, after its requests are decoded and before its responses are sent. */
   work(): void {
-    const { logs, channels } = this
-    const { nowMs } = this.fetches
+    const { logs } = this
+    const { channels } = this.core
+    const { nowMs } = this.reading.fetches
     channels.poll()
     this.produces.run()
     logs.storage.work(nowMs)
     if (this.options.hasOnlyRings && !channels.hasMessages()) logs.storage.spareTime.refundWait()
     // Other threads can act on the completed writes while this one runs its other parts.
     channels.publish()
-    const runs = this.#runs
-    const { wallMs } = logs.rolls
-    for (let i = 0; i < runs.length; i++) runs[i]!(nowMs, wallMs)
+    this.parts.run(nowMs, logs.rolls.wallMs)
     channels.publish()
     this.isTicking = false
   }
@@ -128,19 +121,16 @@ export class Shard extends ShardParts {
 
   /** The latest time at which `work` must run, or Infinity. */
   nextDeadlineMs(): number {
-    const deadlines = this.#deadlines
-    let nextMs = Math.min(this.produces.nextDeadlineMs(), this.logs.storage.nextDeadlineMs())
-    for (let i = 0; i < deadlines.length; i++) nextMs = Math.min(nextMs, deadlines[i]!())
-    return nextMs
+    return Math.min(this.produces.nextDeadlineMs(), this.logs.storage.nextDeadlineMs(), this.parts.nextDeadlineMs())
   }
 
   /** Whether the next tick must follow at once. */
   get hasMore(): boolean {
     return (
       this.produces.hasQueued ||
-      this.channels.hasMessages() ||
-      this.channels.hasUnsent() ||
-      this.#resumable.some(hasMore)
+      this.core.channels.hasMessages() ||
+      this.core.channels.hasUnsent() ||
+      this.parts.hasMore
     )
   }
 
@@ -148,7 +138,8 @@ export class Shard extends ShardParts {
   relieveMemory(): void {
     this.logs.storage.drainer.startAll()
     const { shardIndex, shared } = this.options
-    for (let shard = 0; shard < shared.shards; shard++) if (shard !== shardIndex) this.channels.send(shard, relieve)
+    for (let shard = 0; shard < shared.shards; shard++)
+      if (shard !== shardIndex) this.core.channels.send(shard, relieve)
   }
 
   /** Another shard is short of memory, and this one may hold some of its blocks. */
@@ -161,7 +152,7 @@ export class Shard extends ShardParts {
 
   /** The first step of a shutdown. From now on a write to a full disk fails instead of waiting, and fails the shutdown. */
   beginClose(): void {
-    for (const part of this.parts) part.beginClose?.()
+    this.parts.beginClose()
     this.logs.storage.endPatience()
   }
 
@@ -176,22 +167,16 @@ export class Shard extends ShardParts {
    */
   async close(): Promise<number> {
     this.produces.close()
-    await Promise.all(this.parts.map((part) => part.close?.()))
+    await this.parts.close()
     return this.logs.close()
   }
 
   /** Releases everything and finishes nothing. Used after a failure, when the process lives on. */
   async abandon(): Promise<void> {
     this.produces.close()
-    for (const part of this.parts) {
-      part.beginClose?.()
-      // This is not awaited: work in flight may wait for responses that never come.
-      part.close?.()
-    }
+    this.parts.beginClose()
+    // This is not awaited: work in flight may wait for responses that never come.
+    void this.parts.close()
     await this.logs.storage.abandon()
   }
-}
-
-function hasMore(part: ShardPart): boolean {
-  return part.hasMore === true
 }

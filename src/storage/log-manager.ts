@@ -55,6 +55,8 @@ export interface LogManagerOptions extends ReplicaRolesOptions {
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
   /** Called when a log is closed for deletion. Resolves when others have released its files. */
   onLeaving: (log: PartitionLog) => Promise<void>
+  /** Called when a log with a tier is opened, or gets new settings. */
+  onTiered: () => void
   /** See `LogRemovalsOptions`. */
   isOpen: () => boolean
   forget: (log: PartitionLog) => Promise<void>
@@ -427,7 +429,10 @@ export class LogManager implements ImageListener {
     if (log.config.cleanupPolicy.compact) this.#compacted.add(log)
     else this.#compacted.delete(log)
     if (log.config.tiering.isOn && this.#options.settings.tier !== null) log.tier ??= new TierState(null)
-    if (log.tier !== null) this.#tiered.add(log)
+    if (log.tier !== null) {
+      this.#tiered.add(log)
+      this.#options.onTiered()
+    }
     const isHeld = log.config.retentionHold.groups.length > 0
     log.holdForGroups(isHeld)
     if (isHeld) this.#held.add(log)

@@ -22,7 +22,7 @@ export interface NewLogStart {
 }
 
 export interface LogStartsOptions {
-  tierFiles: { advanceStart(log: PartitionLog, offset: number): Promise<void> }
+  advanceTierStart: (log: PartitionLog, offset: number) => Promise<void>
   manager: LogManager
   drainer: Drainer
   entries: JournalEntryWriter
@@ -43,7 +43,7 @@ export class LogStarts {
    */
   async advance(starts: readonly NewLogStart[]): Promise<void> {
     if (starts.some(({ log }) => log.tier !== null))
-      await forEachLimited(starts, AT_ONCE, ({ log, offset }) => this.#options.tierFiles.advanceStart(log, offset))
+      await forEachLimited(starts, AT_ONCE, ({ log, offset }) => this.#options.advanceTierStart(log, offset))
     await this.advanceLocal(starts)
   }
 

@@ -61,7 +61,8 @@ class Play {
 
   /** Fetches at `offset` as a follower. Returns the ISR changes that are proposed to the controller. */
   async fetch(replicaId: number, offset: number, replicaEpoch = epochOf(replicaId)): Promise<IsrChange[]> {
-    const { fetches, routes } = this.node.shards[0]!
+    const { routes } = this.node.shards[0]!
+    const { fetches } = this.node.shards[0]!.reading
     const call = { supportsZstd: true, replicaId, request: { replicaState: { replicaEpoch } }, onRead: () => undefined }
     const part = new FetchPart(call as unknown as FetchCall)
     part.route = routes.topicByName('t')!.partitions[0]!
@@ -84,7 +85,7 @@ class Play {
     partitionEpoch = change.partitionEpoch + 1,
   ) {
     const { leaderEpoch } = change
-    this.node.shards[0]!.isrChanges.onResponses([{ change, error, leaderEpoch, partitionEpoch, isr }])
+    this.node.shards[0]!.replication!.isrChanges.onResponses([{ change, error, leaderEpoch, partitionEpoch, isr }])
   }
 }
 
@@ -197,7 +198,7 @@ test('partitions whose ISR is caught up are not checked until they grow', async 
   const { node } = await Play.start()
   await play.write()
   for (const replica of [2, 3]) await play.fetch(replica, 1)
-  const { isrChanges } = node.shards[0]!
+  const { isrChanges } = node.shards[0]!.replication!
   expect(isrChanges.nextDeadlineMs()).toBeLessThan(Number.POSITIVE_INFINITY)
   await node.pass(LAG_MS / 2)
   expect(isrChanges.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY)

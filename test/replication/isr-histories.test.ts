@@ -144,7 +144,7 @@ class History {
     if (fetch === undefined) return
     const replicaEpoch = this.#canary === 'forgets the epochs of brokers' ? -1 : fetch.replicaEpoch
     const request = { ...fetch, replicaEpoch, isFirstRead: true } as unknown as PartitionFetch
-    const replicas = { isr: this.#isr, deletions: { onFetch: () => undefined } }
+    const replicas = { isrChanges: this.#isr, lowWatermarkWaits: { onFetch: () => undefined } }
     countReplica(this.#image, replicas as never, this.#log as unknown as PartitionLog, request)
   }
 

@@ -33,7 +33,8 @@ async function write(count: number): Promise<void> {
 
 /** Returns the bytes that broker 2 gets from `offset` on, with a fetch limit that may be smaller. */
 async function fetch(offset: number, bytesMax: number): Promise<number> {
-  const { fetches, routes } = node.shards[0]!
+  const { routes } = node.shards[0]!
+  const { fetches } = node.shards[0]!.reading
   const part = await node.settle(
     new Promise<FetchPart>((resolve) => {
       const call = {

@@ -21,12 +21,15 @@ describe.each([0, 1])('from shard %i', (via) => {
   const route = () => node.shards[via]!.routes.topicByName('t')!.partitions[0]!
   const offsetAt = async (timestamp: number) => (await node.offsetFor(via, 't', 0, timestamp)).offset
   const beyondCredits = <Result>(call: () => Promise<Result>) =>
-    Promise.all(Array.from({ length: node.shards[via]!.channels.creditsMax + 1 }, call))
+    Promise.all(Array.from({ length: node.shards[via]!.core.channels.creditsMax + 1 }, call))
 
   test('each method waits for a move, and is served by the new owner', async () => {
     const moved = node.move('t', 0, 1 - route().shard)
     while (route().moved === null) await node.tick()
-    const end = node.shards[via]!.callOwner(route(), 'epochEnd', { leaderEpoch: 0, currentLeaderEpoch: -1 })
+    const end = node.shards[via]!.reading.ownerCalls.call(route(), 'epochEnd', {
+      leaderEpoch: 0,
+      currentLeaderEpoch: -1,
+    })
     const calls = [offsetAt(LATEST), end, node.deleteBefore(via, 't', 0, 2)]
     expect(await node.settle(Promise.race(calls).then(() => route().moved === null))).toBe(true)
     expect(await node.settle(Promise.all([moved, ...calls]))).toEqual([

@@ -27,8 +27,8 @@ let result: Promise<ErrorCode>
 
 async function start(run: number): Promise<void> {
   node = new SmallNode(disk, 2, run, 4 * 32 * 1024, METADATA)
-  for (const { transactions } of node.shards) {
-    transactions.verificationRequests.addPartition = (request) => {
+  for (const { coordination } of node.shards) {
+    coordination.transactions.verificationRequests.addPartition = (request) => {
       verifications.push(request)
       return result
     }
@@ -46,7 +46,7 @@ beforeEach(async () => {
 afterEach(() => node.discard())
 
 function calls(via: number, apiVersion: number) {
-  return node.shards[via]!.coordinatorRequests.callsOf(OFFSETS_TOPIC, CALLER, apiVersion, { onGone: null })
+  return node.shards[via]!.coordination.requests.callsOf(OFFSETS_TOPIC, CALLER, apiVersion, { onGone: null })
 }
 
 /** Resolves to the partition's error, or to that of the whole request. */
@@ -77,7 +77,8 @@ async function mark(
   isCommit: boolean,
   { producerEpoch = 6, via = 0, transactionVersion = 2 } = {},
 ): Promise<ErrorCode> {
-  const { markers, routes } = node.shards[via]!
+  const { routes } = node.shards[via]!
+  const { markers } = node.shards[via]!.coordination
   const marker = { producerId: 7, producerEpoch, isCommit, coordinatorEpoch: 0, transactionVersion }
   return (await node.settle(markers.write(routes.topicByName(OFFSETS_TOPIC)!.partitions[0]!, marker))).error
 }

@@ -31,8 +31,8 @@ beforeEach(async () => {
   node = new SmallNode(new FakeDisk(), 2, 1, 4 * 32 * 1024, METADATA)
   await node.start()
   verifications = []
-  for (const { transactions } of node.shards) {
-    transactions.verificationRequests.addPartition = (request) =>
+  for (const { coordination } of node.shards) {
+    coordination.transactions.verificationRequests.addPartition = (request) =>
       new Promise((respond) => {
         verifications.push({ ...request, respond })
       })
@@ -79,7 +79,7 @@ async function someTicks(): Promise<void> {
 async function mark(producerEpoch: number, { transactionVersion = 2, partition = 0 } = {}): Promise<ErrorCode> {
   const [shard] = node.shards
   const marker = { producerId: 7, producerEpoch, isCommit: true, coordinatorEpoch: 0, transactionVersion }
-  return (await shard!.markers.write(shard!.routes.topicByName('t')!.partitions[partition]!, marker)).error
+  return (await shard!.coordination.markers.write(shard!.routes.topicByName('t')!.partitions[partition]!, marker)).error
 }
 
 test.each([
@@ -203,8 +203,8 @@ test.each(ERRORS)('%s from the coordinator is mapped for each version of Produce
 test('while the previous transaction is ending, verification is retried with a backoff and fails after 100 ms', async () => {
   const times: number[] = []
   let failuresLeft = Number.POSITIVE_INFINITY
-  for (const { transactions } of node.shards) {
-    transactions.verificationRequests.addPartition = async () => {
+  for (const { coordination } of node.shards) {
+    coordination.transactions.verificationRequests.addPartition = async () => {
       times.push(node.clock.nowMs())
       return failuresLeft-- > 0 ? ConcurrentTransactions : None
     }

@@ -58,7 +58,8 @@ function appendInternal(topic: string, onAppended: (error: number) => void): voi
 
 /** How many batches a reader gets from `offset` on. */
 async function fetch(topic: string, offset: number, isolation = HIGH_WATERMARK): Promise<number> {
-  const { fetches, routes } = node.shards[0]!
+  const { routes } = node.shards[0]!
+  const { fetches } = node.shards[0]!.reading
   const part = await node.settle(
     new Promise<FetchPart>((resolve) => {
       const asked = new FetchPart({ supportsZstd: true, replicaId: -1, onRead: resolve } as unknown as FetchCall)
@@ -115,7 +116,8 @@ test('a request for the latest offset waits for the fsync, but not for a slow fo
 
 test('a caught-up follower wakes for the next batch before it is committed, a consumer after that', async () => {
   await start()
-  const { fetches, routes } = node.shards[0]!
+  const { routes } = node.shards[0]!
+  const { fetches } = node.shards[0]!.reading
   const told: string[] = []
   const watch = (name: string, isolation: number) => {
     const part = new FetchPart({ onGrown: () => told.push(name) } as unknown as FetchCall)

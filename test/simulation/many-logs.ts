@@ -51,14 +51,14 @@ export class Client {
   append(via: number, partition: number, batch: Uint8Array, topic = 'logs'): Promise<Appended> {
     const shard = this.#node.shards[via]!
     const offset = this.#pieces[via]!.put(batch)
-    const block = shard.arena.blockOf(offset)
+    const block = shard.core.arena.blockOf(offset)
     const response = new Promise<Appended>((resolve) => {
       const onAppended = (_row: number, error: number, baseOffset: number) => resolve({ error, baseOffset })
       const call = { block, acks: -1, apiVersion: 13, transactionalId: null, onAppended } as unknown as ProduceCall
       const route = shard.routes.topicByName(topic)!.partitions[partition]!
       shard.produces.append(call, 0, route, offset, batch.length)
     })
-    shard.arena.release(block)
+    shard.core.arena.release(block)
     return response
   }
 

@@ -354,8 +354,7 @@ export class SmallNode {
 
   /** Whether a shard writes to a journal file that it has added under load. */
   get isInGrownFile(): boolean {
-    // biome-ignore lint/complexity/useLiteralKeys: the field is protected
-    return this.shards.some((shard) => shard['logs'].storage.journal.files.current >= LIMITS.journalFiles)
+    return this.shards.some((shard) => shard.logs.storage.journal.files.current >= LIMITS.journalFiles)
   }
 
   /** Whether this shard has a block for one more append. */
@@ -410,7 +409,7 @@ export class SmallNode {
     if (offset < 0) return -1
     arena.bytes.set(batches, offset)
     const block = arena.blockOf(offset)
-    const error = this.shards[shard]!.followerAppends.append(log, offset, batches.length, block)
+    const error = this.shards[shard]!.logs.followed.followerAppends.append(log, offset, batches.length, block)
     arena.release(block)
     return error
   }
@@ -436,13 +435,13 @@ export class SmallNode {
   deleteBefore(via: number, topic: string, partition: number, offset: number): Promise<DeletionResult> {
     const shard = this.shards[via]!
     const route = shard.routes.topicByName(topic)!.partitions[partition]!
-    return shard.callOwner(route, 'deleteBefore', { offset, timeoutMs: 30_000 })
+    return shard.reading.ownerCalls.call(route, 'deleteBefore', { offset, timeoutMs: 30_000 })
   }
 
   offsetFor(via: number, topic: string, partition: number, timestamp: number): Promise<OffsetResult> {
-    const { routes, callOwner } = this.shards[via]!
+    const { routes, reading } = this.shards[via]!
     const query = { timestamp, currentLeaderEpoch: -1, isolation: HIGH_WATERMARK, timeoutMs: 0 }
-    return callOwner(routes.topicByName(topic)!.partitions[partition]!, 'offsetFor', query)
+    return reading.ownerCalls.call(routes.topicByName(topic)!.partitions[partition]!, 'offsetFor', query)
   }
 
   /** Advances the clock by `ms`, and runs a tick. */
@@ -456,7 +455,7 @@ export class SmallNode {
     const { shard } = this.shards[0]!.routes.topicByName(topic)!.partitions[partition]!
     const log = this.logOf(topic, partition)
     const { endOffset } = log
-    const end = await this.shards[shard]!.truncations.truncate(log, offset)
+    const end = await this.shards[shard]!.logs.followed.truncations.truncate(log, offset)
     if (end < endOffset) this.#truncations++
     return end
   }
@@ -464,7 +463,7 @@ export class SmallNode {
   /** Empties the log and starts it at `offset`. */
   truncateFully(topic: string, partition: number, offset: number): Promise<number> {
     const { shard } = this.shards[0]!.routes.topicByName(topic)!.partitions[partition]!
-    return this.shards[shard]!.truncations.truncateFully(this.logOf(topic, partition), offset)
+    return this.shards[shard]!.logs.followed.truncations.truncateFully(this.logOf(topic, partition), offset)
   }
 
   /** One tick of every shard and one step of every disk thread. Throws what ended the node. */

@@ -76,7 +76,7 @@ describe('a small log that stays in memory while the journal wraps around', () =
     const node = await startOn(new FakeDisk(), 1)
     // Each lies in a block of its own.
     for (const partition of stragglers) await append(node, partition, 'value')
-    const { arena } = node.shards[0]!
+    const { arena } = node.shards[0]!.core
     const heldBlocks = () => arena.heldBytes() / arena.blockBytes - (node.logOf('logs', BUSY).tail?.count ?? 0)
     const before = heldBlocks()
     await fill(node, 6)

@@ -130,7 +130,7 @@ describe('a log is truncated fully', () => {
 
   test('when its leader starts beyond its end', async () => {
     const world = await fourRecordsFrom2()
-    await world.node.settle(world.node.shards[0]!.truncations.truncateFully(world.log, 9))
+    await world.node.settle(world.node.shards[0]!.logs.followed.truncations.truncateFully(world.log, 9))
     await expectToBeginAt(world, 9)
   })
 })

@@ -199,7 +199,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
         control.notify.onApplied(shard.image.offset)
         wake(shardIndex)
       },
-      onIsrAltered: (responses) => shard.isrChanges.onResponses(responses),
+      onIsrAltered: (responses) => shard.replication?.isrChanges.onResponses(responses),
       renewCertificates({ listeners, toBrokers }) {
         if (native.kind !== 'addon') tlsAccepts.configure(listeners)
         if (toBrokers !== null) outboundTls?.renew(toBrokers)
@@ -228,7 +228,8 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
         stopAccepting()
         loop.closeConnections()
         const endMs = env.clock.nowMs() + SETTLE_MS_MAX
-        while (shard.transactions.areEnding && env.clock.nowMs() < endMs) await env.clock.sleep(SETTLE_POLL_MS)
+        while (shard.coordination.transactions.areEnding && env.clock.nowMs() < endMs)
+          await env.clock.sleep(SETTLE_POLL_MS)
       },
       async close() {
         shard.beginClose()

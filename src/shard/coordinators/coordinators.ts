@@ -45,7 +45,7 @@ export interface CoordinatorsOptions {
   routes: Routes
   clock: Clock
   crc32c: Crc32c
-  scan: BatchScan
+  scan: Pick<BatchScan, 'batches'>
   pieces: Pieces
   appendInternal: CoordinatorHost['appendInternal']
   awaitCommitted: CoordinatorHost['awaitCommitted']

@@ -20,7 +20,7 @@ const ABORTABLE_FROM = 4
 
 export interface GroupServices {
   readonly verifyTransaction: Produces['verifyTransaction']
-  readonly shareStates: {
+  readonly shareStates: () => {
     initialize(
       key: SharePartitionKey,
       state: { stateEpoch: number; startOffset: number },
@@ -88,11 +88,11 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
   }
 
   initializeShareState(ticket: number, key: SharePartitionKey, stateEpoch: number, startOffset: number): void {
-    this.#report(ticket, this.#services.shareStates.initialize(key, { stateEpoch, startOffset }))
+    this.#report(ticket, this.#services.shareStates().initialize(key, { stateEpoch, startOffset }))
   }
 
   deleteShareState(ticket: number, key: SharePartitionKey): void {
-    this.#report(ticket, this.#services.shareStates.delete(key))
+    this.#report(ticket, this.#services.shareStates().delete(key))
   }
 
   #report(ticket: number, result: Promise<{ readonly errorCode: number }>): void {

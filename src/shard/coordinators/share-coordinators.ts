@@ -18,6 +18,7 @@ export interface ShareCoordinatorsOptions {
   image: MetadataImage
   settings: Settings
   callOwner: CallOwner
+  onShareCoordinator: () => void
 }
 
 export class ShareCoordinators implements CoordinatorKind {
@@ -53,6 +54,7 @@ export class ShareCoordinators implements CoordinatorKind {
     })
     const coordinator = new ShareCoordinator(route, host, machine, callOwner)
     this.#coordinators.add(coordinator)
+    this.#options.onShareCoordinator()
     return coordinator
   }
 

@@ -39,7 +39,7 @@ export interface FetchesOptions {
   holds: DescriptorHolds
   channels: ShardChannels
   counters: Counters
-  allCounters: TotalCounters
+  allCounters: Pick<TotalCounters, 'get'>
   metadataVersion: () => number
   /** Schedules a tick, because a file read completes outside of one. */
   wake: () => void

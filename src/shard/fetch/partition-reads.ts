@@ -24,21 +24,18 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { EpochEnd } from '../../replication/leader-epochs.ts'
 import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
-import { countReplica, type ReplicaListeners, validateReplica } from '../replica/replica-fetches.ts'
-import type { ReplicationThrottles } from '../replica/replication-throttles.ts'
-import type { TierReads } from '../tier/tier-reads.ts'
+import { countReplica, validateReplica } from '../replica/replica-fetches.ts'
+import type { Replication } from '../replica/replication.ts'
+import type { ShardTier } from '../tier/shard-tier.ts'
 
 export interface PartitionReadsOptions {
   image: MetadataImage
-  replicas: ReplicaListeners
-  reader: LogReader
-  tierReads: TierReads
+  replication: Replication | null
+  reader: Pick<LogReader, 'isInMemory' | 'readMemory' | 'readFile' | 'readOpenFile'>
+  tier: () => ShardTier
   aborted: AbortedSearch
   tables: SliceTables
   counters: Counters
-  /** A consumer reads from a log that another broker leads. */
-  onFollowerRead: (log: PartitionLog) => void
-  throttles: ReplicationThrottles
   onReadFailure: (error: Error) => void
 }
 
@@ -59,7 +56,7 @@ export class PartitionReads {
     const diverging = divergence(log, fetch.lastFetchedEpoch, fetchOffset)
     result.error = this.#validate(log, fetch, diverging)
     if (result.error !== ErrorCode.None) return true
-    if (!log.partition.isLeader) this.#options.onFollowerRead(log)
+    if (!log.partition.isLeader) this.#options.replication?.followers?.onRead(log)
     takeOffsets(result, log)
     // After an election, a consumer that stops at the high watermark would see the partition as shorter than it is.
     const awaitsIsr = log.partition.isLeader && !isFollowerFetch(isolation) && isHighWatermarkStale(log)
@@ -72,11 +69,13 @@ export class PartitionReads {
     result.mayIdle = !result.hasUncommitted && hasAll(log, fetch)
     if (fetchOffset >= limitOf(log, isolation) || bytesMax === OFFSETS_ONLY) return true
     result.isThrottled =
-      fetch.replicaId >= 0 && this.#options.throttles.isLeaderThrottled(log.identity, fetch.replicaId)
+      fetch.replicaId >= 0 &&
+      this.#options.replication?.throttles.isLeaderThrottled(log.identity, fetch.replicaId) === true
     if (result.isThrottled) return true
     if (fetchOffset < log.localStartOffset) this.#readEvicted(log, fetch, bytesMax, result)
     else if (!this.#readHere(log, fetch, bytesMax, result)) return false
-    if (fetch.replicaId >= 0) this.#options.throttles.onSent(log.identity, fetch.replicaId, result.byteLength)
+    if (fetch.replicaId >= 0)
+      this.#options.replication?.throttles.onSent(log.identity, fetch.replicaId, result.byteLength)
     return true
   }
 
@@ -92,12 +91,12 @@ export class PartitionReads {
     replicaId: number,
     onTable: (tables: SliceTables) => void,
   ): Promise<boolean> {
-    const { aborted, counters, reader, throttles } = this.#options
+    const { aborted, counters, reader, replication } = this.#options
     const isSearched = kind === TXN_COMMITTED && log.transactions !== null
     const limit = isSearched ? await aborted.load(log, offset) : kind
     return reader.readFile(log, offset, bytesMax, limit, (tables) => {
       counters.add(COUNTER.fetchedFileBytes, tables.byteLength)
-      if (replicaId >= 0) throttles.onSent(log.identity, replicaId, tables.byteLength)
+      if (replicaId >= 0) replication?.throttles.onSent(log.identity, replicaId, tables.byteLength)
       onTable(tables)
     })
   }
@@ -115,10 +114,10 @@ export class PartitionReads {
     bytesMax: number,
     result: PartitionData,
   ): void {
-    const { tierReads, tables } = this.#options
-    if (tierReads.read(log, fetchOffset, limitOf(log, isolation), bytesMax, isolation === TXN_COMMITTED))
+    const { tier, tables } = this.#options
+    if (tier().reads.read(log, fetchOffset, limitOf(log, isolation), bytesMax, isolation === TXN_COMMITTED))
       takeTable(result, tables)
-    else if (tierReads.hasFailed(log)) result.error = ErrorCode.KafkaStorageError
+    else if (tier().reads.hasFailed(log)) result.error = ErrorCode.KafkaStorageError
   }
 
   /** Finds bytes that are in memory, or in a file at a known place. */
@@ -155,7 +154,7 @@ export class PartitionReads {
     // A follower may lack records that its leader has. Only the leader returns OFFSET_OUT_OF_RANGE, which makes a client reset its offset.
     if (!log.partition.isLeader && log.checkReadable(fetchOffset) !== ErrorCode.None)
       return ErrorCode.NotLeaderOrFollower
-    const { replicas, image } = this.#options
+    const { replication, image } = this.#options
     const replicaError = replicaId < 0 ? ErrorCode.None : validateReplica(image, log, fetch)
     if (replicaError !== ErrorCode.None) return replicaError
     // A record from an epoch that has not begun came from another log.
@@ -163,7 +162,7 @@ export class PartitionReads {
     // A fetch that has diverged gets the diverging epoch instead of an error, even if it is beyond the log end.
     if (diverging !== null && fetchOffset >= log.logStartOffset) return ErrorCode.None
     const rangeError = log.checkReadable(fetchOffset)
-    return replicaId < 0 || rangeError !== ErrorCode.None ? rangeError : countReplica(image, replicas, log, fetch)
+    return replicaId < 0 || rangeError !== ErrorCode.None ? rangeError : countReplica(image, replication, log, fetch)
   }
 }
 

@@ -33,17 +33,12 @@ import {
   timestampOfLoss,
   timestampOfLossAge,
 } from '../../model/offset-marks.ts'
-import type { CallTier } from '../../tier/contract.ts'
-import { type TierCalls, TierTimeout } from '../tier/tier-calls.ts'
-import { findInBothTiers, tierEnd } from '../tier/tier-offsets.ts'
+import { type ShardTier, TierTimeout } from '../tier/shard-tier.ts'
 import type { CommitWaits } from './commit-waits.ts'
-
-/** A request without a timeout of its own waits this long for the tier. */
-const TIER_TIMEOUT_MS = 30_000
 
 export interface QueriesOptions {
   lookup: TimeLookup
-  tierCalls: TierCalls
+  tier: () => ShardTier
   commits: CommitWaits
   /** Resolves when everything that was written to the log is fsynced. */
   sync: (log: PartitionLog) => Promise<void>
@@ -75,12 +70,7 @@ export class Queries {
     if (isServedAsFollower)
       return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
     try {
-      const found = await this.#lookUp(
-        log,
-        timestamp,
-        isolation,
-        this.#options.tierCalls.within(timeoutMs > 0 ? timeoutMs : TIER_TIMEOUT_MS),
-      )
+      const found = await this.#lookUp(log, timestamp, isolation, timeoutMs)
       const isUnknown = hasNoEndYet(log, timestamp, isolation, found)
       // Another replica may lead by now.
       const error = checkEpoch(log, currentLeaderEpoch) || (isUnknown ? ErrorCode.OffsetNotAvailable : ErrorCode.None)
@@ -117,7 +107,7 @@ export class Queries {
     log: PartitionLog,
     timestamp: number,
     isolation: FetchIsolation,
-    call: CallTier,
+    timeoutMs: number,
   ): Promise<TimedOffset | null> {
     switch (timestamp) {
       case LATEST: {
@@ -131,7 +121,7 @@ export class Queries {
       case EARLIEST_LOCAL:
         return { offset: log.localStartOffset, timestamp: -1 }
       case MAX_TIMESTAMP:
-        return findInBothTiers(log, call, null, () => this.#findLargest(log, isolation))
+        return this.#orEvicted(log, null, await this.#findLargest(log, isolation), timeoutMs)
       case DURABLE:
         return { offset: log.durableOffset, timestamp: DURABLE }
       case SYNCED: {
@@ -145,10 +135,10 @@ export class Queries {
         return { offset: log.endOffset, timestamp: LOG_END_TIMESTAMP }
       case LATEST_TIERED:
       case EARLIEST_PENDING_UPLOAD:
-        return tierEnd(log, call, timestamp === LATEST_TIERED)
+        return log.tier && this.#options.tier().offsets.end(log, timestamp === LATEST_TIERED, timeoutMs)
       default:
         if (arrivalMinutesOf(timestamp) > 0) return this.#findArrival(log, timestamp, isolation)
-        return this.#find(log, timestamp, isolation, call)
+        return this.#find(log, timestamp, isolation, timeoutMs)
     }
   }
 
@@ -162,10 +152,14 @@ export class Queries {
     log: PartitionLog,
     timestamp: number,
     isolation: FetchIsolation,
-    call: CallTier,
+    timeoutMs: number,
   ): Promise<TimedOffset | null> {
-    const found = await findInBothTiers(log, call, timestamp, () => this.#options.lookup.find(log, timestamp))
+    const found = await this.#orEvicted(log, timestamp, await this.#options.lookup.find(log, timestamp), timeoutMs)
     return found === null || (await this.#isReadable(log, found, isolation)) ? found : null
+  }
+
+  #orEvicted(log: PartitionLog, timestamp: number | null, local: TimedOffset | null, timeoutMs: number) {
+    return log.tier === null ? local : this.#options.tier().offsets.find(log, timestamp, local, timeoutMs)
   }
 
   async #findLargest(log: PartitionLog, isolation: FetchIsolation): Promise<TimedOffset | null> {

@@ -5,7 +5,7 @@ import type { DeletionResult, OwnerArgument } from '../../api/owner-calls.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
-import type { LowWatermarkWaits } from '../replica/low-watermark-waits.ts'
+import type { Replication } from '../replica/replication.ts'
 import type { CommitWaits } from './commit-waits.ts'
 
 /** The offset by which a request means the high watermark. */
@@ -14,7 +14,7 @@ const HIGH_WATERMARK = -1
 export interface RecordDeletionsOptions {
   starts: LogStarts
   commits: CommitWaits
-  replicas: LowWatermarkWaits
+  replication: Replication | null
   onFailure: (error: Error) => void
 }
 
@@ -47,7 +47,8 @@ export class RecordDeletions {
       return failed(ErrorCode.KafkaStorageError)
     }
     if (log.isClosed) return failed(log.closedError)
-    return this.#options.replicas.deleted(log, target, timeoutMs)
+    const everywhere = this.#options.replication?.lowWatermarkWaits.deleted(log, target, timeoutMs)
+    return everywhere ?? { error: ErrorCode.None, logStartOffset: log.logStartOffset }
   }
 }
 

@@ -24,6 +24,8 @@ export function inVersion<Request, Response>(
 
 /** The part of `BrokerRequests` that requesters use. */
 export type Brokers = Pick<BrokerRequests, 'send' | 'isLocal'>
+/** It adds the hooks through which the shard drives the connections. */
+export type BrokersPart = Brokers & Pick<BrokerRequests, 'run' | 'nextDeadlineMs' | 'beginClose'>
 
 export interface BrokerRequestsOptions {
   nodeId: number

@@ -3,7 +3,6 @@
 // Owner: the shard. No method rejects: a disk failure is reported elsewhere, and closes the log.
 
 import type { PartitionLog } from '../../log/partition-log.ts'
-import type { Arena } from '../../memory/arena.ts'
 import type { Truncations } from '../../storage/removal/truncations.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
@@ -14,24 +13,24 @@ import {
   batchIsControl,
   batchLastOffset,
 } from '../../wire/record-batch.ts'
-import type { TierFiles } from '../tier/tier-files.ts'
-import type { Tiering } from '../tier/tiering.ts'
+import type { ShardCore } from '../shard-core.ts'
+import type { ShardTier } from '../tier/shard-tier.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerAppends } from './follower-appends.ts'
 import type { ReplicaRecords } from './replica-records.ts'
 
-export interface FollowerChangesOptions {
-  arena: Arena
+/** What a follower does to the logs of its shard. */
+export interface FollowedLogs {
   truncations: Pick<Truncations, 'truncate' | 'truncateFully'>
   starts: Pick<LogStarts, 'advance'>
-  tierFiles: Pick<TierFiles, 'advanceStart'>
-  tiering: Pick<Tiering, 'catchUp'>
+  tier: () => ShardTier
   replicas: Pick<ReplicaRecords, 'read'>
   followerAppends: Pick<FollowerAppends, 'append'>
   directWrites: Pick<DirectWrites, 'whenWritten' | 'sync'>
   isDiskFull: () => boolean
-  onFailure: (error: Error) => void
 }
+
+export type FollowerChangesOptions = FollowedLogs & Pick<ShardCore, 'arena' | 'onFailure'>
 
 export class FollowerChanges {
   readonly #options: FollowerChangesOptions
@@ -48,17 +47,17 @@ export class FollowerChanges {
 
   /** Truncates the log fully, and starts it at `offset`, which is beyond its end. */
   truncateFully(log: PartitionLog, offset: number): Promise<void> {
-    const { tierFiles, truncations } = this.#options
+    const { tier, truncations } = this.#options
     const { leaderEpoch } = log.partition
     return this.#deleteBefore(log, offset, async () => {
-      if (log.tier !== null) await tierFiles.advanceStart(log, offset)
+      if (log.tier !== null) await tier().files.advanceStart(log, offset)
       if (log.partition.leaderEpoch === leaderEpoch) await truncations.truncateFully(log, offset)
     })
   }
 
   /** A log that is behind the tier's end is truncated fully, and starts there. */
   catchUp(log: PartitionLog, highWatermark: number): Promise<void> {
-    return this.#run(() => this.#options.tiering.catchUp(log, highWatermark))
+    return this.#run(() => this.#options.tier().replicas.catchUp(log, highWatermark))
   }
 
   /** Apache Kafka serves its own tier only to consumers, so this fetches once as a consumer. Resolves to the appended bytes. */

@@ -13,8 +13,6 @@ export interface LowWatermarkWaitsOptions {
   clock: Clock
   image: MetadataImage
   nodeId: number
-  /** See `ShardOptions`. */
-  hasFollowers: boolean
   /** Schedules a tick. */
   wake: () => void
 }
@@ -84,9 +82,9 @@ export class LowWatermarkWaits {
   }
 
   #othersAlive({ identity }: PartitionLog): readonly number[] {
-    const { hasFollowers, image, nodeId } = this.#options
+    const { image, nodeId } = this.#options
     const replicas = image.topics.byId(identity.topicId)?.partitions[identity.partition]?.replicas
-    if (!hasFollowers || replicas === undefined) return []
+    if (replicas === undefined) return []
     return replicas.filter((id) => id !== nodeId && image.brokers.isAlive(id))
   }
 }

@@ -5,19 +5,15 @@ import { replicationBytes } from '../../config/limits.ts'
 import type { Settings } from '../../config/settings.ts'
 import { isInternalTopic } from '../../controller/topic-names.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import type { Arena } from '../../memory/arena.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
 import type { Log } from '../../observe/log.ts'
-import type { Truncations } from '../../storage/removal/truncations.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
-import type { LogStarts } from '../../upkeep/log-starts.ts'
 import type { InternTable } from '../../wire/intern.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { BrokerLinks } from '../inter-broker/broker-links.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import type { FollowerAppends } from './follower-appends.ts'
 import { FollowerChanges, type FollowerChangesOptions } from './follower-changes.ts'
 import { type FetchSettings, ReplicaFetcher } from './replica-fetcher.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
@@ -25,8 +21,7 @@ import type { ReplicationThrottles } from './replication-throttles.ts'
 /** The backoff before a log is opened again while its earlier files are being removed. */
 const REOPEN_MS = 50
 
-export interface ReplicaFetcherManagerOptions
-  extends Pick<FollowerChangesOptions, 'tiering' | 'tierFiles' | 'replicas'> {
+export interface ReplicaFetcherManagerOptions extends FollowerChangesOptions {
   shardIndex: number
   nodeId: number
   settings: Settings
@@ -34,16 +29,9 @@ export interface ReplicaFetcherManagerOptions
   routes: Routes
   names: InternTable
   topicIds: InternTable
-  arena: Arena
   links: BrokerLinks
-  followerAppends: FollowerAppends
-  directWrites: FollowerChangesOptions['directWrites']
-  truncations: Truncations
-  starts: LogStarts
   throttles: ReplicationThrottles
-  isDiskFull: () => boolean
   log: Log
-  onFailure: (error: Error) => void
   /** The time of this tick. */
   nowMs: () => number
   /** Schedules a tick. */

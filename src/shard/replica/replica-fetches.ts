@@ -6,14 +6,7 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
-import type { IsrChanges } from './isr-changes.ts'
-import type { LowWatermarkWaits } from './low-watermark-waits.ts'
-
-/** The parts that track the progress of followers. */
-export interface ReplicaListeners {
-  readonly deletions: LowWatermarkWaits
-  readonly isr: IsrChanges
-}
+import type { Replication } from './replication.ts'
 
 /**
  * Returns the error for a broker that is not a follower of the partition. That broker may have newer metadata, so the error is retriable:
@@ -33,7 +26,7 @@ export function validateReplica(image: MetadataImage, { identity }: PartitionLog
  */
 export function countReplica(
   { brokers }: MetadataImage,
-  { deletions, isr }: ReplicaListeners,
+  replication: Replication | null,
   log: PartitionLog,
   fetch: PartitionFetch,
 ): ErrorCode {
@@ -44,7 +37,7 @@ export function countReplica(
   if (isStaleInMetadata || log.partition.isr?.isStaleBrokerEpoch(replicaId, replicaEpoch))
     return ErrorCode.NotLeaderOrFollower
   log.partition.onReplicaFetched(replicaId, fetchOffset)
-  isr.onFetched(log, fetch)
-  deletions.onFetch(log, replicaId, replicaLogStartOffset)
+  replication?.isrChanges.onFetched(log, fetch)
+  replication?.lowWatermarkWaits.onFetch(log, replicaId, replicaLogStartOffset)
   return ErrorCode.None
 }

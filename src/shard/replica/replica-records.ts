@@ -8,7 +8,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../wire/generated/01-fetch.ts'
 import type { Reader } from '../../wire/reader.ts'
-import { type BrokerRequests, inVersion } from '../inter-broker/broker-requests.ts'
+import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 /** The first version that names a topic by its id. */
 const VERSION = 13
@@ -18,9 +18,9 @@ const BYTES_MAX = 1 << 20
 export class ReplicaRecords {
   readonly #nodeId: number
   readonly #image: MetadataImage
-  readonly #others: BrokerRequests
+  readonly #others: Brokers
 
-  constructor(nodeId: number, image: MetadataImage, others: BrokerRequests) {
+  constructor(nodeId: number, image: MetadataImage, others: Brokers) {
     this.#nodeId = nodeId
     this.#image = image
     this.#others = others

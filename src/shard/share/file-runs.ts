@@ -13,7 +13,7 @@ import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import { BATCH_HEADER_BYTES } from '../../wire/record-batch.ts'
-import type { Lease, TierReads } from '../tier/tier-reads.ts'
+import type { Lease, ShardTier } from '../tier/shard-tier.ts'
 
 /** A run ends after this many batches or bytes. */
 const RUN_BATCHES = 2048
@@ -46,7 +46,7 @@ export interface FileRunsOptions {
   files: SegmentFiles
   holds: DescriptorHolds
   indexes: LoadedIndexes
-  tierReads: TierReads
+  tier: () => ShardTier
 }
 
 export class FileRuns {
@@ -123,7 +123,7 @@ export class FileRuns {
   }
 
   async #readEvicted(log: PartitionLog, from: number, withBytes: boolean): Promise<Run | null> {
-    const { tierReads } = this.#options
+    const tierReads = this.#options.tier().reads
     const lease = await tierReads.lease(log, from)
     if (lease === null) return null
     const { table } = lease

@@ -3,15 +3,10 @@
 //
 // Owner: the shard.
 
-import type { Settings } from '../../config/settings.ts'
-import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
-import type { Log } from '../../observe/log.ts'
-import type { BrokerLinks } from '../inter-broker/broker-links.ts'
-import { BrokerRequests } from '../inter-broker/broker-requests.ts'
-import type { LocalBroker } from '../inter-broker/local-broker.ts'
+import type { BrokersPart } from '../inter-broker/broker-requests.ts'
 import { VerificationRequests } from '../produce/verification-requests.ts'
+import type { ShardCore } from '../shard-core.ts'
 import { HangingTransactions } from './hanging-transactions.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { PartitionSyncs } from './partition-syncs.ts'
@@ -23,25 +18,12 @@ const MARKER_MS_MAX = 40_000
 /** A connection stays open this long for the next transaction. */
 const IDLE_MS_MAX = 60_000
 
-export interface TransactionsOptions {
-  nodeId: number
-  image: MetadataImage
+export interface TransactionsOptions extends ShardCore {
   /** Returns this shard's logs. */
   logs: () => Iterable<PartitionLog>
-  settings: Settings
-  clock: Clock
-  links: BrokerLinks | undefined
-  local: () => LocalBroker
-  /** Returns whether the topic's records are fsynced before they are acknowledged. */
-  isDurable: (topic: string) => boolean
   /** Resolves to -1 if no producer id is available now. Never rejects. */
   takeProducerId: () => Promise<number>
   trustedMs: () => number
-  log: Log
-  /** Returns the time of the current tick. */
-  nowMs: () => number
-  /** Schedules a tick. */
-  wake: () => void
 }
 
 export class Transactions {
@@ -50,14 +32,14 @@ export class Transactions {
   readonly hanging: HangingTransactions
   readonly #markers: MarkerSender
   /** Markers and fsyncs wait for disks and replicas, so they do not share connections with the requests to coordinators. */
-  readonly #toCoordinators: BrokerRequests
-  readonly #toReplicas: BrokerRequests
+  readonly #toCoordinators: BrokersPart
+  readonly #toReplicas: BrokersPart
 
   constructor(options: TransactionsOptions) {
-    const { nodeId, image, settings, clock, wake, isDurable, takeProducerId } = options
-    const shared = { ...options, listenerName: settings['inter.broker.listener.name'], idleMsMax: IDLE_MS_MAX }
-    this.#toCoordinators = new BrokerRequests(shared)
-    this.#toReplicas = new BrokerRequests({ ...shared, timeoutMs: MARKER_MS_MAX })
+    const { nodeId, image, settings, clock, wake, takeProducerId, newBrokerRequests } = options
+    const isDurable = (topic: string) => options.settingsOf(topic).durable
+    this.#toCoordinators = newBrokerRequests({ idleMsMax: IDLE_MS_MAX })
+    this.#toReplicas = newBrokerRequests({ idleMsMax: IDLE_MS_MAX, timeoutMs: MARKER_MS_MAX })
     this.#markers = new MarkerSender({ image, brokerRequests: this.#toReplicas, wake })
     const syncs = new PartitionSyncs({ nodeId, image, clock, isDurable, brokerRequests: this.#toReplicas })
     this.coordinators = new TransactionCoordinators({

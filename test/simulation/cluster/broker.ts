@@ -455,7 +455,7 @@ class BrokerProcess {
   #alterIsr(changes: readonly IsrChange[], shard: Shard): void {
     this.#changes?.submit(changes, {
       onIsrAltered: (responses) => {
-        if (!this.#hasEnded) shard.isrChanges.onResponses(responses)
+        if (!this.#hasEnded) shard.replication!.isrChanges.onResponses(responses)
       },
     })
   }

@@ -7,6 +7,7 @@ import type { FetchPart } from '../../../src/api/fetch-part.ts'
 import { FetchSessions } from '../../../src/api/fetch-sessions.ts'
 import { openGate } from '../../../src/api/gate.ts'
 import { loadSettings, type Settings } from '../../../src/config/settings.ts'
+import type { Journal } from '../../../src/journal/journal.ts'
 import { Pool } from '../../../src/lib/pool.ts'
 import { Batch } from '../../../src/log/batch.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
@@ -15,20 +16,18 @@ import { Segment } from '../../../src/log/segment/segment.ts'
 import { type ImageCopy, type MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { EARLIEST } from '../../../src/model/offset-marks.ts'
-import type { Counters, TotalCounters } from '../../../src/observe/counters.ts'
+import type { Log } from '../../../src/observe/log.ts'
 import type { IsrChange } from '../../../src/replication/isr-tracker.ts'
-import { Fetches, type FetchesOptions } from '../../../src/shard/fetch/fetches.ts'
-import { PartitionReads, type PartitionReadsOptions } from '../../../src/shard/fetch/partition-reads.ts'
+import { Fetches } from '../../../src/shard/fetch/fetches.ts'
+import { PartitionReads } from '../../../src/shard/fetch/partition-reads.ts'
 import type { BrokerLinks } from '../../../src/shard/inter-broker/broker-links.ts'
 import type { AppendCaller } from '../../../src/shard/produce/append.ts'
 import { Appends, type AppendsOptions } from '../../../src/shard/produce/appends.ts'
-import { FollowerAppends, type FollowerAppendsOptions } from '../../../src/shard/replica/follower-appends.ts'
-import { IsrChanges } from '../../../src/shard/replica/isr-changes.ts'
-import {
-  ReplicaFetcherManager,
-  type ReplicaFetcherManagerOptions,
-} from '../../../src/shard/replica/replica-fetcher-manager.ts'
-import { ReplicationThrottles } from '../../../src/shard/replica/replication-throttles.ts'
+import { FollowerAppends } from '../../../src/shard/replica/follower-appends.ts'
+import type { FollowedLogs } from '../../../src/shard/replica/follower-changes.ts'
+import type { IsrChanges } from '../../../src/shard/replica/isr-changes.ts'
+import type { ReplicaFetcherManager } from '../../../src/shard/replica/replica-fetcher-manager.ts'
+import { assembleReplication } from '../../../src/shard/replica/replication.ts'
 import { LogManager, type LogManagerOptions } from '../../../src/storage/log-manager.ts'
 import { Routes } from '../../../src/storage/routes.ts'
 import { readFetchRequest } from '../../../src/wire/generated/01-fetch.ts'
@@ -40,6 +39,7 @@ import {
 import { nameTable, uuidTable } from '../../../src/wire/intern.ts'
 import { Reader } from '../../../src/wire/reader.ts'
 import { BATCH_HEADER_BYTES } from '../../../src/wire/record-batch.ts'
+import { notSimulated, simulatedCore } from '../shard-core.ts'
 import { arena, headersOnly, type Message, write } from './memory.ts'
 import { Storage, type StorageHost } from './storage.ts'
 import type { StoredBatch } from './stored-log.ts'
@@ -118,25 +118,23 @@ export class Shard {
     this.#reader = new Reader(names, topicIds)
     this.storage = new Storage(host, () => this.manager.removeLeaving())
     this.#routes = new Routes(1, (route) => this.#opened(this.manager.openNew(route)), [], nodeId, false)
-    this.#isr = new IsrChanges({
-      nodeId,
-      clock,
-      image,
+    const core = simulatedCore({
+      ...{ nodeId, links, image, names, topicIds, clock, wake },
+      hasFollowers: true,
       routes: this.#routes,
-      lagMsMax: LAG_MS,
-      alterIsr: (changes) => host.alterIsr(changes),
-      wake,
+      settings: settingsOf(),
+      native: headersOnly,
+      random: { uint32: () => host.random() * 2 ** 32, bytes: (count) => new Uint8Array(count) },
+      log: {
+        info: nothing,
+        warn: (fields: object, message: string) => host.onWarning(fields, message),
+      } as unknown as Log,
+      onFailure: (error) => host.onFailure(error),
+      onReadFailure: (error) => host.onFailure(error),
     })
     this.manager = new LogManager({
-      shardIndex: 0,
-      nodeId,
-      hasFollowers: true,
+      ...core,
       disk: { syncDirectory: done },
-      image,
-      routes: this.#routes,
-      names,
-      topicIds,
-      settings: settingsOf(),
       directories: {
         pathOf: (topic: string, partition: number) => `${topic}-${partition}`,
         leave: nothing,
@@ -161,43 +159,41 @@ export class Shard {
       onRouteChanged: nothing,
       beginEpoch: (log: PartitionLog) => this.storage.beginEpoch(log),
       onLed: (log: PartitionLog) => this.#isr.onLed(log),
-      onFailure: (error: Error) => host.onFailure(error),
     } as unknown as LogManagerOptions)
     const common = {
-      native: headersOnly,
-      journal: () => ({ batchBytesMax: Number.POSITIVE_INFINITY, enqueue: nothing }),
+      ...core,
+      journal: () => ({ batchBytesMax: Number.POSITIVE_INFINITY, enqueue: nothing }) as unknown as Journal,
       drainer: { onAppended: (batch: Batch) => this.storage.onAppended(batch) },
-      directWrites: { onAppended: nothing },
+      directWrites: { onAppended: nothing, onSparse: notSimulated, onTooLong: notSimulated },
       batches: new Pool(() => new Batch()),
-      counters: { add: nothing },
-      tick: { micros: 0 },
     }
     this.#appends = takeAppends({
       ...common,
-      arenas: [arena],
       decompressions: { has: () => false, run: nothing },
       recompressions: { isIdle: true, has: () => false },
       verifications: { isIdle: true },
     } as unknown as AppendsOptions)
-    const followerAppends = new FollowerAppends({
-      ...common,
-      shardIndex: 0,
-      arena,
-      wallMs: () => 0,
-    } as unknown as FollowerAppendsOptions)
-    const throttles = new ReplicationThrottles({
-      nodeId,
-      image,
-      counters: common.counters as unknown as Counters,
-      totals: { get: () => 0 } as unknown as TotalCounters,
-      nowMs: () => host.nowMs,
-    })
-    const tables = { offset: 0, count: 0, hasAborted: false, byteLength: 0, hasMore: false }
+    const logs: FollowedLogs = {
+      followerAppends: new FollowerAppends({ ...common, wallMs: () => 0 }),
+      truncations: this.storage,
+      starts: { advance: ([start]) => this.storage.advanceStart(start!.log, start!.offset) },
+      isDiskFull: () => false,
+      directWrites: { whenWritten: notSimulated, sync: notSimulated },
+      replicas: { read: notSimulated },
+      tier: notSimulated,
+    }
+    const replication = assembleReplication(core, logs, (changes) => host.alterIsr(changes))
+    this.#isr = replication.isrChanges
+    this.#followers = replication.followers!
+    const { tables } = core
     const reads = new PartitionReads({
-      image,
-      throttles,
-      replicas: { isr: this.#isr, deletions: { onFetch: nothing } },
+      ...core,
+      replication,
+      tier: notSimulated,
+      aborted: null as never,
       reader: {
+        readFile: notSimulated,
+        readOpenFile: notSimulated,
         isInMemory: () => true,
         readMemory: (log: PartitionLog, offset: number, _bytesMax: number, kind: FetchIsolation) => {
           const batches = this.#batchesFrom(log, offset, limitOf(log, kind))
@@ -208,55 +204,19 @@ export class Shard {
           return true
         },
       },
-      tables,
-      counters: common.counters,
-      onFollowerRead: (log: PartitionLog) => this.#followers.onRead(log),
-      onReadFailure: (error: Error) => host.onFailure(error),
-    } as unknown as PartitionReadsOptions)
+    })
     this.#fetches = new Fetches({
-      shardIndex: 0,
-      nodeId,
-      routes: this.#routes,
-      brokers: image.brokers,
-      sessions: new FetchSessions(PARTITIONS_MAX, DECODED_BYTES_MAX, {
-        uint32: () => host.random() * 2 ** 32,
-        bytes: (count) => new Uint8Array(count),
-      }),
+      ...core,
+      sessions: new FetchSessions(PARTITIONS_MAX, DECODED_BYTES_MAX, core.random),
       fetchBytesMax: DECODED_BYTES_MAX,
       selectsByRack: false,
       allCounters: { get: () => this.storage.appendedBatches },
       metadataWaitMsMax: 500,
       reads,
-      arenas: [arena],
-      counters: common.counters,
-      wake,
-    } as unknown as FetchesOptions)
+    })
     this.#calls = new CallPool(() => new FetchCall(this.#calls, openGate), { callsMax: 100, bytesMax: 1 << 30 })
-    this.#followers = new ReplicaFetcherManager({
-      shardIndex: 0,
-      nodeId,
-      settings: settingsOf(),
-      image,
-      routes: this.#routes,
-      names,
-      topicIds,
-      arena,
-      links,
-      followerAppends,
-      throttles,
-      truncations: this.storage,
-      isDiskFull: () => false,
-      starts: {
-        advance: ([start]: [{ log: PartitionLog; offset: number }]) =>
-          this.storage.advanceStart(start.log, start.offset),
-      },
-      log: { info: nothing, warn: (fields: object, message: string) => host.onWarning(fields, message) },
-      onFailure: (error: Error) => host.onFailure(error),
-      nowMs: () => host.nowMs,
-      wake,
-    } as unknown as ReplicaFetcherManagerOptions)
     image.listen(this.manager)
-    image.listen(throttles)
+    image.listen(replication.throttles)
     image.listen(this.#followers)
     image.begin(metadata)
     this.#recover()

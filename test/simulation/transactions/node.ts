@@ -9,9 +9,10 @@ import { endTxn } from '../../../src/api/26-end-txn.ts'
 import { writeTxnMarkers } from '../../../src/api/27-write-txn-markers.ts'
 import { txnOffsetCommit } from '../../../src/api/28-txn-offset-commit.ts'
 import { describeProducers } from '../../../src/api/61-describe-producers.ts'
-import type { ColdApi, ShardContext } from '../../../src/api/define-api.ts'
+import type { ColdApi, ControlContext, ShardContext } from '../../../src/api/define-api.ts'
+import type { CallOwner } from '../../../src/api/owner-calls.ts'
 import { loadSettings, type Settings } from '../../../src/config/settings.ts'
-import { type TopicSettings, topicSettings } from '../../../src/config/topic-configs.ts'
+import { topicSettings } from '../../../src/config/topic-configs.ts'
 import type { Clock, Disk } from '../../../src/lib/env.ts'
 import { Pool } from '../../../src/lib/pool.ts'
 import { Batch } from '../../../src/log/batch.ts'
@@ -20,36 +21,25 @@ import { PartitionLog } from '../../../src/log/partition-log.ts'
 import type { AbortedTransaction } from '../../../src/log/producers/aborted-transactions.ts'
 import { AbortedSearch } from '../../../src/log/read/aborted-search.ts'
 import type { LoadedIndexes } from '../../../src/log/segment/loaded-indexes.ts'
-import type { Pieces } from '../../../src/memory/pieces.ts'
+import type { Arena } from '../../../src/memory/arena.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/model/ids.ts'
 import { timestampOfLossAge } from '../../../src/model/offset-marks.ts'
-import { standIn } from '../../../src/native/stand-in/stand-in.ts'
-import type { Log } from '../../../src/observe/log.ts'
 import type { OtherReplicas } from '../../../src/replication/isr-tracker.ts'
 import { allowAll } from '../../../src/security/authorizer.ts'
-import {
-  CoordinatorRequests,
-  type CoordinatorRequestsOptions,
-} from '../../../src/shard/coordinators/coordinator-requests.ts'
-import { Coordinators, type CoordinatorsOptions } from '../../../src/shard/coordinators/coordinators.ts'
-import type { GroupCoordinator } from '../../../src/shard/coordinators/group-coordinator.ts'
-import { GroupCoordinators } from '../../../src/shard/coordinators/group-coordinators.ts'
-import type { Brokers } from '../../../src/shard/inter-broker/broker-requests.ts'
-import { LocalBroker } from '../../../src/shard/inter-broker/local-broker.ts'
+import { assembleCoordination } from '../../../src/shard/coordination.ts'
+import type { CoordinatorRequests } from '../../../src/shard/coordinators/coordinator-requests.ts'
+import type { Coordinators } from '../../../src/shard/coordinators/coordinators.ts'
+import type { Brokers, BrokersPart } from '../../../src/shard/inter-broker/broker-requests.ts'
 import type { AppendCaller } from '../../../src/shard/produce/append.ts'
 import { Produces, type ProducesOptions } from '../../../src/shard/produce/produces.ts'
-import { VerificationRequests } from '../../../src/shard/produce/verification-requests.ts'
 import { FollowerAppends, type FollowerAppendsOptions } from '../../../src/shard/replica/follower-appends.ts'
 import { activeProducers } from '../../../src/shard/reports/active-producers.ts'
-import { MarkerSender } from '../../../src/shard/transactions/marker-sender.ts'
-import { MarkerWrites, type MarkerWritesOptions } from '../../../src/shard/transactions/marker-writes.ts'
-import { PartitionSyncs } from '../../../src/shard/transactions/partition-syncs.ts'
-import { TransactionCoordinators } from '../../../src/shard/transactions/transaction-coordinators.ts'
+import type { Transactions } from '../../../src/shard/transactions/transactions.ts'
 import type { PartitionRoute } from '../../../src/storage/routes.ts'
-import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
 import { callerNamed } from '../../model/callers.ts'
 import { arena, write } from '../replication/memory.ts'
+import { notSimulated, simulatedCore } from '../shard-core.ts'
 import { Metadata } from './metadata.ts'
 import { type Leadership, type Partition, StoredBatch } from './partitions.ts'
 
@@ -65,8 +55,9 @@ const SEGMENT_BYTES = 1000
 const CALLER = callerNamed('client')
 
 const nothing = (): void => undefined
-const NO_LOG = { isLevelEnabled: () => false, info: nothing, warn: nothing, error: nothing } as unknown as Log
-const pieces = { put: (bytes: Uint8Array) => write((writer) => writer.writeRaw(bytes)).offset } as unknown as Pieces
+const put = (bytes: Uint8Array) => write((writer) => writer.writeRaw(bytes)).offset
+/** Without blocks, each piece is allocated on its own. */
+const piecesArena = { ...arena, blockBytes: 0, allocate: (length: number) => put(new Uint8Array(length)) } as Arena
 
 export const apis: ReadonlyMap<number, ColdApi> = new Map(
   [
@@ -83,7 +74,7 @@ export const apis: ReadonlyMap<number, ColdApi> = new Map(
 )
 
 let settings: Settings | undefined
-let topicConfig: TopicSettings | undefined
+const topicConfig = { ...topicSettings(undefined, () => undefined), segmentBytes: SEGMENT_BYTES, minInSyncReplicas: 2 }
 
 function settingsOf(): Settings {
   const interval = 'transaction.abort.timed.out.transaction.cleanup.interval.ms'
@@ -140,12 +131,11 @@ export class Node {
   readonly #clock: Clock
   readonly #produces: Produces
   readonly #requests: CoordinatorRequests
-  readonly #markers: MarkerSender
-  readonly #writes: MarkerWrites
+  readonly #transactions: Transactions
   readonly #followerAppends: FollowerAppends
   readonly #search = new AbortedSearch(null as unknown as Disk, null as unknown as LoadedIndexes)
   readonly #replicas = new Map<PartitionLog, Replica>()
-  readonly #context: Omit<ShardContext, 'apiVersion' | 'groups' | 'transactions'>
+  readonly #context: Partial<ShardContext & ControlContext>
   /** When the last record on its way to the other replicas is there. */
   readonly #replicatedMs = new Map<Partition, number>()
 
@@ -170,108 +160,76 @@ export class Node {
       isFull: false,
       isLost: false,
     }
-    const brokerRequests: Brokers = {
+    const brokerRequests: BrokersPart = {
       isLocal: (id) => id === nodeId,
-      send: (to, codec, request) => (to === nodeId ? local.handle(codec, request) : others.send(to, codec, request)),
+      send: (to, codec, request) =>
+        to === nodeId ? localBroker.handle(codec, request) : others.send(to, codec, request),
+      run: nothing,
+      nextDeadlineMs: () => Number.POSITIVE_INFINITY,
+      beginClose: nothing,
     }
-    const common = {
-      shardIndex: 0,
-      nodeId,
-      native: standIn,
-      arena,
-      arenas: [arena],
-      image,
-      routes,
+    const isDurable = (topic: string) => !host.partitions.some((each) => each.topic === topic && each.isSyncedLate)
+    const core = simulatedCore({
+      ...{ nodeId, image, routes, clock, wake, brokerRequests },
+      arena: piecesArena,
       settings: settingsOf(),
-      clock,
-      crc32c: standIn.crc32c,
-      pieces,
-      counters: { add: nothing },
-      tick: { micros: 0 },
-      log: NO_LOG,
-      trustedMs: () => clock.wallMs(),
-      brokerRequests,
-      wake,
-    }
-    const verificationRequests = new VerificationRequests(common)
-    this.#produces = new Produces({
-      ...common,
-      storage,
-      hasFollowers: false,
-      directory: { isLost: false },
-      verificationRequests,
-    } as unknown as ProducesOptions)
-    this.#followerAppends = new FollowerAppends({
-      ...common,
-      ...storage,
-      journal: () => ({ ...storage.journal, enqueue: nothing }),
-      wallMs: () => clock.wallMs(),
-    } as unknown as FollowerAppendsOptions)
-    const appendInternal: CoordinatorsOptions['appendInternal'] = (caller, index, route, offset, length, transaction) =>
-      this.#produces.appendInternal(caller, index, route, offset, length, COMMIT_MS_MAX, transaction)
-    const awaitCommitted: CoordinatorsOptions['awaitCommitted'] = (caller, index, route) =>
-      this.#produces.awaitCommitted(caller, index, route, COMMIT_MS_MAX)
-    const sync = (log: PartitionLog) => this.#sync(log)
+      random: { uint32: () => 1, bytes: (count) => new Uint8Array(count) },
+      settingsOf: (topic) => ({ ...topicConfig, durable: isDurable(topic) }),
+      newBrokerRequests: () => brokerRequests,
+    })
     const offsetFor = async ({ log }: PartitionRoute) => {
       // Followers are not simulated: only the leader can sync for the whole ISR.
       const leads = log !== null && this.#replicas.get(log)!.partition.leader === nodeId
       const error = leads ? log.partition.checkLeaderEpoch(-1) : ErrorCode.NotLeaderOrFollower
-      if (error === ErrorCode.None) await sync(log!)
+      if (error === ErrorCode.None) await this.#sync(log!)
       const ageMs = host.lossMs < 0 ? Number.POSITIVE_INFINITY : clock.wallMs() - host.lossMs
       return { error, offset: -1, timestamp: timestampOfLossAge(ageMs), leaderEpoch: -1 }
     }
-    const isDurable = (topic: string) => !host.partitions.some((each) => each.topic === topic && each.isSyncedLate)
-    const syncs = new PartitionSyncs({ ...common, isDurable })
-    const groups = new GroupCoordinators({
-      producer: { produce: () => Promise.reject(new Error('the simulation has no history topic')) },
-      shareStates: {} as never,
-      ...common,
-      random: { uint32: () => 1, bytes: (count) => new Uint8Array(count) },
-      verifyTransaction: (route, producer) => this.#produces.verifyTransaction(route, producer),
-    })
-    const transactions = new TransactionCoordinators({
-      ...common,
-      services: {
-        takeProducerId: async () => host.takeProducerId(),
-        sync: (...args) => syncs.sync(...args),
-        mark: (...marked) => this.#markers.mark(...marked),
-      },
-    })
-    this.coordinators = new Coordinators({
-      ...common,
-      kinds: [groups, transactions],
-      scan: { batches: (log) => this.#scan(log) } satisfies Partial<CoordinatorsOptions['scan']>,
-      appendInternal,
-      awaitCommitted,
-    } as unknown as CoordinatorsOptions)
-    this.#requests = new CoordinatorRequests({
-      ...common,
-      coordinators: this.coordinators,
-    } as unknown as CoordinatorRequestsOptions)
-    this.#writes = new MarkerWrites({
-      ...common,
-      builder: new RecordBatchBuilder(standIn.crc32c),
-      append: appendInternal,
-      sync: (log: PartitionLog) => this.syncMarker(log),
-      groupsOf: ({ handle }: PartitionRoute) => this.coordinators.byHandle(handle) as GroupCoordinator | undefined,
-    } as unknown as MarkerWritesOptions)
-    const write: MarkerWrites['write'] = (route, marker) => this.#writes.write(route, marker)
-    this.#markers = new MarkerSender(common)
-    this.#context = {
-      ...common,
-      caller: CALLER,
-      callOwner: offsetFor,
-      authorizer: allowAll,
-      writeMarker: async (...given: Parameters<typeof write>) => (await write(...given)).error,
+    const services = {
+      callOwner: offsetFor as CallOwner,
       awaitMetadata: () => clock.sleep(METADATA_WAIT_MS),
       takeProducerId: async () => host.takeProducerId(),
-      activeProducers: async (names: Parameters<typeof activeProducers>[1]) => activeProducers(routes, names),
-    } as unknown as ShardContext
-    const local: LocalBroker = new LocalBroker({
-      ...this.#context,
-      coordinators: (topic, apiVersion) => this.#requests.internalCalls(topic, apiVersion),
-      writeMarkers: (request) => this.#writes.writeAll(request),
+    }
+    const { coordinators, requests, transactions, markers, localBroker } = assembleCoordination(core, {
+      ...services,
+      // Commits time out sooner than a broker's, so that histories have such timeouts.
+      produces: {
+        append: notSimulated,
+        appendInternal: (caller, index, route, offset, length, _timeoutMs, transaction) =>
+          this.#produces.appendInternal(caller, index, route, offset, length, COMMIT_MS_MAX, transaction),
+        awaitCommitted: (caller, index, route) => this.#produces.awaitCommitted(caller, index, route, COMMIT_MS_MAX),
+        verifyTransaction: (route, producer) => this.#produces.verifyTransaction(route, producer),
+      },
+      scan: { batches: (log) => this.#scan(log) },
+      sync: (log) => this.syncMarker(log),
+      logs: () => [],
+      trustedMs: () => clock.wallMs(),
+      shareStates: notSimulated,
+      onShareCoordinator: notSimulated,
     })
+    this.coordinators = coordinators
+    this.#requests = requests
+    this.#transactions = transactions
+    this.#produces = new Produces({
+      ...core,
+      storage,
+      directory: { isLost: false },
+      verificationRequests: transactions.verificationRequests,
+    } as unknown as ProducesOptions)
+    this.#followerAppends = new FollowerAppends({
+      ...core,
+      ...storage,
+      journal: () => ({ ...storage.journal, enqueue: nothing }),
+      wallMs: () => clock.wallMs(),
+    } as unknown as FollowerAppendsOptions)
+    this.#context = {
+      ...{ nodeId, image, routes },
+      ...services,
+      caller: CALLER,
+      authorizer: allowAll,
+      writeMarker: async (route, marker) => (await markers.write(route, marker)).error,
+      activeProducers: async (names) => activeProducers(routes, names),
+    }
     for (const partition of host.partitions) if (partition.leader === nodeId) this.#lead(partition)
     this.coordinators.open()
   }
@@ -284,7 +242,7 @@ export class Node {
     action()
     this.#produces.run()
     this.coordinators.run(nowMs)
-    this.#markers.run(nowMs)
+    this.#transactions.run(nowMs)
   }
 
   get hasMore(): boolean {
@@ -292,7 +250,11 @@ export class Node {
   }
 
   nextDeadlineMs(): number {
-    return Math.min(this.#produces.nextDeadlineMs(), this.coordinators.nextDeadlineMs(), this.#markers.nextDeadlineMs())
+    return Math.min(
+      this.#produces.nextDeadlineMs(),
+      this.coordinators.nextDeadlineMs(),
+      this.#transactions.nextDeadlineMs(),
+    )
   }
 
   end(): void {
@@ -350,7 +312,7 @@ export class Node {
     const { log } = replica
     log.partition.enterEpoch(partition.leaderEpoch)
     for (const { bytes } of batches.slice(replica.batches.length)) {
-      this.#followerAppends.append(log, pieces.put(bytes), bytes.length, 0)
+      this.#followerAppends.append(log, put(bytes), bytes.length, 0)
     }
     replica.batches = batches
     log.advanceDurable(log.endOffset)
@@ -360,7 +322,6 @@ export class Node {
   #newReplica(partition: Partition, route: PartitionRoute): Replica {
     const { topic, number } = partition
     const identity = { topic, topicId: route.topic.image.topicId, partition: number, directory: partition.name }
-    topicConfig ??= { ...topicSettings(undefined, () => undefined), segmentBytes: SEGMENT_BYTES, minInSyncReplicas: 2 }
     const rolls = { wallMs: 0, chance: () => 0 }
     const log = new PartitionLog(identity, route.topic.idWords, topicConfig, emptyLogAt(identity, 0), rolls)
     log.partition.makeLeader(0, othersOf(partition))
@@ -438,7 +399,7 @@ export class Node {
     const onAppended: AppendCaller['onAppended'] = (_index, error) => respond(error)
     const call = { block: 0, acks: -1, timeoutMs: COMMIT_MS_MAX, apiVersion, transactionalId, onAppended }
     const route = this.metadata.routes.topicByName(topic)!.partitions[partition]!
-    this.#produces.append(call as never, 0, route, pieces.put(batch), batch.length)
+    this.#produces.append(call as never, 0, route, put(batch), batch.length)
   }
 
   /** Fetches as a read_committed consumer does. */

@@ -1,0 +1,60 @@
+// Assembles a shard's parts for Fetch, and for the calls to the owner of a partition.
+import { FetchSessions } from '../../api/fetch-sessions.ts'
+import { LIMITS } from '../../config/limits.ts'
+import { RACK_AWARE_SELECTOR } from '../../config/replica-selector.ts'
+import { AbortedSearch } from '../../log/read/aborted-search.ts'
+import { LogReader } from '../../log/read/reader.ts'
+import { TimeLookup } from '../../log/read/time-lookup.ts'
+import { OwnerCalls } from '../cross-shard/owner-calls.ts'
+import type { LocalLogs } from '../local-logs.ts'
+import { MetadataWaits } from '../metadata-waits.ts'
+import type { Replication } from '../replica/replication.ts'
+import type { ShardCore } from '../shard-core.ts'
+import type { ShardOptions } from '../shard-options.ts'
+import { CommitWaits } from './commit-waits.ts'
+import { CrossShardFetches } from './cross-shard-fetches.ts'
+import { Fetches } from './fetches.ts'
+import { PartitionReads } from './partition-reads.ts'
+import { epochEndOf, Queries } from './queries.ts'
+import { RecordDeletions } from './record-deletions.ts'
+
+export type Reading = Readonly<ReturnType<typeof assembleReading>>
+
+export function assembleReading(
+  core: ShardCore,
+  logs: LocalLogs,
+  replication: Replication | null,
+  { background, lossMs }: ShardOptions,
+) {
+  const { settings, clock, disk, arenas, holds, tables, wakeAgain: wake } = core
+  const { files, indexes, directWrites } = logs.storage
+  const tier = logs.tier.get
+  const aborted = new AbortedSearch(disk, indexes)
+  const reader = new LogReader(disk, files, tables, holds, indexes)
+  const reads = new PartitionReads({ ...core, replication, tier, reader, aborted })
+  const metadataWaitMsMax = core.hasFollowers ? LIMITS.newerMetadataWaitMsMax : 0
+  const metadataWaits = new MetadataWaits({ clock, waitMsMax: metadataWaitMsMax, wake })
+  const sessionsMax = Math.ceil(settings['max.incremental.fetch.session.cache.slots'] / core.shardCount)
+  const fetches = new Fetches({
+    ...core,
+    sessions: new FetchSessions(sessionsMax, LIMITS.fetchSessionBytesMax, core.random),
+    fetchBytesMax: settings['fetch.max.bytes'],
+    selectsByRack: settings['replica.selector.class'] === RACK_AWARE_SELECTOR,
+    metadataWaitMsMax,
+    reads,
+    allCounters: core.totals,
+    wake,
+  })
+  const crossShardFetches = new CrossShardFetches({ ...core, reads, wake })
+
+  const commits = new CommitWaits({ ...core, syncSoon: (log) => directWrites.syncSoon(log) })
+  const lookup = new TimeLookup(disk, files, arenas, holds, indexes, (search) => background.findRecord(search))
+  const queries = new Queries({ ...core, lookup, tier, commits, sync: (log) => directWrites.sync(log), lossMs })
+  const deletions = new RecordDeletions({ ...core, starts: logs.starts, commits, replication })
+  const ownerCalls = new OwnerCalls(core, {
+    offsetFor: (log, query) => queries.offsetFor(log, query),
+    epochEnd: async (log, query) => epochEndOf(log, query),
+    deleteBefore: (log, deletion) => deletions.deleteBefore(log, deletion),
+  })
+  return { aborted, reads, metadataWaits, fetches, crossShardFetches, commits, ownerCalls }
+}

@@ -1,0 +1,26 @@
+// Assembles a shard's parts for replication, as a leader and as a follower. A single node has none of them.
+import type { ShardCore } from '../shard-core.ts'
+import type { ShardOptions } from '../shard-options.ts'
+import type { FollowedLogs } from './follower-changes.ts'
+import { IsrChanges } from './isr-changes.ts'
+import { LowWatermarkWaits } from './low-watermark-waits.ts'
+import { ReplicaFetcherManager } from './replica-fetcher-manager.ts'
+import { ReplicationThrottles } from './replication-throttles.ts'
+
+export type Replication = Readonly<ReturnType<typeof assembleReplication>>
+
+export function assembleReplication(
+  core: ShardCore,
+  logs: FollowedLogs,
+  alterIsr: ShardOptions['alterIsr'] = () => undefined,
+) {
+  const { links, settings } = core
+  const throttles = new ReplicationThrottles(core)
+  return {
+    throttles,
+    isrChanges: new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], alterIsr }),
+    lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain }),
+    /** Null without connections to other brokers. */
+    followers: links === undefined ? null : new ReplicaFetcherManager({ ...core, ...logs, links, throttles }),
+  }
+}

@@ -1,0 +1,41 @@
+// Assembles a shard's parts for share groups. The first request, call or coordinator of a share group builds them.
+import type { Coordination } from '../coordination.ts'
+import type { Reading } from '../fetch/reading.ts'
+import type { LocalLogs } from '../local-logs.ts'
+import type { ShardCore } from '../shard-core.ts'
+import type { ShardOptions } from '../shard-options.ts'
+import { DeadLetters } from './dead-letters.ts'
+import { OvertakenQueues } from './overtaken-queues.ts'
+import { ShareStates } from './share-state.ts'
+import { Shares } from './shares.ts'
+
+/** A connection to another broker's share coordinators stays open this long for the next write. */
+const IDLE_MS_MAX = 60_000
+
+export type ShareGroups = Readonly<ReturnType<typeof assembleShareGroups>>
+
+export function assembleShareGroups(
+  core: ShardCore,
+  { storage: { files, indexes }, tier }: LocalLogs,
+  { aborted, reads, ownerCalls }: Reading,
+  { requests, producer, shareCoordinators }: Coordination,
+  { authorizer, createDeadLetterTopic, createInternalTopic = async () => undefined }: ShardOptions,
+) {
+  const toCoordinators = core.newBrokerRequests({ idleMsMax: IDLE_MS_MAX })
+  const shareStates = new ShareStates({
+    ...core,
+    brokerRequests: toCoordinators,
+    coordinators: (topic, apiVersion) => requests.internalCalls(topic, apiVersion),
+    createInternalTopic,
+  })
+  const shares = new Shares({
+    ...core,
+    ...{ files, indexes, aborted, shareStates },
+    tier: tier.get,
+    callOwner: ownerCalls.call,
+    errorOf: (failure) => reads.errorOf(failure),
+    deadLetters: new DeadLetters({ ...core, producer, authorizer, createDeadLetterTopic }),
+  })
+  const overtaken = new OvertakenQueues({ ...core, shareCoordinators, notices: shares.notices })
+  return { shares, shareStates, toCoordinators, parts: [shares.partitions, shares.shards, overtaken, shareStates] }
+}

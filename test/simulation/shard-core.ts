@@ -1,0 +1,44 @@
+// A real shard core, for the simulations that assemble single features.
+import { LIMITS } from '../../src/config/limits.ts'
+import { loadSettings } from '../../src/config/settings.ts'
+import { standIn } from '../../src/native/stand-in/stand-in.ts'
+import { createLog } from '../../src/observe/log.ts'
+import { createShardCore, type ShardCore } from '../../src/shard/shard-core.ts'
+import { createSharedMemory } from '../../src/shard/shared-memory.ts'
+import { FakeDisk, fakeEnv } from '../raft/fake-disk.ts'
+import { arena } from './replication/memory.ts'
+
+export function notSimulated(): never {
+  throw new Error('the simulation does not have this part of a shard')
+}
+
+/** Its memory takes longer to create than a history takes to run, so all nodes share it. */
+const base = createShardCore(
+  {
+    shardIndex: 0,
+    nodeId: 0,
+    settings: loadSettings({ overrides: [] }).settings,
+    env: fakeEnv(new FakeDisk(), 0),
+    log: createLog({ level: 'fatal', thread: 'shard' }),
+    native: standIn,
+    shared: createSharedMemory(1, LIMITS.arenaBlockBytes),
+    arena,
+    arenas: [arena],
+    wake: notSimulated,
+  },
+  {
+    openLog: notSimulated,
+    settingsOf: notSimulated,
+    onMessage: notSimulated,
+    onFailure: notSimulated,
+    local: notSimulated,
+    nowMs: notSimulated,
+    wake: notSimulated,
+  },
+)
+
+type Own = Pick<ShardCore, 'nodeId' | 'image' | 'routes' | 'clock' | 'random' | 'wake'> & Partial<ShardCore>
+
+export function simulatedCore(own: Own): ShardCore {
+  return { ...base, brokers: own.image.brokers, nowMs: () => own.clock.nowMs(), wakeAgain: own.wake, ...own }
+}
