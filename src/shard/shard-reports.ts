@@ -4,13 +4,10 @@
 
 import type { LogSize, PartitionName } from '../api/define-api.ts'
 import type { RejectedMarker } from '../coordinator/transactions/contract.ts'
-import type { Clock } from '../lib/env.ts'
 import type { Lazy } from '../lib/lazy.ts'
-import type { MetadataImage } from '../metadata/image.ts'
 import { LATEST } from '../model/offset-marks.ts'
 import type { QueueNotice } from '../share/contract.ts'
 import type { PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
-import type { Routes } from '../storage/routes.ts'
 import { type TierReport, totalOf } from '../tier/contract.ts'
 import type { CleaningState } from '../upkeep/cleaning.ts'
 import type { HeldState } from '../upkeep/retention-holds.ts'
@@ -30,6 +27,7 @@ import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
+import type { ShardCore } from './shard-core.ts'
 import type { ShareGroups } from './share/share-groups.ts'
 import type { HeldPartition } from './transactions/hanging-transactions.ts'
 import type { Transactions } from './transactions/transactions.ts'
@@ -39,10 +37,7 @@ const LOADS_MS = 500
 /** The limit on the rejected markers, and on the blocked partitions, that a report names. */
 const PROBLEMS_MAX = 100
 
-export interface ShardReportsOptions {
-  image: MetadataImage
-  clock: Clock
-  routes: Routes
+export interface ShardReportsOptions extends Pick<ShardCore, 'clock' | 'image' | 'routes' | 'nowMs' | 'wake'> {
   logs: LocalLogs
   coordinators: GroupCoordinators
   shareCoordinators: GroupLagsOptions['shareCoordinators']
@@ -50,10 +45,6 @@ export interface ShardReportsOptions {
   transactions: Transactions
   brokerRequests: Brokers
   settingsOf: GroupLagsOptions['settingsOf']
-  /** The time of this tick. */
-  nowMs: () => number
-  /** Schedules a tick, unless one is running. */
-  wake: () => void
 }
 
 export class ShardReports {

@@ -12,12 +12,11 @@ import {
   readStateSummary,
   writeState,
 } from '../../coordinator/share/state-apis.ts'
-import type { ArenaView } from '../../memory/arena.ts'
 import type { Pieces } from '../../memory/pieces.ts'
 import type { Caller } from '../../model/caller.ts'
 import { coordinatorPartition } from '../../model/coordinator-partition.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
 import type { AnyCodec, Codec } from '../../wire/codec.ts'
 import { offsetCommitCodec } from '../../wire/generated/08-offset-commit.ts'
 import { offsetFetchCodec } from '../../wire/generated/09-offset-fetch.ts'
@@ -49,8 +48,9 @@ import { Reader } from '../../wire/reader.ts'
 import { Writer } from '../../wire/writer.ts'
 import { CoordinatorCancel, CoordinatorMessage, CoordinatorResponseMessage } from '../cross-shard/messages/group.ts'
 import { ticketOf } from '../cross-shard/messages/message.ts'
-import type { Requester as RingRequester, ShardChannels } from '../cross-shard/shard-channels.ts'
+import type { Requester as RingRequester } from '../cross-shard/shard-channels.ts'
 import { INTERNAL_CALLER } from '../inter-broker/local-broker.ts'
+import type { ShardCore } from '../shard-core.ts'
 import type { AnyCoordinator, Requester } from './coordinator.ts'
 import type { Coordinators } from './coordinators.ts'
 
@@ -93,17 +93,11 @@ const codecs: ReadonlyMap<number, AnyCodec> = new Map(
 /** JoinGroup and SyncGroup get their response when the rest of the group has joined, which may take minutes. */
 const waitsForOthers = ({ key }: AnyCodec): boolean => key === joinGroupCodec.key || key === syncGroupCodec.key
 
-export interface CoordinatorRequestsOptions {
-  shardIndex: number
-  routes: Routes
+export interface CoordinatorRequestsOptions
+  extends Pick<ShardCore, 'shardIndex' | 'routes' | 'arenas' | 'channels' | 'metadataVersion' | 'wake'> {
   coordinators: Coordinators
-  arenas: readonly ArenaView[]
   /** The memory for messages, which are short-lived. */
   pieces: Pieces
-  channels: ShardChannels
-  metadataVersion: () => number
-  /** Schedules a tick. */
-  wake: () => void
 }
 
 export class CoordinatorRequests {

@@ -3,7 +3,6 @@
 //
 // Owner: the shard. A new coordinator first replays its partition in slices. Meanwhile requests get COORDINATOR_LOAD_IN_PROGRESS.
 
-import type { Crc32c } from '../../lib/crc32c.ts'
 import { Deadlines } from '../../lib/deadlines.ts'
 import type { Clock } from '../../lib/env.ts'
 import { Limited } from '../../lib/limited.ts'
@@ -13,10 +12,10 @@ import type { Pieces } from '../../memory/pieces.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
 import type { Uuid } from '../../model/uuid.ts'
-import type { Log } from '../../observe/log.ts'
 import type { BatchScan } from '../../storage/batch-scan.ts'
-import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
 import { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
+import type { ShardCore } from '../shard-core.ts'
 import type { AnyCoordinator, CoordinatorHost } from './coordinator.ts'
 
 const LOADED_AT_ONCE = 4
@@ -38,20 +37,13 @@ export interface CoordinatorKind {
   run?(nowMs: number): void
 }
 
-export interface CoordinatorsOptions {
-  shardIndex: number
-  nodeId: number
+export interface CoordinatorsOptions
+  extends Pick<ShardCore, 'shardIndex' | 'nodeId' | 'clock' | 'log' | 'routes' | 'crc32c' | 'wake'> {
   kinds: readonly CoordinatorKind[]
-  routes: Routes
-  clock: Clock
-  crc32c: Crc32c
   scan: Pick<BatchScan, 'batches'>
   pieces: Pieces
   appendInternal: CoordinatorHost['appendInternal']
   awaitCommitted: CoordinatorHost['awaitCommitted']
-  log: Log
-  /** Schedules a tick. */
-  wake: () => void
 }
 
 interface Coordinating {

@@ -4,22 +4,16 @@
 import type { CallOwner, OwnerArgument, OwnerMethod, OwnerResult } from '../../api/owner-calls.ts'
 import { Limited } from '../../lib/limited.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
+import type { ShardCore } from '../shard-core.ts'
 import { OwnerCallMessage, OwnerResultMessage } from './messages/owner-call.ts'
-import type { ShardChannels } from './shard-channels.ts'
 
 /** The log is null if the partition is deleted, or not on this shard. The methods must not reject. */
 export type Owner = {
   [Method in OwnerMethod]: (log: PartitionLog | null, argument: OwnerArgument<Method>) => Promise<OwnerResult<Method>>
 }
 
-export interface OwnerCallsOptions {
-  shardIndex: number
-  routes: Routes
-  channels: ShardChannels
-  metadataVersion: () => number
-  wake: () => void
-}
+export type OwnerCallsOptions = Pick<ShardCore, 'shardIndex' | 'routes' | 'channels' | 'metadataVersion' | 'wake'>
 
 export class OwnerCalls {
   readonly #options: OwnerCallsOptions

@@ -3,10 +3,9 @@
 //
 // Owner: the shard. These messages spend no credit, since a call may wait for long. They keep their order, also while memory is short.
 import { Queue } from '../../lib/queue.ts'
-import type { ArenaView } from '../../memory/arena.ts'
 import type { Pieces } from '../../memory/pieces.ts'
+import type { ShardCore } from '../shard-core.ts'
 import { CallMessage } from './messages/call.ts'
-import type { ShardChannels } from './shard-channels.ts'
 
 /** A longer text goes in pieces, so that it never needs much of the arena at once. */
 const PIECE_BYTES_MAX = 128 << 10
@@ -15,15 +14,9 @@ const MEMORY_RETRY_MS = 5
 /** A result has no name. */
 type Envelope = [id: number, name: string | null, value: unknown]
 
-export interface ShardCallsOptions {
-  shardIndex: number
-  arenas: readonly ArenaView[]
+export interface ShardCallsOptions
+  extends Pick<ShardCore, 'shardIndex' | 'arenas' | 'channels' | 'metadataVersion' | 'nowMs' | 'wake'> {
   pieces: Pieces
-  channels: ShardChannels
-  metadataVersion: () => number
-  nowMs: () => number
-  /** Schedules a tick, unless one is running. */
-  wake: () => void
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: each method has its own types, which `call` keeps.

@@ -11,36 +11,26 @@ import { List } from '../../lib/list.ts'
 import { Pool } from '../../lib/pool.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { awaitsSync, watchersOf } from '../../log/read/commit-limit.ts'
-import type { ArenaView } from '../../memory/arena.ts'
-import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import { forEachAborted, releaseSlices } from '../../memory/slices.ts'
 import type { BrokersImage } from '../../metadata/brokers.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { COUNTER, type Counters, type TotalCounters } from '../../observe/counters.ts'
+import { COUNTER, type TotalCounters } from '../../observe/counters.ts'
 import type { Routes } from '../../storage/routes.ts'
 import { FetchMessage, FetchResponseMessage } from '../cross-shard/messages/fetch.ts'
 import { WatchCancel, WatchMessage } from '../cross-shard/messages/watch.ts'
-import type { Requester, ShardChannels } from '../cross-shard/shard-channels.ts'
+import type { Requester } from '../cross-shard/shard-channels.ts'
+import type { ShardCore } from '../shard-core.ts'
 import { hasMoved, type PartitionReads, takeTable } from './partition-reads.ts'
 
-export interface FetchesOptions {
-  shardIndex: number
-  nodeId: number
-  routes: Routes
-  brokers: BrokersImage
+export interface FetchesOptions extends ShardCore {
   sessions: FetchSessions
   fetchBytesMax: number
   selectsByRack: boolean
   metadataWaitMsMax: number
   reads: PartitionReads
-  arenas: readonly ArenaView[]
-  holds: DescriptorHolds
-  channels: ShardChannels
-  counters: Counters
   allCounters: Pick<TotalCounters, 'get'>
-  metadataVersion: () => number
   /** Schedules a tick, because a file read completes outside of one. */
   wake: () => void
 }

@@ -18,25 +18,21 @@ import {
 } from '../../log/read/commit-limit.ts'
 import { CorruptSegmentError, type LogReader } from '../../log/read/reader.ts'
 import type { SliceTables } from '../../memory/slices.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { COUNTER, type Counters } from '../../observe/counters.ts'
+import { COUNTER } from '../../observe/counters.ts'
 import type { EpochEnd } from '../../replication/leader-epochs.ts'
 import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import { countReplica, validateReplica } from '../replica/replica-fetches.ts'
 import type { Replication } from '../replica/replication.ts'
+import type { ShardCore } from '../shard-core.ts'
 import type { ShardTier } from '../tier/shard-tier.ts'
 
-export interface PartitionReadsOptions {
-  image: MetadataImage
+export interface PartitionReadsOptions extends Pick<ShardCore, 'image' | 'tables' | 'counters' | 'onReadFailure'> {
   replication: Replication | null
   reader: Pick<LogReader, 'isInMemory' | 'readMemory' | 'readFile' | 'readOpenFile'>
   tier: () => ShardTier
   aborted: AbortedSearch
-  tables: SliceTables
-  counters: Counters
-  onReadFailure: (error: Error) => void
 }
 
 export class PartitionReads {

@@ -15,7 +15,6 @@ import type { Batch } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../log/producers/producer-state.ts'
 import { lastEpochOf, validateMarker } from '../../log/producers/transaction-marker.ts'
-import type { ArenaView } from '../../memory/arena.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import {
@@ -35,7 +34,6 @@ import {
   BATCH_RECORD_COUNT,
   BATCH_WORDS,
   type BatchValidator,
-  type Native,
   RUN_BAD_CRC,
   RUN_BAD_MAGIC,
   RUN_CORRUPT,
@@ -48,8 +46,7 @@ import {
   RUN_TOO_MANY,
   RUN_WORDS,
 } from '../../native/contract.ts'
-import { COUNTER, type Counters } from '../../observe/counters.ts'
-import type { TickClock } from '../../observe/histograms.ts'
+import { COUNTER } from '../../observe/counters.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import {
@@ -59,6 +56,7 @@ import {
   NO_TIMESTAMP,
   TRANSACTIONAL,
 } from '../../wire/record-batch.ts'
+import type { ShardCore } from '../shard-core.ts'
 import { Append } from './append.ts'
 import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
@@ -80,15 +78,11 @@ const RUN_ERRORS: Record<number, number> = {
   [RUN_TOO_LONG]: ErrorCode.MessageTooLarge,
 }
 
-export interface AppendsOptions {
-  native: Native
-  arenas: readonly ArenaView[]
+export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick'> {
   journal: () => Journal
   drainer: Drainer
   directWrites: DirectWrites
   batches: Pool<Batch>
-  counters: Counters
-  tick: TickClock
   decompressions: Decompressions
   recompressions: Recompressions
   verifications: TransactionVerifications

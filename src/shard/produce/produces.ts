@@ -7,14 +7,11 @@ import { isRecordError } from '../../api/record-errors.ts'
 import { LIMITS } from '../../config/limits.ts'
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import { Pool } from '../../lib/pool.ts'
-import type { Arena, ArenaView } from '../../memory/arena.ts'
+import type { Arena } from '../../memory/arena.ts'
 import type { BrokersImage } from '../../metadata/brokers.ts'
 import type { PartitionImage } from '../../metadata/topics.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { Native } from '../../native/contract.ts'
-import { COUNTER, type Counters } from '../../observe/counters.ts'
-import type { TickClock } from '../../observe/histograms.ts'
-import type { Log } from '../../observe/log.ts'
+import { COUNTER } from '../../observe/counters.ts'
 import type { ShardDirectory } from '../../storage/disk/shard-directory.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { Storage } from '../../storage/storage.ts'
@@ -22,8 +19,9 @@ import { produceApi } from '../../wire/generated/00-produce.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { Background } from '../background.ts'
 import { ProduceMessage, ProduceResponseMessage } from '../cross-shard/messages/produce.ts'
-import type { Requester, ShardChannels } from '../cross-shard/shard-channels.ts'
+import type { Requester } from '../cross-shard/shard-channels.ts'
 import type { MovingPartition } from '../moving-partition.ts'
+import type { ShardCore } from '../shard-core.ts'
 import type { Append, AppendCaller, InternalTransaction } from './append.ts'
 import { Appends } from './appends.ts'
 import { Decompressions } from './decompressions.ts'
@@ -37,33 +35,16 @@ import type { VerificationRequests } from './verification-requests.ts'
 type Producing = AppendCaller &
   Pick<ProduceCall, 'block' | 'acks' | 'timeoutMs' | 'apiVersion' | 'transactionalId' | 'bodyOffset'>
 
-export interface ProducesOptions {
-  shardIndex: number
-  nodeId: number
-  /** See `ShardOptions`. */
-  hasFollowers: boolean
-  native: Native
-  arena: Arena
-  arenas: readonly ArenaView[]
-  routes: Routes
-  brokers: BrokersImage
-  settingsOf: (topic: string) => TopicSettings
+export interface ProducesOptions extends ShardCore {
   directory: ShardDirectory
   storage: Storage
   background: Background
   doorbell: number
-  channels: ShardChannels
   moving: Pick<MovingPartition, 'keep'>
-  counters: Counters
-  tick: TickClock
-  metadataVersion: () => number
   verificationRequests: Pick<VerificationRequests, 'addPartition'>
   areRegistered: AreRegistered | undefined
   /** Frees memory when the arena is short of it. */
   relieve: () => void
-  log: Log
-  /** Schedules a tick, unless one is running. */
-  wake: () => void
 }
 
 export class Produces implements ProduceContext {

@@ -9,7 +9,6 @@ import type { Batch } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { countProducer } from '../../log/read/segment-walk.ts'
 import { SEGMENT_GAP_MAX } from '../../log/segment/segment.ts'
-import type { Arena } from '../../memory/arena.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import {
   BATCH_BASE_OFFSET,
@@ -22,7 +21,6 @@ import {
   BATCH_RECORD_COUNT,
   BATCH_WORDS,
   type BatchValidator,
-  type Native,
   RUN_BAD_MAGIC,
   RUN_FROM_LOG,
   RUN_OK,
@@ -31,23 +29,19 @@ import {
   RUN_TOO_MANY,
   RUN_WORDS,
 } from '../../native/contract.ts'
-import type { TickClock } from '../../observe/histograms.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
+import type { ShardCore } from '../shard-core.ts'
 
 /** The number of batches that one native call validates. */
 const BATCHES_PER_CALL = 256
 
-export interface FollowerAppendsOptions {
-  shardIndex: number
-  native: Native
-  arena: Arena
+export interface FollowerAppendsOptions extends Pick<ShardCore, 'shardIndex' | 'native' | 'arena' | 'tick'> {
   journal: () => Journal
   drainer: Pick<Drainer, 'onAppended'>
   directWrites: Pick<DirectWrites, 'onAppended' | 'onSparse' | 'onTooLong'>
   batches: Pool<Batch>
-  tick: TickClock
   /** The wall-clock time of this tick. */
   wallMs: () => number
 }

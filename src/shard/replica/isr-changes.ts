@@ -2,10 +2,9 @@
 //
 // Owner: the shard. A partition costs time only when a replica outside its ISR fetches, and periodically while one inside it lags. The
 // control thread sends the AlterPartition requests: broker/lifecycle/alter-partition-manager.ts.
-import type { Clock } from '../../lib/env.ts'
+
 import { GrowthWatcher } from '../../log/growth-watchers.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
 import {
   type IsrChange,
   type IsrChangeResponse,
@@ -15,25 +14,19 @@ import {
   verdictOf,
   withIsr,
 } from '../../replication/isr-tracker.ts'
-import type { Routes } from '../../storage/routes.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
+import type { ShardCore } from '../shard-core.ts'
 
 /** The shortest interval between two lag checks, however small replica.lag.time.max.ms is. */
 const CHECK_MS_MIN = 100
 /** Checks are spread over ticks, because a shard may become the leader of very many partitions at once. */
 const CHECKS_PER_TICK = 1000
 
-export interface IsrChangesOptions {
-  nodeId: number
-  clock: Clock
-  image: MetadataImage
-  routes: Routes
+export interface IsrChangesOptions extends Pick<ShardCore, 'nodeId' | 'clock' | 'image' | 'routes' | 'wake'> {
   /** replica.lag.time.max.ms */
   lagMsMax: number
   /** Sends the changes to the controller. `onResponses` gets the responses, unless newer metadata comes first. */
   alterIsr: (changes: readonly IsrChange[]) => void
-  /** Schedules a tick. */
-  wake: () => void
 }
 
 export class IsrChanges implements IsrContext {

@@ -2,17 +2,14 @@
 //
 // Owner: the shard. It listens to metadata after `LogManager`, so the logs have their new roles already.
 import { replicationBytes } from '../../config/limits.ts'
-import type { Settings } from '../../config/settings.ts'
 import { isInternalTopic } from '../../controller/topic-names.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
-import type { Log } from '../../observe/log.ts'
-import type { PartitionRoute, Routes } from '../../storage/routes.ts'
-import type { InternTable } from '../../wire/intern.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { BrokerLinks } from '../inter-broker/broker-links.ts'
+import type { ShardCore } from '../shard-core.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import { FollowerChanges, type FollowerChangesOptions } from './follower-changes.ts'
 import { type FetchSettings, ReplicaFetcher } from './replica-fetcher.ts'
@@ -21,21 +18,9 @@ import type { ReplicationThrottles } from './replication-throttles.ts'
 /** The backoff before a log is opened again while its earlier files are being removed. */
 const REOPEN_MS = 50
 
-export interface ReplicaFetcherManagerOptions extends FollowerChangesOptions {
-  shardIndex: number
-  nodeId: number
-  settings: Settings
-  image: MetadataImage
-  routes: Routes
-  names: InternTable
-  topicIds: InternTable
+export interface ReplicaFetcherManagerOptions extends ShardCore, FollowerChangesOptions {
   links: BrokerLinks
   throttles: ReplicationThrottles
-  log: Log
-  /** The time of this tick. */
-  nowMs: () => number
-  /** Schedules a tick. */
-  wake: () => void
 }
 
 export class ReplicaFetcherManager implements ImageListener {

@@ -6,19 +6,12 @@
 import { FOLLOWER_RATE, LEADER_RATE } from '../../config/replication-rates.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../metadata/configs.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
-import { COUNTER, type Counters, type TotalCounters } from '../../observe/counters.ts'
+import { COUNTER } from '../../observe/counters.ts'
 import { RateLimit } from '../../replication/rate-limit.ts'
+import type { ShardCore } from '../shard-core.ts'
 
-export interface ReplicationThrottlesOptions {
-  nodeId: number
-  image: MetadataImage
-  counters: Counters
-  /** The counters of all threads together. */
-  totals: TotalCounters
-  nowMs: () => number
-}
+export type ReplicationThrottlesOptions = Pick<ShardCore, 'nodeId' | 'image' | 'counters' | 'totals' | 'nowMs'>
 
 /** One direction of replication: what this broker sends as a leader, or fetches as a follower. */
 interface Side {

@@ -2,16 +2,13 @@
 //
 // Owner: the shard.
 import { type AcquiredPart, failedPart, type Room } from '../../api/share/contract.ts'
-import type { Crc32c } from '../../lib/crc32c.ts'
-import type { Clock, Random } from '../../lib/env.ts'
-import type { Arena } from '../../memory/arena.ts'
 import type { Pieces } from '../../memory/pieces.ts'
-import type { SliceTables } from '../../memory/slices.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { COUNTER, type Counters } from '../../observe/counters.ts'
+import { COUNTER } from '../../observe/counters.ts'
 import type { Acquisition } from '../../share/acquisition.ts'
 import { isBatchIntact } from '../../wire/record-batch.ts'
 import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
+import type { ShardCore } from '../shard-core.ts'
 import type { BatchCursor } from './batch-cursor.ts'
 import { isCompacted, offsetsIn } from './batch-records.ts'
 import { PlainBatches } from './plain-batches.ts'
@@ -28,16 +25,10 @@ const SMALL_BYTES = 2048
 /** Walking over a batch's records costs about this share of reading its bytes. */
 const WALKED_SHARE = 1 / 16
 
-export interface AcquirerOptions {
-  shardIndex: number
-  arena: Arena
-  tables: SliceTables
+export interface AcquirerOptions
+  extends Pick<ShardCore, 'shardIndex' | 'clock' | 'random' | 'arena' | 'crc32c' | 'tables' | 'counters'> {
   /** The memory for thinned batches. */
   pieces: Pieces
-  crc32c: Crc32c
-  clock: Clock
-  random: Random
-  counters: Counters
 }
 
 /** The acquirer uses this part of a share partition. */

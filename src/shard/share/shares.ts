@@ -4,16 +4,14 @@
 import type { AcquiredPart, ShareShard } from '../../api/share/contract.ts'
 import { ShareSessions } from '../../api/share/sessions.ts'
 import type { ShareContext } from '../../api/share/share-call.ts'
-import type { Settings } from '../../config/settings.ts'
 import { Pieces } from '../../memory/pieces.ts'
 import { releaseSlices } from '../../memory/slices.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { TotalCounters } from '../../observe/counters.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
-import type { Log } from '../../observe/log.ts'
 import type { Routes } from '../../storage/routes.ts'
 import { shareSettingsOf } from '../coordinators/group-settings.ts'
 import { ShardCalls, type ShardCallsOptions } from '../cross-shard/shard-calls.ts'
+import type { ShardCore } from '../shard-core.ts'
 import { Acquirer, type AcquirerOptions } from './acquire.ts'
 import { FileRuns, type FileRunsOptions } from './file-runs.ts'
 import { Notices } from './notices.ts'
@@ -22,17 +20,8 @@ import { SharePartitions, type SharePartitionsOptions } from './share-partitions
 type PartsOptions = SharePartitionsOptions & AcquirerOptions & FileRunsOptions & ShardCallsOptions
 
 export interface SharesOptions
-  extends Omit<
-    PartsOptions,
-    'pieces' | 'runs' | 'acquirer' | 'settingsOf' | 'limitedLog' | 'notices' | 'openRecordsMax'
-  > {
-  log: Log
-  nodeId: number
-  shardCount: number
-  settings: Settings
-  image: MetadataImage
-  totals: TotalCounters
-}
+  extends Pick<ShardCore, 'nodeId' | 'shardCount' | 'settings' | 'log' | 'image' | 'totals'>,
+    Omit<PartsOptions, 'pieces' | 'runs' | 'acquirer' | 'settingsOf' | 'limitedLog' | 'notices' | 'openRecordsMax'> {}
 
 export class Shares implements ShareContext {
   readonly nodeId: number

@@ -1,13 +1,12 @@
 // Serves evicted offsets from the chunks of the node's cache. A miss returns nothing, and the chunk's arrival wakes the log's readers.
 //
 // Owner: the shard. A lease is one hold on a cached chunk, which keeps the chunk until its reader has had it.
-import type { Clock } from '../../lib/env.ts'
+
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { ABORTED_PER_RESPONSE_MAX } from '../../log/read/aborted-search.ts'
-import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
-import type { SliceTables } from '../../memory/slices.ts'
 import { type CallTier, type LoadedChunk, placeOf, UNREAD_MS_MAX } from '../../tier/contract.ts'
 import { BatchTable } from '../../tier/format/batch-table.ts'
+import type { ShardCore } from '../shard-core.ts'
 
 /** A lease lasts this long after a read within its chunk, and after one up to its end, which a full response may have left out. */
 const READING_MS = 5000
@@ -38,13 +37,8 @@ interface Reading {
   usedMs: number
 }
 
-export interface TierReadsOptions {
+export interface TierReadsOptions extends Pick<ShardCore, 'clock' | 'holds' | 'tables' | 'wake' | 'onReadFailure'> {
   call: CallTier
-  clock: Clock
-  holds: DescriptorHolds
-  tables: SliceTables
-  onReadFailure: (error: Error) => void
-  wake: () => void
 }
 
 export class TierReads {

@@ -3,25 +3,22 @@
 // Owner: the shard. The result waits for replication, so the message to another shard takes no credit.
 
 import type { MarkerRequest } from '../../api/define-api.ts'
-import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { markerBatch } from '../../log/producers/transaction-marker.ts'
 import type { Pieces } from '../../memory/pieces.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../model/ids.ts'
-import type { PartitionRoute, Routes } from '../../storage/routes.ts'
+import type { PartitionRoute } from '../../storage/routes.ts'
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../../wire/generated/27-write-txn-markers.ts'
 import type { RecordBatchBuilder } from '../../wire/record-batch-builder.ts'
 import type { CoordinatorHost } from '../coordinators/coordinator.ts'
 import type { GroupCoordinator } from '../coordinators/group-coordinator.ts'
 import { WriteMarkerMessage, WriteMarkerResponseMessage } from '../cross-shard/messages/write-marker.ts'
-import type { ShardChannels } from '../cross-shard/shard-channels.ts'
+import type { ShardCore } from '../shard-core.ts'
 import { isFencingError } from './marker-requests.ts'
 
-export interface MarkerWritesOptions {
-  shardIndex: number
-  routes: Routes
-  clock: Clock
+export interface MarkerWritesOptions
+  extends Pick<ShardCore, 'shardIndex' | 'clock' | 'routes' | 'channels' | 'metadataVersion'> {
   builder: RecordBatchBuilder
   pieces: Pieces
   append: CoordinatorHost['appendInternal']
@@ -29,8 +26,6 @@ export interface MarkerWritesOptions {
   sync: (log: PartitionLog) => Promise<void>
   /** Returns the partition's group coordinator, or undefined if it is not on this shard. */
   groupsOf: (route: PartitionRoute) => GroupCoordinator | undefined
-  channels: ShardChannels
-  metadataVersion: () => number
   wake: () => void
 }
 
