@@ -2,6 +2,7 @@
 //
 // Thread: control. It starts its directory, its listeners and the metadata log in this order, and stops them in reverse.
 import type { Settings } from '../config/settings.ts'
+import type { HttpPort } from '../http/operator-port.ts'
 import type { Env } from '../lib/env.ts'
 import { ProcessHold } from '../lib/process-hold.ts'
 import { realEnv } from '../lib/real-env.ts'
@@ -9,7 +10,6 @@ import { loadNative } from '../native/load.ts'
 import { type CounterSnapshot, Counters, createCountersMemory } from '../observe/counters.ts'
 import { createErrorCountsMemory, ErrorCounts } from '../observe/error-counts.ts'
 import { createHistogramsMemory } from '../observe/histograms.ts'
-import type { HttpPort } from '../observe/http.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
 import { createBudgetsMemory } from '../quota/budgets.ts'

@@ -2,8 +2,8 @@
 import { isDenial } from '../client/admin/health/rights.ts'
 import { RefusedError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
-import type { ConsoleResponse } from '../observe/http.ts'
-import { SAFE_HEADERS } from '../observe/http-guard.ts'
+import { SAFE_HEADERS } from '../http/guards.ts'
+import type { ConsoleResponse } from '../http/operator-port.ts'
 import { BadRequest } from './query.ts'
 import type { ErrorResponse } from './responses.ts'
 

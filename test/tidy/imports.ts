@@ -5,7 +5,7 @@ import type { Source } from './source-files.ts'
 const LAYERS: readonly (readonly string[])[] = [
   ['model', 'lib'],
   ['config', 'replication'],
-  ['native', 'ring', 'wire', 'compression', 'memory', 'observe'],
+  ['native', 'ring', 'wire', 'compression', 'memory', 'observe', 'http'],
   ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
   ['metadata', 'raft', 'controller', 'coordinator', 'share', 'security', 'quota', 'telemetry'],

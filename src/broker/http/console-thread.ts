@@ -4,10 +4,10 @@
 // flight fail, and the next request starts a new thread.
 
 import { Worker } from 'node:worker_threads'
+import type { Console, ConsoleRequest, ConsoleResponse } from '../../http/operator-port.ts'
 import { ThreadCalls } from '../../lib/thread-calls.ts'
 import { threadFlags } from '../../lib/thread-flags.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
-import type { Console, ConsoleRequest, ConsoleResponse } from '../../observe/http.ts'
 import { consoleWorker } from '../thread-programs.ts'
 import type { ConsoleNode, ConsoleRoutes, Served } from './console-node.ts'
 

@@ -1,11 +1,11 @@
 // Finds out who sends a request, and what they may do. A subject has the ACLs of its topic, and the control thread judges them.
 import { createHash } from 'node:crypto'
+import { hasToken } from '../../http/bearer.ts'
 import { javaAddress } from '../../lib/ip-address.ts'
 import { realClock } from '../../lib/real-env.ts'
 import type { Calls } from '../../lib/thread-calls.ts'
 import { type Operation, operationName } from '../../model/acl.ts'
 import { ANONYMOUS, type Caller } from '../../model/caller.ts'
-import { hasToken } from '../../observe/bearer.ts'
 import type { Identity } from '../../sasl/server/exchange.ts'
 import type { RegistryHost, RegistryStart } from '../contract.ts'
 import { withoutContext } from '../state/contexts.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { hasToken } from '../../src/observe/bearer.ts'
-import { isForeign, isForHost } from '../../src/observe/http-guard.ts'
+import { hasToken } from '../../src/http/bearer.ts'
+import { isForeign, isForHost } from '../../src/http/guards.ts'
 
 test('a foreign name that resolves to loopback is rejected, whatever the port', () => {
   const hosts = ['localhost', '127.0.0.1', '[::1]']

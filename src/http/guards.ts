@@ -1,6 +1,6 @@
 // The access checks of the console and the schema registry: the Host header, proxies and cross-site requests. Pure.
 import type { IncomingHttpHeaders } from 'node:http'
-import type { ConsoleRequest } from './http.ts'
+import type { ConsoleRequest } from './operator-port.ts'
 
 /** These headers go with every response. */
 export const SAFE_HEADERS: Readonly<Record<string, string>> = {

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { type HttpOptions, HttpPort } from '../../src/observe/http.ts'
+import { type HttpOptions, HttpPort } from '../../src/http/operator-port.ts'
 import { createAuthority, issueCertificate } from '../../src/tls/issue.ts'
 import { send } from '../kit/http.ts'
 import { until } from '../kit/until.ts'

@@ -12,9 +12,9 @@ import {
 import type { Server as HttpsServer, ServerOptions } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
+import { PROMETHEUS_CONTENT_TYPE } from '../observe/prometheus.ts'
 import { hasToken } from './bearer.ts'
-import { HttpConnections } from './http-connections.ts'
-import { PROMETHEUS_CONTENT_TYPE } from './prometheus.ts'
+import { HttpConnections } from './connections.ts'
 
 const CONNECTIONS_MAX = 64
 const REQUEST_TIMEOUT_MS = 10_000
