@@ -7,7 +7,7 @@
 
 import { segmentFilesWithin } from '../config/limits.ts'
 import { brokerListeners, type Settings } from '../config/settings.ts'
-import type { HttpPort } from '../http/operator-port.ts'
+import type { HttpServer } from '../http/server.ts'
 import { nextRunEpoch } from '../journal/run-epoch.ts'
 import { descriptorLimit } from '../lib/descriptor-limit.ts'
 import { DirectoryTurns } from '../lib/directory-turns.ts'
@@ -142,7 +142,7 @@ class LocalBroker implements EngineBroker {
   #plane: ControlPlane | null = null
   #strays: Strays | null = null
   #warnOfStored: (() => void) | null = null
-  #http: HttpPort | null = null
+  #http: HttpServer | null = null
   #registry: RegistryThread | null = null
   #tier: NodeTier | null = null
   #failure: Error | null = null
@@ -511,7 +511,7 @@ class LocalBroker implements EngineBroker {
     })
   }
 
-  #openHttp(plane: ControlPlane, directories: DataDirectories): Promise<HttpPort | null> {
+  #openHttp(plane: ControlPlane, directories: DataDirectories): Promise<HttpServer | null> {
     const { listeners } = this
     return openMetricsPort({
       settings: this.#settings,

@@ -2,7 +2,7 @@
 //
 // Thread: control. It starts its directory, its listeners and the metadata log in this order, and stops them in reverse.
 import type { Settings } from '../config/settings.ts'
-import type { HttpPort } from '../http/operator-port.ts'
+import type { HttpServer } from '../http/server.ts'
 import type { Env } from '../lib/env.ts'
 import { ProcessHold } from '../lib/process-hold.ts'
 import { realEnv } from '../lib/real-env.ts'
@@ -52,7 +52,7 @@ class ControllerNode implements RunningNode {
   #listeners: ControllerListeners | null = null
   readonly #snapshots: SnapshotThread
   #plane: ControlPlane | null = null
-  #http: HttpPort | null = null
+  #http: HttpServer | null = null
   #failure: Error | null = null
 
   constructor(settings: Settings, log: Log) {

@@ -1,6 +1,7 @@
-// The access checks of the console and the schema registry: the Host header, proxies and cross-site requests. Pure.
-import type { IncomingHttpHeaders } from 'node:http'
-import type { ConsoleRequest } from './operator-port.ts'
+// The access checks of the console and the schema registry: the Host header, proxies, cross-site requests and certificates. Pure.
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 
 /** These headers go with every response. */
 export const SAFE_HEADERS: Readonly<Record<string, string>> = {
@@ -26,13 +27,19 @@ export function loopbackHosts(host: string): string[] {
 const PROXY_HEADER = /^(?:forwarded|via|x-forwarded-.+|x-real-ip)$/
 
 /** A local proxy connects from loopback, for a client that may be anywhere. By default nginx adds no header, but it uses HTTP/1.0. */
-export function isProxied({ headers, httpVersion }: Pick<ConsoleRequest, 'headers' | 'httpVersion'>): boolean {
+export function isProxied({ headers, httpVersion }: Pick<IncomingMessage, 'headers' | 'httpVersion'>): boolean {
   return httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
 }
 
 /** Pages of other sites must not even make the broker do work. Programs and old browsers do not send this header. */
 export function isForeign({ 'sec-fetch-site': site }: IncomingHttpHeaders): boolean {
   return site !== undefined && !['same-origin', 'none'].includes(String(site))
+}
+
+/** Whether the client has shown a certificate that the port trusts. */
+export function isCertified(socket: Socket): boolean {
+  const secure = socket as TLSSocket
+  return secure.authorized === true && secure.getPeerX509Certificate() !== undefined
 }
 
 export const CERTIFICATE_NEEDED =

@@ -1,23 +1,13 @@
 // The operator's HTTP port: `/metrics` for Prometheus, `/livez`, `/healthz` and `/readyz` for probes, and `/console/` for browsers.
 //
 // Thread: control. It never looks at records: requests for the console go to the console's thread.
-import {
-  createServer,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  type RequestListener,
-  type Server,
-  type ServerResponse,
-} from 'node:http'
-import type { Server as HttpsServer, ServerOptions } from 'node:https'
-import type { AddressInfo, Socket } from 'node:net'
-import type { TLSSocket } from 'node:tls'
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { PROMETHEUS_CONTENT_TYPE } from '../observe/prometheus.ts'
 import { hasToken } from './bearer.ts'
-import { HttpConnections } from './connections.ts'
+import { isCertified } from './guards.ts'
+import { bodyOf, type HttpListener, type HttpServer, serveHttp } from './server.ts'
 
 const CONNECTIONS_MAX = 64
-const REQUEST_TIMEOUT_MS = 10_000
 const CONSOLE = '/console/'
 const BODY_BYTES_MAX = 64 << 10
 
@@ -41,14 +31,9 @@ export interface ConsoleResponse {
 
 export interface Console {
   respond(request: ConsoleRequest): Promise<ConsoleResponse>
-  close(): void
 }
 
-export interface HttpOptions {
-  readonly host: string
-  readonly port: number
-  /** Null for plain HTTP. */
-  readonly tls: ServerOptions | null
+export interface HttpOptions extends HttpListener {
   /** The bearer token that /metrics asks for, if any. */
   readonly metricsToken: string | null
   metrics(): Promise<string>
@@ -59,74 +44,16 @@ export interface HttpOptions {
   /** Null if this node has no console. */
   readonly consolePages: Console | null
   onError(error: Error): void
-  /** A handshake, a token or a login has failed. `reason` has nothing that the client sent. */
-  onRefused(address: string | undefined, reason: string): void
 }
 
-export class HttpPort {
-  readonly port: number
-  readonly #server: Server
-  readonly #console: Console | null
-  readonly #connections: HttpConnections
-
-  /** Rejects when the address can't be bound. */
-  static async open(options: HttpOptions): Promise<HttpPort> {
-    const server = serverOf(options, (request, response) => {
-      serve(options, request, response).catch((error) => {
-        // A client that leaves in the middle of its request is no failure of the node.
-        if (error !== request.errored) options.onError(error)
-        send(response, 500, 'text/plain', 'the request failed; the log of the broker says why\n')
-      })
+export function openOperatorPort(options: HttpOptions): Promise<HttpServer> {
+  return serveHttp(options, { connectionsMax: CONNECTIONS_MAX }, (request, response) => {
+    serve(options, request, response).catch((error) => {
+      // A client that leaves in the middle of its request is no failure of the node.
+      if (error !== request.errored) options.onError(error)
+      send(response, 500, 'text/plain', 'the request failed; the log of the broker says why\n')
     })
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      server.listen(options.port, options.host, resolve)
-    })
-    return new HttpPort(server, options.consolePages)
-  }
-
-  private constructor(server: Server, consolePages: Console | null) {
-    this.#server = server
-    this.#console = consolePages
-    this.#connections = new HttpConnections(server, CONNECTIONS_MAX)
-    this.port = (server.address() as AddressInfo).port
-    // The owner of the port decides how long the process lives.
-    server.unref().on('connection', (socket) => socket.unref())
-  }
-
-  /** New connections of an HTTPS port get these certificates. Open ones stay. */
-  renew(tls: ServerOptions): void {
-    const server = this.#server as HttpsServer
-    server.setSecureContext(tls)
-  }
-
-  close(): void {
-    this.#server.close()
-    this.#connections.closeAll()
-    this.#console?.close()
-  }
-}
-
-export function serverOf(
-  { tls, onRefused }: Pick<HttpOptions, 'tls' | 'onRefused'>,
-  onRequest: RequestListener,
-): Server {
-  const timeouts = { requestTimeout: REQUEST_TIMEOUT_MS }
-  if (tls === null) return createServer(timeouts, onRequest)
-  const https = process.getBuiltinModule('node:https')
-  const server = https.createServer({ ...tls, ...timeouts, handshakeTimeout: REQUEST_TIMEOUT_MS }, onRequest)
-  return server.on('tlsClientError', ({ code }: NodeJS.ErrnoException, { remoteAddress }: TLSSocket) => {
-    // A probe of the port connects and leaves.
-    if (code === 'ECONNRESET') return
-    const isPlain = code === 'ERR_SSL_HTTP_REQUEST'
-    onRefused(remoteAddress, isPlain ? 'this port speaks HTTPS, not HTTP' : `the TLS handshake failed: ${code}`)
   })
-}
-
-/** Whether the client has shown a certificate that the port trusts. */
-export function isCertified(socket: Socket): boolean {
-  const secure = socket as TLSSocket
-  return secure.authorized === true && secure.getPeerX509Certificate() !== undefined
 }
 
 async function serve(options: HttpOptions, request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -169,7 +96,7 @@ async function serveConsole(
   response: ServerResponse,
 ): Promise<void> {
   const { method = '', url: path = '', httpVersion, headers } = request
-  const body = await bodyOf(request)
+  const body = await bodyOf(request, BODY_BYTES_MAX)
   if (body === null) {
     response.setHeader('connection', 'close')
     return send(response, 413, 'text/plain', `${BODY_BYTES_MAX} bytes at most\n`)
@@ -179,7 +106,7 @@ async function serveConsole(
     httpVersion,
     path,
     headers,
-    body,
+    body: body.toString(),
     isCertified: isCertified(request.socket),
   })
   if (method === 'POST' && result.status === 401) {
@@ -187,18 +114,6 @@ async function serveConsole(
   }
   response.writeHead(result.status, result.headers)
   response.end(result.body)
-}
-
-/** Resolves to null if the body is too long. The rest of it is dropped with the connection. */
-async function bodyOf(request: IncomingMessage): Promise<string | null> {
-  const pieces: Buffer[] = []
-  let bytes = 0
-  for await (const piece of request.iterator({ destroyOnReturn: false })) {
-    bytes += (piece as Buffer).length
-    if (bytes > BODY_BYTES_MAX) return null
-    pieces.push(piece as Buffer)
-  }
-  return Buffer.concat(pieces).toString()
 }
 
 /** A proxy may serve this port under a sub-path, so the location is relative, unless the proxy names that path. */

@@ -1,7 +1,7 @@
 // The entry of the registry's thread, which broker/http/registry-thread.ts starts and stops.
-import type { Server } from 'node:https'
-import type { AddressInfo } from 'node:net'
+
 import { parentPort } from 'node:worker_threads'
+import type { HttpServer } from '../http/server.ts'
 import { ThreadCalls } from '../lib/thread-calls.ts'
 import { lowerThreadPriority } from '../lib/thread-priority.ts'
 import type { RegistryApi, RegistryHost } from './contract.ts'
@@ -12,17 +12,17 @@ import { listen } from './rest/server.ts'
 lowerThreadPriority()
 
 let registry: Registry
-let server: Server
+let server: HttpServer
 
 const api: RegistryApi = {
   async start(given) {
     registry = new Registry(given, host)
-    server = (await listen(given, registry)) as Server
-    return (server.address() as AddressInfo).port
+    server = await listen(given, registry)
+    return server.port
   },
   renew({ broker, https }) {
     registry.topic.renew(broker)
-    if (https !== null) server.setSecureContext(https)
+    server.renew(https)
   },
   async get(path, authorization) {
     try {

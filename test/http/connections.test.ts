@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { type HttpOptions, HttpPort } from '../../src/http/operator-port.ts'
+import { type HttpOptions, openOperatorPort } from '../../src/http/operator-port.ts'
 import { createAuthority, issueCertificate } from '../../src/tls/issue.ts'
 import { send } from '../kit/http.ts'
 import { until } from '../kit/until.ts'
@@ -10,9 +10,9 @@ import { until } from '../kit/until.ts'
 const authority = createAuthority('test authority', 1)
 
 async function open(more: Partial<HttpOptions> = {}): Promise<number> {
-  const port = await HttpPort.open({
+  const port = await openOperatorPort({
     ...{ host: '127.0.0.1', port: 0, tls: null, metricsToken: null },
-    consolePages: { respond: () => expect.unreachable(), close() {} },
+    consolePages: { respond: () => expect.unreachable() },
     ...{ metrics: async () => '', health: async () => [], readiness: async () => [] },
     ...{ onError: () => expect.unreachable(), onRefused() {} },
     ...more,

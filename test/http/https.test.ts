@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { HttpPort } from '../../src/http/operator-port.ts'
+import { openOperatorPort } from '../../src/http/operator-port.ts'
 import { AUTHORIZER_SETTINGS, PASSWORDS, TestAuthority } from '../kit/certificates.ts'
 import { bearer, send } from '../kit/http.ts'
 import { TestBroker } from '../kit/test-broker.ts'
@@ -77,7 +77,7 @@ test('a renewed certificate is served, and its expiry is shown', async () => {
 
 test('the probes give their reasons only with the token, and closing the port ends a handshake that hangs', async () => {
   const refusals: string[] = []
-  const port = await HttpPort.open({
+  const port = await openOperatorPort({
     ...{ host: '127.0.0.1', port: 0, tls: authority.issue('web'), metricsToken: METRICS_TOKEN, consolePages: null },
     metrics: async () => '',
     health: async () => ['orders-0 has failed'],

@@ -5,7 +5,8 @@
 import { LIMITS } from '../../config/limits.ts'
 import type { Settings } from '../../config/settings.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
-import { HttpPort } from '../../http/operator-port.ts'
+import { openOperatorPort } from '../../http/operator-port.ts'
+import type { HttpServer } from '../../http/server.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { serverPropertyOf } from '../../metadata/topic-defaults.ts'
 import type { Counters } from '../../observe/counters.ts'
@@ -51,7 +52,7 @@ export interface MetricsPortOptions {
 }
 
 /** Resolves to null if millrace.http.listener is not set. */
-export async function openMetricsPort(options: MetricsPortOptions): Promise<HttpPort | null> {
+export async function openMetricsPort(options: MetricsPortOptions): Promise<HttpServer | null> {
   const { settings, plane, shards, shared, served, certificates, counters, listenerNames, directories, failure, log } =
     options
   const listener = settings['millrace.http.listener']
@@ -90,7 +91,7 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
   const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)
   const https = () => httpsOptions(settings, served?.listeners ?? [], certificates.current)
   try {
-    const port = await HttpPort.open({
+    const port = await openOperatorPort({
       ...listener,
       tls: https(),
       metricsToken: settings['millrace.http.metrics.token'],
@@ -102,12 +103,18 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
       onRefused: (address, reason) =>
         clientLog.write('info', () => ({ address, reason }), 'an HTTP client was refused'),
     })
-    certificates.onRenewed(({ http }) => {
-      if (http !== null) port.renew(https()!)
+    certificates.onRenewed(() => {
+      port.renew(https())
       consoleThread?.onRenewed()
     })
     log.info({ port: port.port }, 'metrics are served')
-    return port
+    return {
+      ...port,
+      close() {
+        port.close()
+        consoleThread?.close()
+      },
+    }
   } catch (error) {
     throw cannotListen(listener, error)
   }

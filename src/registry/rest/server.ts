@@ -1,20 +1,23 @@
 // The registry's HTTP port. It refuses browsers' cross-site requests, and bounds the memory of requests in flight.
 import { isUtf8 } from 'node:buffer'
-import { once } from 'node:events'
-import type { IncomingMessage, Server } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { isLoopback } from '../../config/listeners.ts'
 import { hasToken } from '../../http/bearer.ts'
-import { HttpConnections } from '../../http/connections.ts'
-import { CERTIFICATE_NEEDED, isForeign, isForHost, loopbackHosts, SAFE_HEADERS } from '../../http/guards.ts'
-import { isCertified, serverOf } from '../../http/operator-port.ts'
+import {
+  CERTIFICATE_NEEDED,
+  isCertified,
+  isForeign,
+  isForHost,
+  loopbackHosts,
+  SAFE_HEADERS,
+} from '../../http/guards.ts'
+import { bodyOf, type HttpServer, serveHttp } from '../../http/server.ts'
 import type { RegistryResponse, RegistryStart } from '../contract.ts'
 import { Code, refuse } from '../state/errors.ts'
 import type { Access, Rights } from './access.ts'
 
-const CONNECTIONS_MAX = 1024
+const HTTP_LIMITS = { connectionsMax: 1024, keepAliveTimeout: 30_000, timeout: 60_000 }
 const REQUESTS_MAX = 4096
-const KEEP_ALIVE_MS = 30_000
-const SILENCE_MS_MAX = 60_000
 const BODY_BYTES_MAX = 4 << 20
 /** It bounds the bodies of all requests and responses in flight. */
 const HELD_BYTES_MAX = 128 << 20
@@ -31,7 +34,7 @@ export interface Service {
   onRefused(address: string | undefined, reason: string): void
 }
 
-export async function listen(start: RegistryStart, service: Service): Promise<Server> {
+export function listen(start: RegistryStart, service: Service): Promise<HttpServer> {
   const { listener, https, token, needsLogin, needsCertificate } = start
   const hosts = needsLogin || !isLoopback(listener.host) ? null : loopbackHosts(listener.host)
   let [heldBytes, requestCount] = [0, 0]
@@ -51,14 +54,15 @@ export async function listen(start: RegistryStart, service: Service): Promise<Se
     const response = await service.respond(
       isRead ? 'GET' : method,
       url,
-      isRead ? '' : await bodyOf(request, hold),
+      isRead ? '' : await textOf(request, hold),
       rights,
     )
     if (isRead) hold(response.body.length)
     return response
   }
 
-  const server = serverOf({ tls: https, onRefused: service.onRefused }, async (request, response) => {
+  const address = { ...listener, tls: https, onRefused: service.onRefused }
+  return serveHttp(address, HTTP_LIMITS, async (request, response) => {
     let held = 0
     const hold = (bytes: number) => {
       if (heldBytes + bytes > HELD_BYTES_MAX || requestCount > REQUESTS_MAX)
@@ -82,26 +86,13 @@ export async function listen(start: RegistryStart, service: Service): Promise<Se
     requestCount--
     heldBytes -= held
   })
-  Object.assign(server, { keepAliveTimeout: KEEP_ALIVE_MS, timeout: SILENCE_MS_MAX })
-  new HttpConnections(server, CONNECTIONS_MAX)
-  await once(server.listen(listener.port, listener.host), 'listening')
-  return server
 }
 
-async function bodyOf(request: IncomingMessage, hold: (bytes: number) => void): Promise<string> {
-  const pieces: Buffer[] = []
-  let length = 0
-  try {
-    for await (const piece of request.iterator({ destroyOnReturn: false })) {
-      length += piece.length
-      if (length > BODY_BYTES_MAX) refuse(Code.BodyTooLarge, `The body has more than ${BODY_BYTES_MAX} bytes.`)
-      hold(piece.length)
-      pieces.push(piece)
-    }
-  } catch (error) {
+async function textOf(request: IncomingMessage, hold: (bytes: number) => void): Promise<string> {
+  const body = await bodyOf(request, BODY_BYTES_MAX, hold).catch((error) => {
     if (request.readableAborted) refuse(Code.BadRequest, 'The body is incomplete.')
     throw error
-  }
-  const body = Buffer.concat(pieces)
+  })
+  if (body === null) refuse(Code.BodyTooLarge, `The body has more than ${BODY_BYTES_MAX} bytes.`)
   return isUtf8(body) ? body.toString() : refuse(Code.BadRequest, 'The body is not UTF-8.')
 }
