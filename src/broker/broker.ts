@@ -2,12 +2,11 @@
 //
 // Thread: control.
 // Start:    log directories, metadata log, registration, shards (all recover, then all write a checkpoint, then all open their
-//           journals), listeners, unfencing, schema registry.
-// Shutdown: leadership moves to other brokers, listeners, shards (appends in flight become durable), metadata log.
+//           journals), listeners, unfencing, services.
+// Shutdown: leadership moves to other brokers, listeners and services, shards (appends in flight become durable), metadata log.
 
 import { segmentFilesWithin } from '../config/limits.ts'
 import { brokerListeners, type Settings } from '../config/settings.ts'
-import type { HttpServer } from '../http/server.ts'
 import { nextRunEpoch } from '../journal/run-epoch.ts'
 import { descriptorLimit } from '../lib/descriptor-limit.ts'
 import { DirectoryTurns } from '../lib/directory-turns.ts'
@@ -41,8 +40,6 @@ import { DataDirectories, type DataDirectory } from './directories/data-director
 import { Strays } from './directories/strays.ts'
 import type { newTopics } from './given-topics.ts'
 import { ownRoute } from './http/console-node.ts'
-import { openMetricsPort } from './http/metrics-port.ts'
-import { RegistryThread } from './http/registry-thread.ts'
 import { ClusterMembership } from './lifecycle/cluster-membership.ts'
 import { LoneMembership } from './lifecycle/lone-membership.ts'
 import type { Membership } from './lifecycle/membership.ts'
@@ -53,10 +50,12 @@ import { NodeConnector } from './node-connector.ts'
 import { lastRunOf, registrationOf } from './registration.ts'
 import type { RunningNode } from './running-node.ts'
 import { NodeSecurity } from './security/node-security.ts'
+import type { Service } from './service.ts'
+import { type Services, servicesOf } from './services.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
 import { shardCount } from './threads/shard-handle.ts'
-import { NodeTier } from './tier/node-tier.ts'
+import { tierReport } from './tier/node-tier.ts'
 
 type WantedTopic = ReturnType<typeof newTopics>[number]
 
@@ -128,13 +127,14 @@ class LocalBroker implements EngineBroker {
   readonly #native: Native = loadNative()
   readonly shared: SharedMemory
   readonly #counters: Counters[]
-  readonly #listenerNames: readonly string[]
   readonly #security: NodeSecurity
   readonly #listeners: Listeners
   readonly #shards: BrokerShards
   readonly #connector: NodeConnector
   readonly #membership: Membership
   readonly #snapshots: SnapshotThread
+  readonly #services: Services
+  readonly #allServices: readonly Service[]
   #directories: DataDirectories | null = null
   #run: BrokerRun | null = null
   /** Null if this node is no controller, or is a single node. */
@@ -142,9 +142,6 @@ class LocalBroker implements EngineBroker {
   #plane: ControlPlane | null = null
   #strays: Strays | null = null
   #warnOfStored: (() => void) | null = null
-  #http: HttpServer | null = null
-  #registry: RegistryThread | null = null
-  #tier: NodeTier | null = null
   #failure: Error | null = null
   readonly #hold = new ProcessHold()
   readonly failed: Promise<Error>
@@ -178,7 +175,6 @@ class LocalBroker implements EngineBroker {
     const counters = this.#counters.at(-1)!
     this.#security = new NodeSecurity({ settings, env: this.#env, log, clientLog: this.#clientLog, counters, budgets })
     const configured = engine === null ? brokerListeners(settings) : []
-    this.#listenerNames = configured.map(({ name }) => name)
     this.#listeners = new Listeners({
       configured,
       settings,
@@ -193,7 +189,7 @@ class LocalBroker implements EngineBroker {
     this.#shards = new BrokerShards({
       env: this.#env,
       settings,
-      listenerNames: this.#listenerNames,
+      listenerNames: configured.map(({ name }) => name),
       shared: this.shared,
       where,
       faults,
@@ -207,6 +203,8 @@ class LocalBroker implements EngineBroker {
       log,
     })
     this.#snapshots = new SnapshotThread(log)
+    this.#services = servicesOf(this.#security, this.shared.descriptorHolds, this.#fail)
+    this.#allServices = Object.values(this.#services).filter((service) => service !== null)
     const registration = () =>
       registrationOf(this.#settings, this.listeners, {
         clusterId: this.#directories!.metadata.clusterId,
@@ -227,11 +225,11 @@ class LocalBroker implements EngineBroker {
   }
 
   get httpPort(): number | null {
-    return this.#http?.port ?? null
+    return this.#services.http?.server?.port ?? null
   }
 
   get schemaRegistryUrl(): string | null {
-    return this.#registry?.url ?? null
+    return this.#services.registry?.url ?? null
   }
 
   counters(): CounterSnapshot[] {
@@ -243,11 +241,10 @@ class LocalBroker implements EngineBroker {
   async start(): Promise<void> {
     this.#hold.take()
     this.#shards.load()
-    if (this.#settings['millrace.schema.registry.listener'] !== null) {
-      if (this.#engine !== null)
-        throw new Error('millrace.schema.registry.listener needs a broker: the engine has no listeners')
-      this.#registry = new RegistryThread(this.#security)
-    }
+    const { registry, tier } = this.#services
+    if (registry !== null && this.#engine !== null)
+      throw new Error('millrace.schema.registry.listener needs a broker: the engine has no listeners')
+    for (const service of this.#allServices) service.load?.()
     const directories = await this.#openDirectories()
     const run = new BrokerRun(this.#env, this.#settings, directories, this.#log)
     this.#run = run
@@ -268,19 +265,14 @@ class LocalBroker implements EngineBroker {
     this.#warnOfStored()
     const recoveryPoints = await run.begin(image)
     await this.#unlessFailed(this.#membership.prepare())
-    this.#tier = new NodeTier({
-      ...{ env: this.#env, settings: this.#settings, image, log: this.#log, onFatal: this.#fail },
-      directory: directories.firstPath,
-      holds: this.shared.descriptorHolds,
-    })
-    await this.#tier.deletions?.open(deletedTopics)
+    for (const service of this.#allServices) await service.prepare?.(plane, directories)
     await this.#shards.start({
-      tier: this.#tier.thread.relay,
+      tier: tier?.relay ?? (() => Promise.reject(new Error('millrace.tier.url is not set'))),
       plane,
       directories,
       requests: this.#controlRequests(plane, directories),
       security: this.#security,
-      areRegistered: (subject, ids) => this.#registry!.areRegistered(subject, ids),
+      areRegistered: (subject, ids) => registry!.areRegistered(subject, ids),
       runEpoch,
       recoveryPoints,
       lossMs: run.lossMs,
@@ -292,10 +284,7 @@ class LocalBroker implements EngineBroker {
     plane.forgetDeletions()
     if (this.#engine === null) await this.#listeners.open(this.#shards.all[0]!)
     await this.#unlessFailed(this.#membership.serve())
-    await this.#registry?.open(this.listeners, plane.image, this.#directories!.metadata.clusterId)
-    this.#http = await this.#openHttp(plane, directories)
-    const route = () => ownRoute(this.#settings, this.listeners, this.#security.certificates.current)
-    this.#tier.duties?.open(directories.onlineIds[0]!, this.#engine === null ? route : null)
+    await this.#openServices(plane, directories)
     this.#env.disk.isPatient = true
     this.#shards.balance((shard) => this.#listeners.directTo(shard))
   }
@@ -339,8 +328,7 @@ class LocalBroker implements EngineBroker {
   async #shutDown(): Promise<void> {
     // Clients are served until other brokers have taken over the leaderships.
     await Promise.race([this.#membership.leave(), this.failed])
-    this.#stopServing()
-    await this.#registry?.close()
+    await this.#stopServing()
     let closed: readonly ClosedLogs[]
     try {
       closed = await this.#shards.close()
@@ -349,7 +337,7 @@ class LocalBroker implements EngineBroker {
       throw error
     }
     await this.#shards.end()
-    await this.#tier?.close()
+    await Promise.all(this.#allServices.map((service) => service.end?.()))
     try {
       const brokerEpoch = this.#plane?.image.brokers.get(this.#settings['node.id'])?.epoch ?? -1
       if (this.#failure === null) await this.#run?.end(closed, brokerEpoch)
@@ -363,10 +351,9 @@ class LocalBroker implements EngineBroker {
   }
 
   async #abandon(): Promise<void> {
-    this.#stopServing()
-    await this.#registry?.close()
+    await this.#stopServing()
     await this.#shards.terminate()
-    await this.#tier?.close()
+    await Promise.all(this.#allServices.map((service) => service.end?.()))
     await this.#plane?.halt()
     await this.#controllers?.close()
     await this.#snapshots.close()
@@ -374,14 +361,13 @@ class LocalBroker implements EngineBroker {
   }
 
   /** Stops serving clients, and ends all background work. */
-  #stopServing(): void {
+  async #stopServing(): Promise<void> {
     this.#env.disk.isPatient = false
     this.#membership.close()
     this.#strays?.close()
-    this.#tier?.duties?.close()
-    this.#http?.close()
     this.#listeners.close()
     this.#security.close()
+    await Promise.all(this.#allServices.map((service) => service.close()))
   }
 
   #bindListeners(): Promise<void> {
@@ -470,7 +456,7 @@ class LocalBroker implements EngineBroker {
     this.#run!.onMetadata(image, batch.records)
     if (needsValidation(batch)) this.#warnOfStored?.()
     this.#security.certificates.follow(image)
-    this.#tier?.deletions?.onMetadata(batch.records)
+    this.#services.tier?.deletions?.onMetadata(batch.records)
     this.#shards.applyMetadata(batch)
     // Earlier batches are in the image that the engine starts with.
     if (this.#shards.all.length > 0) this.#engine?.onMetadata(batch)
@@ -483,6 +469,7 @@ class LocalBroker implements EngineBroker {
       const brokerEpoch = plane.image.brokers.get(nodeId)?.epoch ?? -1
       return plane.submit('allocate-producer-ids', { brokerId: nodeId, brokerEpoch })
     }
+    const shardStates = () => Promise.all(this.#shards.all.map(({ shared }) => shared.state()))
     return new ControlRequests({
       clock: this.#env.clock,
       shared: controlContext({
@@ -492,16 +479,10 @@ class LocalBroker implements EngineBroker {
         directories,
         security: this.#security,
         shards: this.#shards,
-        queueNotices: async () =>
-          (await Promise.all(this.#shards.all.map(({ shared }) => shared.state()))).flatMap(
-            (each) => each.queueNotices,
-          ),
+        queueNotices: async () => (await shardStates()).flatMap((each) => each.queueNotices),
         load: () => nodeLoadOf(this.shared),
-        tier: async () =>
-          this.#tier?.isUsed
-            ? this.#tier.report(await Promise.all(this.#shards.all.map(({ shared }) => shared.state())))
-            : null,
-        store: this.#tier?.duties ?? undefined,
+        tier: () => tierReport(this.#services.tier, plane.image, shardStates),
+        store: this.#services.tier?.duties ?? undefined,
         allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
       }),
       forwarding,
@@ -511,22 +492,19 @@ class LocalBroker implements EngineBroker {
     })
   }
 
-  #openHttp(plane: ControlPlane, directories: DataDirectories): Promise<HttpServer | null> {
-    const { listeners } = this
-    return openMetricsPort({
-      settings: this.#settings,
+  async #openServices(plane: ControlPlane, directories: DataDirectories): Promise<void> {
+    const route = () => ownRoute(this.#settings, this.listeners, this.#security.certificates.current)
+    const node = {
       plane,
+      directories,
+      listeners: this.listeners,
+      ownRoute: this.#engine === null ? route : null,
       shards: this.#shards.all,
       shared: this.shared,
-      served: listeners.length === 0 ? null : { listeners, registry: this.#registry, counters: this.shared.counters },
       counters: this.#counters,
-      listenerNames: this.#listenerNames,
-      directories,
-      certificates: this.#security.certificates,
       failure: () => this.#failure,
-      tier: this.#tier!,
-      log: this.#log,
-    })
+    }
+    for (const service of this.#allServices) await service.open(node)
   }
 
   async #unlessFailed(step: Promise<unknown>): Promise<void> {

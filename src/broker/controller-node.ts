@@ -2,7 +2,6 @@
 //
 // Thread: control. It starts its directory, its listeners and the metadata log in this order, and stops them in reverse.
 import type { Settings } from '../config/settings.ts'
-import type { HttpServer } from '../http/server.ts'
 import type { Env } from '../lib/env.ts'
 import { ProcessHold } from '../lib/process-hold.ts'
 import { realEnv } from '../lib/real-env.ts'
@@ -21,7 +20,7 @@ import { ControllerListeners } from './control/controller-listeners.ts'
 import { planeOptions } from './control/plane-options.ts'
 import { SnapshotThread } from './control/snapshot-thread.ts'
 import { DataDirectories } from './directories/data-directories.ts'
-import { openMetricsPort } from './http/metrics-port.ts'
+import { MetricsPort } from './http/metrics-port.ts'
 import type { BoundListener } from './listeners.ts'
 import { NodeConnector } from './node-connector.ts'
 import type { RunningNode } from './running-node.ts'
@@ -44,7 +43,8 @@ class ControllerNode implements RunningNode {
   readonly #settings: Settings
   readonly #log: Log
   readonly #env: Env = realEnv()
-  readonly #counters = new Counters(createCountersMemory(1), 0)
+  readonly #countersMemory = createCountersMemory(1)
+  readonly #counters = new Counters(this.#countersMemory, 0)
   readonly #hold = new ProcessHold()
   #fail: (error: Error) => void = () => undefined
   #directories: DataDirectories | null = null
@@ -52,7 +52,7 @@ class ControllerNode implements RunningNode {
   #listeners: ControllerListeners | null = null
   readonly #snapshots: SnapshotThread
   #plane: ControlPlane | null = null
-  #http: HttpServer | null = null
+  #http: MetricsPort | null = null
   #failure: Error | null = null
 
   constructor(settings: Settings, log: Log) {
@@ -74,7 +74,7 @@ class ControllerNode implements RunningNode {
   readonly schemaRegistryUrl = null
 
   get httpPort(): number | null {
-    return this.#http?.port ?? null
+    return this.#http?.server?.port ?? null
   }
 
   counters(): CounterSnapshot[] {
@@ -148,18 +148,16 @@ class ControllerNode implements RunningNode {
     const errors = new ErrorCounts(errorCounts, 0)
     const { clock } = env
     await listeners.serve(plane, new ControlRequests({ clock, shared, forwarding: null, counters, errors, log }))
-    this.#http = await openMetricsPort({
-      settings,
+    this.#http = settings['millrace.http.listener'] && new MetricsPort(security, null, null)
+    await this.#http?.open({
       plane,
       shards: [],
-      shared: { histograms: createHistogramsMemory(0), errors: errorCounts },
-      served: null,
+      shared: { counters: this.#countersMemory, histograms: createHistogramsMemory(0), errors: errorCounts },
+      ownRoute: null,
       counters: [counters],
-      listenerNames: [],
+      listeners: [],
       directories,
-      certificates: security.certificates,
       failure: () => this.#failure,
-      log: this.#log,
     })
   }
 
@@ -169,24 +167,21 @@ class ControllerNode implements RunningNode {
 
   shutDown(): Promise<void> {
     return this.#hold.during(async () => {
-      this.#http?.close()
-      this.#security?.close()
-      await this.#plane?.close()
-      await this.#listeners?.close()
-      await this.#snapshots.close()
-      this.#directories?.unlock()
+      await this.#release('close')
       this.#log.info({ counters: this.counters() }, 'counters')
     })
   }
 
   abandon(): Promise<void> {
-    return this.#hold.during(async () => {
-      this.#http?.close()
-      this.#security?.close()
-      await this.#plane?.halt()
-      await this.#listeners?.close()
-      await this.#snapshots.close()
-      this.#directories?.unlock()
-    })
+    return this.#hold.during(() => this.#release('halt'))
+  }
+
+  async #release(endOfPlane: 'close' | 'halt'): Promise<void> {
+    this.#http?.close()
+    this.#security?.close()
+    await this.#plane?.[endOfPlane]()
+    await this.#listeners?.close()
+    await this.#snapshots.close()
+    this.#directories?.unlock()
   }
 }

@@ -1,4 +1,4 @@
-// The entry of the tier's thread, which broker/tier/tier-thread.ts starts for the first tiered topic.
+// The entry of the tier's thread, which broker/tier/node-tier.ts starts for the first tiered topic.
 
 import { parentPort, workerData } from 'node:worker_threads'
 import { diskReserveBytes } from '../config/limits.ts'
@@ -16,6 +16,10 @@ export interface TierStart {
   readonly settings: Settings
   readonly cacheDirectory: string
   readonly holds: SharedArrayBuffer
+}
+
+export interface TierHost {
+  onError(message: string): void
 }
 
 export interface TierThreadApi {
@@ -47,4 +51,4 @@ const prepared = prepareStore(settings.tier!).catch(({ message }: Error) => onEr
 setInterval(() => cache.closeLocalFiles(), UNREAD_MS_MAX)
 
 const api: TierThreadApi = { call: (name, args) => prepared.then(() => Reflect.apply(tier[name], tier, args)) }
-const control = new ThreadCalls<{ onError: typeof onError }, TierThreadApi>(parentPort!, api, { rejecting: ['call'] })
+const control = new ThreadCalls<TierHost, TierThreadApi>(parentPort!, api, { rejecting: ['call'] })

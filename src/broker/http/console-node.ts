@@ -7,22 +7,13 @@ import type { SaslMechanism } from '../../config/security/security-settings.ts'
 import type { Settings } from '../../config/settings.ts'
 import { loopbackHosts } from '../../http/guards.ts'
 import type { TlsOptions } from '../../native/tls-contract.ts'
-import type { RegistryApi } from '../../registry/contract.ts'
 import { nodeTls } from '../../tls/node-tls.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
 import type { NodeTls } from '../security/certificates.ts'
+import type { ServingNode } from '../service.ts'
 import { needsCertificate, usersListener } from './http-users.ts'
 
 const SESSIONS_MAX = 4096
-
-export interface Served {
-  /** The broker's listeners. There is at least one. */
-  readonly listeners: readonly BoundListener[]
-  /** It is null on a node without a schema registry. */
-  readonly registry: Pick<RegistryApi, 'get'> | null
-  /** The counters of all threads. */
-  readonly counters: SharedArrayBuffer
-}
 
 export interface ConsoleNode {
   readonly nodeId: number
@@ -62,12 +53,7 @@ export interface ConsoleRoutes {
   readonly ofUsers: LoginRoute | null
 }
 
-export function consoleNode(
-  settings: Settings,
-  served: Served,
-  histograms: SharedArrayBuffer,
-  shards: number,
-): ConsoleNode {
+export function consoleNode(settings: Settings, node: ServingNode, hasRegistry: boolean): ConsoleNode {
   const { host } = settings['millrace.http.listener']!
   const isLocal = isLoopback(host)
   return {
@@ -80,11 +66,11 @@ export function consoleNode(
       key: new Uint8Array(randomBytes(32)),
       slots: new SharedArrayBuffer(SESSIONS_MAX * Float64Array.BYTES_PER_ELEMENT),
     },
-    needsCertificate: needsCertificate(settings, served.listeners),
-    hasRegistry: served.registry !== null,
-    shards,
-    counters: served.counters,
-    histograms,
+    needsCertificate: needsCertificate(settings, node.listeners),
+    hasRegistry,
+    shards: node.shards.length,
+    counters: node.shared.counters,
+    histograms: node.shared.histograms,
   }
 }
 

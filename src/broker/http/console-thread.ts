@@ -3,13 +3,12 @@
 // Thread: control, which passes requests and responses on without reading them. If the console's thread dies, its requests in
 // flight fail, and the next request starts a new thread.
 
-import { Worker } from 'node:worker_threads'
 import type { Console, ConsoleRequest, ConsoleResponse } from '../../http/operator-port.ts'
-import { ThreadCalls } from '../../lib/thread-calls.ts'
-import { threadFlags } from '../../lib/thread-flags.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import { consoleWorker } from '../thread-programs.ts'
-import type { ConsoleNode, ConsoleRoutes, Served } from './console-node.ts'
+import { ServiceThread } from '../threads/service-thread.ts'
+import type { ConsoleNode, ConsoleRoutes } from './console-node.ts'
+import type { RegistryThread } from './registry-thread.ts'
 
 const IDLE_MS = 60_000
 const HEAP_MEGABYTES_MAX = 256
@@ -26,70 +25,40 @@ export interface ConsoleApi extends Pick<Console, 'respond'> {
   setRoutes(routes: ConsoleRoutes): void
 }
 
-interface Running {
-  readonly worker: Worker
-  readonly calls: ThreadCalls<ConsoleApi>
-}
-
 export class ConsoleThread implements Console {
-  readonly #node: ConsoleNode
+  readonly #thread: ServiceThread<ConsoleApi>
   readonly #routes: () => ConsoleRoutes
-  readonly #registry: Served['registry']
-  #running: Running | null = null
   #idle: NodeJS.Timeout | undefined
-  #isClosed = false
 
-  constructor(node: ConsoleNode, registry: Served['registry'], routes: () => ConsoleRoutes) {
-    this.#registry = registry
-    this.#node = node
+  constructor(node: ConsoleNode, registry: RegistryThread | null, routes: () => ConsoleRoutes) {
     this.#routes = routes
+    this.#thread = new ServiceThread<ConsoleApi>({
+      name: 'the console',
+      program: consoleWorker,
+      workerData: (): ConsoleStart => ({ node, routes: routes() }),
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX, maxYoungGenerationSizeMb: YOUNG_MEGABYTES_MAX },
+      host: { get: registry?.get },
+    })
   }
 
   async respond(request: ConsoleRequest): Promise<ConsoleResponse> {
-    if (this.#isClosed) throw new Error('the console is closed')
-    this.#running ??= this.#start()
-    const running = this.#running
     clearTimeout(this.#idle)
     try {
-      return await running.calls.call.respond(request)
+      return await this.#thread.use().call.respond(request)
     } finally {
-      if (running === this.#running && running.calls.isIdle) {
+      if (this.#thread.running?.isIdle) {
         clearTimeout(this.#idle)
-        this.#idle = setTimeout(() => this.#end(new Error('the console is idle')), IDLE_MS).unref()
+        this.#idle = setTimeout(() => this.#thread.stop(new Error('the console is idle')), IDLE_MS).unref()
       }
     }
   }
 
   onRenewed(): void {
-    this.#running?.calls.notify.setRoutes(this.#routes())
+    this.#thread.running?.notify.setRoutes(this.#routes())
   }
 
-  close(): void {
-    this.#isClosed = true
-    this.#end(new Error('the console is closed'))
-  }
-
-  #start(): Running {
-    const worker = new Worker(consoleWorker, {
-      ...threadFlags,
-      workerData: { node: this.#node, routes: this.#routes() } satisfies ConsoleStart,
-      resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX, maxYoungGenerationSizeMb: YOUNG_MEGABYTES_MAX },
-    })
-    const calls = new ThreadCalls<ConsoleApi>(worker, { get: this.#registry?.get })
-    const onEnd = (error: Error) => {
-      if (worker === this.#running?.worker) this.#end(error)
-    }
-    worker.on('error', onEnd)
-    worker.on('exit', () => onEnd(new Error("the console's thread has ended")))
-    // The owner of the HTTP port decides how long the process lives.
-    worker.unref()
-    return { worker, calls }
-  }
-
-  #end(reason: Error): void {
+  close(): Promise<void> {
     clearTimeout(this.#idle)
-    this.#running?.worker.terminate()
-    this.#running?.calls.rejectAll(reason)
-    this.#running = null
+    return this.#thread.close()
   }
 }

@@ -1,4 +1,4 @@
-// Opens the HTTP port with /metrics, the probes and, on a broker, the console.
+// The HTTP port with /metrics, the probes and, on a broker, the console.
 //
 // Thread: control.
 
@@ -9,66 +9,94 @@ import { openOperatorPort } from '../../http/operator-port.ts'
 import type { HttpServer } from '../../http/server.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { serverPropertyOf } from '../../metadata/topic-defaults.ts'
-import type { Counters } from '../../observe/counters.ts'
 import { ErrorCounts } from '../../observe/error-counts.ts'
 import { Histograms } from '../../observe/histograms.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
-import type { Log } from '../../observe/log.ts'
-import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
-import type { DataDirectories } from '../directories/data-directories.ts'
 import { cannotListen } from '../listeners.ts'
-import type { Certificates } from '../security/certificates.ts'
-import type { ShardHandle } from '../threads/shard-handle.ts'
-import type { NodeTier } from '../tier/node-tier.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
+import type { Service, ServingNode } from '../service.ts'
+import { type NodeTier, tierReport } from '../tier/node-tier.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
-import { consoleNode, consoleRoutes, type Served } from './console-node.ts'
+import { consoleNode, consoleRoutes } from './console-node.ts'
 import { ConsoleThread } from './console-thread.ts'
 import { httpsOptions } from './http-users.ts'
 import { quorumMetrics } from './quorum-metrics.ts'
 import { unreadiness } from './readiness.ts'
+import type { RegistryThread } from './registry-thread.ts'
 import { securityMetrics } from './security-metrics.ts'
 import { tierMetrics } from './tier-metrics.ts'
 
 const SHARD_STATE_TIMEOUT_MS = 2000
+const NO_TRAFFIC = { uploaded: 0, downloaded: 0, cached: 0 }
 
-export interface MetricsPortOptions {
-  readonly settings: Settings
-  readonly plane: ControlPlane
-  readonly shards: readonly ShardHandle[]
-  readonly shared: Pick<SharedMemory, 'histograms' | 'errors'>
-  /** It is null on a node that serves no clients, which has no console. */
-  readonly served: Served | null
-  readonly certificates: Certificates
-  /** A controller has none. */
-  readonly tier?: NodeTier
-  /** The counters of each shard, then those of the control thread. */
-  readonly counters: readonly Counters[]
-  readonly listenerNames: readonly string[]
-  readonly directories: DataDirectories
-  /** Returns the error that ended the broker, or null while it is healthy. */
-  readonly failure: () => Error | null
-  readonly log: Log
+export class MetricsPort implements Service {
+  /** It is null until the port listens. */
+  server: HttpServer | null = null
+  readonly #security: NodeSecurity
+  readonly #registry: RegistryThread | null
+  readonly #tier: NodeTier | null
+  /** A node that serves no clients has no console. */
+  #console: ConsoleThread | null = null
+
+  constructor(security: NodeSecurity, registry: RegistryThread | null, tier: NodeTier | null) {
+    this.#security = security
+    this.#registry = registry
+    this.#tier = tier
+  }
+
+  async open(node: ServingNode): Promise<void> {
+    const { plane, listeners } = node
+    const { options, certificates } = this.#security
+    const { settings, log } = options
+    const listener = settings['millrace.http.listener']!
+    const metrics = metricsOf(node, this.#security, this.#tier)
+    if (listeners.length > 0) {
+      const routes = () => consoleRoutes(settings, listeners, certificates.current)
+      this.#console = new ConsoleThread(consoleNode(settings, node, this.#registry !== null), this.#registry, routes)
+    }
+    const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)
+    const https = () => httpsOptions(settings, listeners, certificates.current)
+    const server = await openOperatorPort({
+      ...listener,
+      tls: https(),
+      metricsToken: settings['millrace.http.metrics.token'],
+      metrics: () => metrics.text(),
+      health: () => metrics.problems(),
+      readiness: async () => [...(await metrics.problems()), ...clusterProblems(settings, plane)],
+      consolePages: this.#console,
+      onError: (error) => log.error({ err: error }, 'an HTTP request failed'),
+      onRefused: (address, reason) =>
+        clientLog.write('info', () => ({ address, reason }), 'an HTTP client was refused'),
+    }).catch((error) => Promise.reject(cannotListen(listener, error)))
+    this.server = server
+    certificates.onRenewed(() => {
+      server.renew(https())
+      this.#console?.onRenewed()
+    })
+    log.info({ port: server.port }, 'metrics are served')
+  }
+
+  async close(): Promise<void> {
+    this.server?.close()
+    await this.#console?.close()
+  }
 }
 
-/** Resolves to null if millrace.http.listener is not set. */
-export async function openMetricsPort(options: MetricsPortOptions): Promise<HttpServer | null> {
-  const { settings, plane, shards, shared, served, certificates, counters, listenerNames, directories, failure, log } =
-    options
-  const listener = settings['millrace.http.listener']
-  if (listener === null) return null
+function metricsOf(node: ServingNode, { options, certificates }: NodeSecurity, tier: NodeTier | null): BrokerMetrics {
+  const { plane, listeners, shards, shared, counters, directories, failure } = node
+  const { settings } = options
   const { histograms, errors } = shared
   const { configs } = plane.image
-  const { tier } = options
   const defaults = serverPropertyOf(configs, settings['node.id'], (name) => settings.given[name])
-  const metrics = new BrokerMetrics({
+  return new BrokerMetrics({
     image: plane.image,
     shards: shards.map(({ shared }) => shared),
     counters: counters.slice(0, shards.length),
     histograms: shards.map((_, shard) => new Histograms(histograms, shard)),
     errors: Array.from({ length: shards.length + 1 }, (_, thread) => new ErrorCounts(errors, thread)),
     arenaBytes: settings['millrace.arena.bytes'],
-    listenerNames,
+    listenerNames: listeners.map(({ name }) => name),
     logDirectories: directories.all,
     minIsrOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
     failure,
@@ -77,47 +105,15 @@ export async function openMetricsPort(options: MetricsPortOptions): Promise<Http
     }),
     security: () =>
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),
-    tier: async (states) =>
-      tier?.isUsed ? tierMetrics({ ...tier.report(states), ...(await tier.thread.traffic()) }) : [],
+    tier: async (states) => {
+      // A controller has no shards, and no tier.
+      const report = shards.length === 0 ? null : await tierReport(tier, plane.image, async () => states)
+      return report === null ? [] : tierMetrics({ ...report, ...((await tier?.traffic()) ?? NO_TRAFFIC) })
+    },
     groupLagsMax: LIMITS.groupLagsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,
     stateTimeoutMs: SHARD_STATE_TIMEOUT_MS,
   })
-  const consoleThread =
-    served &&
-    new ConsoleThread(consoleNode(settings, served, histograms, shards.length), served.registry, () =>
-      consoleRoutes(settings, served.listeners, certificates.current),
-    )
-  const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)
-  const https = () => httpsOptions(settings, served?.listeners ?? [], certificates.current)
-  try {
-    const port = await openOperatorPort({
-      ...listener,
-      tls: https(),
-      metricsToken: settings['millrace.http.metrics.token'],
-      metrics: () => metrics.text(),
-      health: () => metrics.problems(),
-      readiness: async () => [...(await metrics.problems()), ...clusterProblems(settings, plane)],
-      consolePages: consoleThread,
-      onError: (error) => log.error({ err: error }, 'an HTTP request failed'),
-      onRefused: (address, reason) =>
-        clientLog.write('info', () => ({ address, reason }), 'an HTTP client was refused'),
-    })
-    certificates.onRenewed(() => {
-      port.renew(https())
-      consoleThread?.onRenewed()
-    })
-    log.info({ port: port.port }, 'metrics are served')
-    return {
-      ...port,
-      close() {
-        port.close()
-        consoleThread?.close()
-      },
-    }
-  } catch (error) {
-    throw cannotListen(listener, error)
-  }
 }
 
 function clusterProblems(settings: Settings, { image, isCurrent, quorum }: ControlPlane): string[] {

@@ -1,22 +1,18 @@
 // The schema registry's thread, as the control thread sees it. It loads while the broker starts. If it dies, a new one takes its port.
 //
 // Thread: control, which also checks the registry's logins and ACLs.
-import { Worker } from 'node:worker_threads'
 import { formatAddress, isWildcard } from '../../config/listeners.ts'
 import { requiresLogins } from '../../config/security/exposure.ts'
 import { brokerListeners } from '../../config/settings.ts'
-import { ThreadCalls } from '../../lib/thread-calls.ts'
-import { threadFlags } from '../../lib/thread-flags.ts'
 import { setTimeout } from '../../lib/timers.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../model/acl.ts'
 import { version } from '../../observe/process-metrics.ts'
 import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../registry/contract.ts'
 import { schemasTopic } from '../internal-topics.ts'
-import type { BoundListener } from '../listeners.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
+import type { Service, ServingNode } from '../service.ts'
 import { registryWorker } from '../thread-programs.ts'
-import { ownRoute } from './console-node.ts'
+import { ServiceThread } from '../threads/service-thread.ts'
 import { httpsOptions, needsCertificate, usersListener } from './http-users.ts'
 
 const RESTART_MS = 1000
@@ -26,16 +22,12 @@ const UNAVAILABLE = {
   body: JSON.stringify({ error_code: 500, message: 'The schema registry is not running.' }),
 }
 
-export class RegistryThread {
+export class RegistryThread implements Service {
   /** It is null until the registry listens. */
   url: string | null = null
   readonly #security: NodeSecurity
-  #thread: { readonly worker: Worker; readonly calls: ThreadCalls<RegistryApi, RegistryHost> }
-  #node: {
-    readonly listeners: readonly BoundListener[]
-    readonly image: MetadataImage
-    readonly clusterId: string
-  } | null = null
+  readonly #thread: ServiceThread<RegistryApi, RegistryHost>
+  #node: ServingNode | null = null
   #port: number
   #isServing = false
   #isClosed = false
@@ -43,50 +35,51 @@ export class RegistryThread {
   constructor(security: NodeSecurity) {
     this.#security = security
     this.#port = security.options.settings['millrace.schema.registry.listener']!.port
-    this.#thread = this.#load()
-    security.certificates.onRenewed(() => this.#isServing && this.#thread.calls.notify.renew(this.#links()))
+    this.#thread = new ServiceThread({
+      name: 'the schema registry',
+      program: registryWorker,
+      resourceLimits: RESOURCE_LIMITS,
+      host: this.#host(),
+      rejecting: ['authenticate'],
+      onDeath: (error) => {
+        security.options.log.error({ err: error }, "the schema registry's thread has failed")
+        // A thread that dies before it serves fails `#start`, whose caller decides.
+        if (this.#isServing) this.#restart()
+        this.#isServing = false
+      },
+    })
+    security.certificates.onRenewed(() => this.#isServing && this.#thread.running!.notify.renew(this.#links()))
   }
 
-  /** The broker serves clients now. */
-  open(listeners: readonly BoundListener[], image: MetadataImage, clusterId: string): Promise<void> {
-    this.#node = { listeners, image, clusterId }
+  load(): void {
+    this.#thread.use()
+  }
+
+  open(node: ServingNode): Promise<void> {
+    this.#node = node
     return this.#start()
   }
 
   get: RegistryApi['get'] = async (path, authorization) =>
-    this.#isServing ? this.#thread.calls.call.get(path, authorization).catch(() => UNAVAILABLE) : UNAVAILABLE
+    this.#isServing ? this.#thread.running!.call.get(path, authorization).catch(() => UNAVAILABLE) : UNAVAILABLE
 
   areRegistered: RegistryApi['areRegistered'] = async (subject, ids) =>
-    this.#isServing ? this.#thread.calls.call.areRegistered(subject, ids).catch(() => null) : null
+    this.#isServing ? this.#thread.running!.call.areRegistered(subject, ids).catch(() => null) : null
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
     this.#isClosed = true
-    await this.#thread.worker.terminate()
-  }
-
-  #load() {
-    const worker = new Worker(registryWorker, { ...threadFlags, resourceLimits: RESOURCE_LIMITS })
-    const calls = new ThreadCalls<RegistryApi, RegistryHost>(worker, this.#host(), { rejecting: ['authenticate'] })
-    worker.on('error', (error) =>
-      this.#security.options.log.error({ err: error }, "the schema registry's thread has failed"),
-    )
-    worker.on('exit', () => {
-      this.#isServing = false
-      calls.rejectAll(new Error('its thread has ended'))
-      if (this.url !== null && !this.#isClosed) setTimeout(() => this.#restart(), RESTART_MS).unref()
-    })
-    // The owner of the broker decides how long the process lives.
-    worker.unref()
-    return { worker, calls }
+    this.#isServing = false
+    return this.#thread.close()
   }
 
   #restart(): void {
-    if (this.#isClosed) return
-    this.#thread = this.#load()
-    this.#start().catch((error) => {
+    const onFailure = (error: Error) => {
+      if (this.#isClosed) return
       this.#security.options.log.error(error.message)
-      return this.#thread.worker.terminate()
-    })
+      this.#thread.stop(error)
+      this.#restart()
+    }
+    setTimeout(() => this.#start().catch(onFailure), RESTART_MS).unref()
   }
 
   async #start(): Promise<void> {
@@ -95,7 +88,7 @@ export class RegistryThread {
     const given: RegistryStart = {
       ...this.#links(),
       nodeId: settings['node.id'],
-      clusterId: this.#node!.clusterId,
+      clusterId: this.#node!.directories.metadata.clusterId,
       release: version,
       listener: { host, port: this.#port },
       compatibility: settings['millrace.schema.registry.compatibility'],
@@ -105,8 +98,9 @@ export class RegistryThread {
       hasAuthorizer: settings.security.authorizer !== null,
     }
     try {
-      if (this.#thread.worker.threadId < 0) throw new Error('its thread has ended')
-      this.#port = await this.#thread.calls.call.start(given)
+      this.#port = await this.#thread.use().call.start(given)
+      // Node delivers a worker's last result and its exit in one turn.
+      if (this.#thread.running === null) throw new Error('its thread has ended')
     } catch (error) {
       const reason = (error as Error).message.replace(/.*EADDRINUSE.*/, 'the address is in use')
       throw new Error(`the schema registry cannot listen on ${formatAddress(given.listener)}: ${reason}`)
@@ -119,8 +113,8 @@ export class RegistryThread {
 
   #links(): RegistryLinks {
     const { options, certificates } = this.#security
-    const { listeners } = this.#node!
-    const ofNode = ownRoute(options.settings, listeners, certificates.current)
+    const { listeners, ownRoute } = this.#node!
+    const ofNode = ownRoute!()
     if (ofNode === null) {
       throw new Error(
         'the schema registry reads _schemas as this node, which has no login of its own: set sasl.mechanism.inter.broker.protocol, ' +
@@ -153,7 +147,7 @@ export class RegistryThread {
       newTopic: () => {
         const { partitionCount, replicationFactor, configs } = schemasTopic(
           settings,
-          [...this.#node!.image.brokers.all()].length,
+          [...this.#node!.plane.image.brokers.all()].length,
         )
         return { partitions: partitionCount, replicationFactor, config: configs }
       },

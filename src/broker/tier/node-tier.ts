@@ -1,47 +1,82 @@
 // A broker's tiered storage outside its shards: the thread, the deletions, its other duties, and the report about all of it.
 //
-// Thread: control.
+// Thread: control. The first call starts the tier's thread. Shards send from its file descriptors, which end with it. So it ends
+// after them, and its death is fatal: another file could take the number of a descriptor that a response still refers to.
+import type { MetadataImage } from '../../metadata/image.ts'
 import { tieredTopics } from '../../metadata/protections.ts'
-import { type TierReport, totalOf } from '../../tier/contract.ts'
+import { type RelayToTier, type TierReport, type TierTraffic, totalOf } from '../../tier/contract.ts'
+import type { TierHost, TierStart, TierThreadApi } from '../../tier/tier-worker.ts'
+import type { ControlPlane } from '../control/control-plane.ts'
+import type { DataDirectories } from '../directories/data-directories.ts'
+import type { Service, ServingNode } from '../service.ts'
+import { tierWorker } from '../thread-programs.ts'
+import { ServiceThread } from '../threads/service-thread.ts'
 import { StoreDuties } from './store-duties.ts'
 import { TierDeletions, type TierDeletionsOptions } from './tier-deletions.ts'
-import { TierThread } from './tier-thread.ts'
 
-export interface NodeTierOptions extends Omit<TierDeletionsOptions, 'relay'> {
+export interface NodeTierOptions extends Pick<TierDeletionsOptions, 'env' | 'settings' | 'log'> {
   readonly holds: SharedArrayBuffer
   readonly onFatal: (error: Error) => void
 }
 
-export class NodeTier {
-  readonly thread: TierThread
-  /** These two are null without a store. */
-  readonly duties: StoreDuties | null
-  readonly deletions: TierDeletions | null
+export class NodeTier implements Service {
+  /** These three are null until `prepare`. */
+  duties: StoreDuties | null = null
+  deletions: TierDeletions | null = null
+  #thread: ServiceThread<TierThreadApi, TierHost> | null = null
   readonly #options: NodeTierOptions
 
   constructor(options: NodeTierOptions) {
-    const { settings, directory, holds, log, onFatal } = options
     this.#options = options
-    this.thread = new TierThread({ settings, cacheDirectory: directory, holds }, log, onFatal)
-    this.duties = settings.tier && new StoreDuties({ ...options, relay: this.thread.relay })
-    this.deletions = settings.tier && new TierDeletions({ ...options, relay: this.thread.relay })
   }
 
-  get isUsed(): boolean {
-    return (
-      Boolean(this.deletions?.problem || this.duties?.problems.length) || tieredTopics(this.#options.image).length > 0
-    )
+  prepare({ image, deletedTopics }: ControlPlane, { firstPath: directory }: DataDirectories): Promise<void> {
+    const { env, settings, log, holds, onFatal } = this.#options
+    this.#thread = new ServiceThread<TierThreadApi, TierHost>({
+      name: 'the tier',
+      program: tierWorker,
+      workerData: (): TierStart => ({ settings, cacheDirectory: directory, holds }),
+      host: { onError: (message) => log.error(message) },
+      onDeath: (error) => {
+        this.#thread!.close()
+        onFatal(error)
+      },
+    })
+    const options = { env, settings, directory, image, log, relay: this.relay }
+    this.duties = new StoreDuties(options)
+    this.deletions = new TierDeletions(options)
+    return this.deletions.open(deletedTopics)
   }
 
-  report(shards: readonly { readonly tier: TierReport }[]): TierReport {
-    const problem =
-      this.deletions === null ? 'there are tiered topics, but millrace.tier.url is not set' : this.deletions.problem
-    const problems = [problem ?? [], this.duties?.problems ?? []].flat()
-    return totalOf([...shards.map(({ tier }) => tier), { problem: problems[0] ?? null, failures: problems.length }])
+  open({ directories, ownRoute }: ServingNode): void {
+    this.duties!.open(directories.onlineIds[0]!, ownRoute)
   }
 
-  /** The shards must have ended. */
-  async close(): Promise<void> {
-    await Promise.all([this.deletions?.close(), this.thread.close()])
+  close(): void {
+    this.duties?.close()
   }
+
+  async end(): Promise<void> {
+    await Promise.all([this.deletions?.close(), this.#thread?.close()])
+  }
+
+  /** Resolves to null while the thread has not started. */
+  async traffic(): Promise<TierTraffic | null> {
+    return this.#thread?.running ? (this.relay('traffic', []) as Promise<TierTraffic>) : null
+  }
+
+  relay: RelayToTier = async (name, args) => this.#thread!.use().call.call(name, args)
+}
+
+/** Resolves to null if the node has neither tiered topics nor a problem with its store. Without a store `tier` is null. */
+export async function tierReport(
+  tier: NodeTier | null,
+  image: MetadataImage,
+  shardStates: () => Promise<readonly { readonly tier: TierReport }[]>,
+): Promise<TierReport | null> {
+  const problems = [tier?.deletions?.problem ?? [], tier?.duties?.problems ?? []].flat()
+  if (problems.length === 0 && tieredTopics(image).length === 0) return null
+  if (tier === null) problems.push('there are tiered topics, but millrace.tier.url is not set')
+  const ofShards = (await shardStates()).map((state) => state.tier)
+  return totalOf([...ofShards, { problem: problems[0] ?? null, failures: problems.length }])
 }

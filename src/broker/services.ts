@@ -1,0 +1,17 @@
+// The list of a broker's services. One that is off is null: nothing of it is built, and no thread loads its program.
+import { MetricsPort } from './http/metrics-port.ts'
+import { RegistryThread } from './http/registry-thread.ts'
+import type { NodeSecurity } from './security/node-security.ts'
+import type { Service } from './service.ts'
+import { NodeTier } from './tier/node-tier.ts'
+
+export type Services = ReturnType<typeof servicesOf>
+
+/** The broker takes each step of its start in the order of the entries, and each step of its shutdown with all at once. */
+export function servicesOf(security: NodeSecurity, holds: SharedArrayBuffer, onFatal: (error: Error) => void) {
+  const { env, settings, log } = security.options
+  const registry = settings['millrace.schema.registry.listener'] && new RegistryThread(security)
+  const tier = settings.tier && new NodeTier({ env, settings, log, holds, onFatal })
+  const http = settings['millrace.http.listener'] && new MetricsPort(security, registry, tier)
+  return { registry, http, tier } satisfies Record<string, Service | null>
+}
