@@ -267,7 +267,7 @@ class LocalBroker implements EngineBroker {
     await this.#unlessFailed(this.#membership.prepare())
     for (const service of this.#allServices) await service.prepare?.(plane, directories)
     await this.#shards.start({
-      tier: tier?.relay ?? (() => Promise.reject(new Error('millrace.tier.url is not set'))),
+      connectTier: tier?.connect ?? (() => Promise.reject(new Error('millrace.tier.url is not set'))),
       plane,
       directories,
       requests: this.#controlRequests(plane, directories),

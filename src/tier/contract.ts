@@ -1,4 +1,4 @@
-// The calls of a node's tier thread. Shards reach it through the control thread, so all arguments are plain data. Every call may reject.
+// The calls of a node's tier thread. Each shard has a message port to it, so all arguments are plain data. Every call may reject.
 
 import type { NodeRoute } from '../client/routing/node-link.ts'
 import { inheritedConfigs } from '../config/tier/inherited-configs.ts'

@@ -1,6 +1,6 @@
 // The entry of the tier's thread, which broker/tier/node-tier.ts starts for the first tiered topic.
 
-import { parentPort, workerData } from 'node:worker_threads'
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { diskReserveBytes } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
 import { realClock, realDisk, realRandom } from '../lib/real-env.ts'
@@ -8,9 +8,10 @@ import { ThreadCalls } from '../lib/thread-calls.ts'
 import { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { loadNative } from '../native/load.ts'
 import { ChunkCache } from './chunk-cache.ts'
-import { type TierApi, UNREAD_MS_MAX } from './contract.ts'
+import { type RelayToTier, UNREAD_MS_MAX } from './contract.ts'
 import { openStore, prepareStore } from './stores/open-store.ts'
 import { Tier } from './tier.ts'
+import type { TierPortApi } from './tier-port.ts'
 
 export interface TierStart {
   readonly settings: Settings
@@ -22,8 +23,9 @@ export interface TierHost {
   onError(message: string): void
 }
 
-export interface TierThreadApi {
-  call(name: keyof TierApi, args: unknown[]): Promise<unknown>
+export interface TierThreadApi extends TierPortApi {
+  /** Serves a shard's port until either thread closes it or ends. */
+  connect(port: MessagePort): void
 }
 
 const { settings, cacheDirectory, holds } = workerData as TierStart
@@ -50,5 +52,6 @@ const prepared = prepareStore(settings.tier!).catch(({ message }: Error) => onEr
 
 setInterval(() => cache.closeLocalFiles(), UNREAD_MS_MAX)
 
-const api: TierThreadApi = { call: (name, args) => prepared.then(() => Reflect.apply(tier[name], tier, args)) }
+const call: RelayToTier = (name, args) => prepared.then(() => Reflect.apply(tier[name], tier, args))
+const api: TierThreadApi = { call, connect: (port) => void new ThreadCalls(port, { call }, { rejecting: ['call'] }) }
 const control = new ThreadCalls<TierHost, TierThreadApi>(parentPort!, api, { rejecting: ['call'] })

@@ -89,7 +89,7 @@ export class TwoShards {
             takeProducerId: unused,
             createDeadLetterTopic: unused,
             areRegistered: unused,
-            tier: unused,
+            connectTier: unused,
             cleanLog: unused,
           },
           ...{ onApplied: ignore, onTimeTrusted: ignore, onDisk: ignore, onDirectoryLost: ignore },

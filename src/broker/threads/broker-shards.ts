@@ -20,7 +20,7 @@ import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { PartitionOffset } from '../../storage/disk/offset-checkpoint.ts'
 import type { RecoveryReport } from '../../storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../../storage/unknown-partition.ts'
-import type { RelayToTier } from '../../tier/contract.ts'
+import type { ConnectTier } from '../../tier/tier-port.ts'
 import { TrustedTime } from '../../upkeep/trusted-time.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { ControlRequests } from '../control/control-requests.ts'
@@ -66,7 +66,7 @@ export interface RunStart {
   readonly requests: ControlRequests
   readonly security: NodeSecurity
   readonly areRegistered: AreRegistered
-  readonly tier: RelayToTier
+  readonly connectTier: ConnectTier
   readonly runEpoch: number
   /** The recovery points of another broker, such as Apache Kafka, that ran on these directories before. */
   readonly recoveryPoints: readonly PartitionOffset[]
@@ -286,7 +286,7 @@ export class BrokerShards {
         takeProducerId: () => requests.takeProducerId(),
         createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
         areRegistered: run.areRegistered,
-        tier: run.tier,
+        connectTier: run.connectTier,
         verifyJwt: security.verifyJwt,
         storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),
         storeCleanOffsets: (changes) => directory.cleanOffsets!.store(changes).catch(onDirectoryLost),

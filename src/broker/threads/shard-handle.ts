@@ -94,7 +94,7 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
     super(
       thread.port,
       { ...control, handOver: (log) => this.#take!(log) },
-      { rejecting: ['cleanLog', 'tier'], onError },
+      { rejecting: ['cleanLog', 'connectTier'], onError },
     )
     this.#thread = thread
     this.#ended = new Promise((resolve) => {

@@ -29,6 +29,7 @@ import { BackgroundPool } from '../../shard/background-pool.ts'
 import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { Shard } from '../../shard/shard.ts'
+import { tierPort } from '../../tier/tier-port.ts'
 import { consumerGroupHeartbeatApi } from '../../wire/generated/68-consumer-group-heartbeat.ts'
 import { threadSecurity } from '../security/thread-security.ts'
 import { cleanOnOtherThread } from './cleaning-port.ts'
@@ -120,6 +121,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     if (!isMute) native.ringDoorbell(Atomics.load(doorbells, thread) - 1)
   }
 
+  const tier = tierPort((port) => control.transferring(port).connectTier(port))
   const background = new BackgroundPool(log)
   const shard: Shard = new Shard({
     shardIndex,
@@ -151,7 +153,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     takeProducerId: control.call.takeProducerId,
     createInternalTopic: (name) => control.call.createTopics([name], INTERNAL_CALLER),
     ...(settings['millrace.schema.registry.listener'] !== null && { areRegistered: control.call.areRegistered }),
-    tier: control.call.tier,
+    tier: tier.call,
     createDeadLetterTopic: control.call.createDeadLetterTopic,
     onDisk: control.notify.onDisk,
     alterIsr: control.notify.alterIsr,
@@ -242,6 +244,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       },
       end() {
         loop.close()
+        tier.close()
         port.close()
       },
       abandon() {
@@ -250,6 +253,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
         loop.close()
         Promise.all([shard.abandon(), background.close()])
           .catch((error) => log.warn({ err: error }, 'an abandoned shard could not release all of its resources'))
+          .finally(tier.close)
           // The port closes last, because the control thread may then remove the directory.
           .finally(() => port.close())
       },

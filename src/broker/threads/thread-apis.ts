@@ -29,7 +29,7 @@ import type { MovedLog } from '../../storage/log-moves.ts'
 import type { RecoveryReport } from '../../storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../../storage/unknown-partition.ts'
 import type { ClientMetrics } from '../../telemetry/client-telemetry.ts'
-import type { RelayToTier } from '../../tier/contract.ts'
+import type { ConnectTier } from '../../tier/tier-port.ts'
 import type { NodeTls } from '../security/certificates.ts'
 
 /** The first message to a shard's thread. `ShardOptions` explains the members that both have. */
@@ -116,7 +116,7 @@ export interface ControlApi extends ControlThreadRequests {
   createDeadLetterTopic(name: string): Promise<number>
   /** Only the shards of a node with a schema registry call it. */
   areRegistered: AreRegistered
-  tier: RelayToTier
+  connectTier: ConnectTier
   verifyJwt(listenerName: string, token: string): Promise<JwtVerdict>
   /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
   storeLogStarts(changes: readonly OffsetChange[]): Promise<void>

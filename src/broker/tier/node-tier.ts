@@ -5,6 +5,7 @@
 import type { MetadataImage } from '../../metadata/image.ts'
 import { tieredTopics } from '../../metadata/protections.ts'
 import { type RelayToTier, type TierReport, type TierTraffic, totalOf } from '../../tier/contract.ts'
+import type { ConnectTier } from '../../tier/tier-port.ts'
 import type { TierHost, TierStart, TierThreadApi } from '../../tier/tier-worker.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
@@ -42,7 +43,7 @@ export class NodeTier implements Service {
         onFatal(error)
       },
     })
-    const options = { env, settings, directory, image, log, relay: this.relay }
+    const options = { env, settings, directory, image, log, relay: this.#relay }
     this.duties = new StoreDuties(options)
     this.deletions = new TierDeletions(options)
     return this.deletions.open(deletedTopics)
@@ -62,10 +63,12 @@ export class NodeTier implements Service {
 
   /** Resolves to null while the thread has not started. */
   async traffic(): Promise<TierTraffic | null> {
-    return this.#thread?.running ? (this.relay('traffic', []) as Promise<TierTraffic>) : null
+    return this.#thread?.running ? (this.#relay('traffic', []) as Promise<TierTraffic>) : null
   }
 
-  relay: RelayToTier = async (name, args) => this.#thread!.use().call.call(name, args)
+  connect: ConnectTier = async (port) => this.#thread!.use().transferring(port).connect(port)
+
+  #relay: RelayToTier = async (name, args) => this.#thread!.use().call.call(name, args)
 }
 
 /** Resolves to null if the node has neither tiered topics nor a problem with its store. Without a store `tier` is null. */
