@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../src/model/offset-marks.ts'
+import { OwnerCalls } from '../../src/shard/cross-shard/owner-calls.ts'
 import { batchOf } from '../kit/batches.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
@@ -56,4 +57,19 @@ describe.each([0, 1])('from shard %i', (via) => {
   test('the largest timestamp finds no record', async () => {
     expect(await node.settle(offsetAt(2 ** 63))).toBe(-1)
   })
+})
+
+test('a deletion that waits for its turn keeps its deadline', async () => {
+  const timeouts: number[] = []
+  let nowMs = 0
+  const { core, routes } = node.shards[0]!
+  const deleteBefore = async (_log: unknown, { timeoutMs }: { timeoutMs: number }) => {
+    await timeouts.push(timeoutMs)
+    nowMs += 700
+  }
+  const oneAtATime = { ...core, clock: { nowMs: () => nowMs }, channels: { creditsMax: 2 } }
+  const { call } = new OwnerCalls(oneAtATime as never, { deleteBefore } as never)
+  const route = routes.topicByName('t')!.partitions[0]!
+  await Promise.all([1, 2, 3].map((offset) => call(route, 'deleteBefore', { offset, timeoutMs: 1000 })))
+  expect(timeouts).toEqual([1000, 300, 0])
 })

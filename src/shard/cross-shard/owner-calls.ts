@@ -13,7 +13,10 @@ export type Owner = {
   [Method in OwnerMethod]: (log: PartitionLog | null, argument: OwnerArgument<Method>) => Promise<OwnerResult<Method>>
 }
 
-export type OwnerCallsOptions = Pick<ShardCore, 'shardIndex' | 'routes' | 'channels' | 'metadataVersion' | 'wake'>
+export type OwnerCallsOptions = Pick<
+  ShardCore,
+  'shardIndex' | 'clock' | 'routes' | 'channels' | 'metadataVersion' | 'wake'
+>
 
 export class OwnerCalls {
   readonly #options: OwnerCallsOptions
@@ -27,10 +30,15 @@ export class OwnerCalls {
     this.#deletions = new Limited(options.channels.creditsMax / 2)
   }
 
-  readonly call: CallOwner = (route, method, argument) =>
-    method === 'deleteBefore'
-      ? this.#deletions.run(() => this.#call(route, method, argument))
-      : this.#call(route, method, argument)
+  readonly call: CallOwner = (route, method, argument) => {
+    if (method !== 'deleteBefore') return this.#call(route, method, argument)
+    const { clock } = this.#options
+    // The wait for a turn counts towards the timeout.
+    const deadlineMs = clock.nowMs() + (argument as OwnerArgument<'deleteBefore'>).timeoutMs
+    return this.#deletions.run(() =>
+      this.#call(route, method, { ...argument, timeoutMs: Math.max(0, deadlineMs - clock.nowMs()) }),
+    )
+  }
 
   onCall<Method extends OwnerMethod>(thread: number, words: Int32Array, at: number): void {
     const { routes, channels, wake } = this.#options
