@@ -60,7 +60,7 @@ export function runRemote(
   action: (client: Client) => Promise<Result>,
 ): Promise<void> {
   return reportingErrors(terminal, async () => {
-    const client = await connectToFirst(bootstrap, timeoutMs)
+    const client = await connectToAny(bootstrap, CLIENT, timeoutMs)
     try {
       printResult(dryRun ? asDryRun(await action(client)) : await action(client), json, terminal)
     } finally {
@@ -105,10 +105,6 @@ export async function forEachNamed<Value>(
     }
   }
   return { results, errors }
-}
-
-export function connectToFirst(addresses: readonly SecuredAddress[], timeoutMs?: number): Promise<Client> {
-  return connectToAny(addresses, CLIENT, timeoutMs)
 }
 
 /** The router's notices go to stderr. The caller closes it. */

@@ -5,7 +5,7 @@ import { createTopics } from '../client/apis.ts'
 import { Client, throwIfError } from '../client/client.ts'
 import { ConnectionError } from '../client/connection.ts'
 import { offsetsAt } from '../client/offset-requests.ts'
-import { lookUpCoordinator, metadataOf } from '../client/routing/metadata.ts'
+import { addressesIn, lookUpCoordinator, metadataOf } from '../client/routing/metadata.ts'
 import { ignoreTransient, isTransient, retrying } from '../client/routing/retries.ts'
 import type { PasswordLogin } from '../client/security.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -36,10 +36,7 @@ export class Leaders {
   async untilListed(): Promise<void> {
     await this.#until('the nodes do not know each other', async (clients) => {
       const known = await Promise.all([...clients.values()].map((client) => metadataOf(client, [])))
-      return (
-        known.every(({ brokers }) => [...clients.keys()].every((id) => brokers.some(({ nodeId }) => nodeId === id))) ||
-        null
-      )
+      return known.map(addressesIn).every((listed) => [...clients.keys()].every((id) => listed.has(id))) || null
     })
   }
 
@@ -53,15 +50,8 @@ export class Leaders {
       return true
     })
     await this.#until('the topics do not reach every node', async (clients) => {
-      const known = await Promise.all(
-        [...clients.values()].map((client) =>
-          topicsOf(
-            client,
-            topics.map(({ name }) => name),
-          ),
-        ),
-      )
-      return known.flat().every(({ errorCode }) => errorCode === ErrorCode.None) || null
+      const names = topics.map(({ name }) => name)
+      return (await viewsOf(clients, names)).every(({ errorCode }) => errorCode === ErrorCode.None) || null
     })
   }
 
@@ -76,8 +66,8 @@ export class Leaders {
   coordinatorPartitions(topic: string, keyType: number): Promise<number> {
     return this.#until(`${topic} was not created`, async (clients) => {
       await lookUpCoordinator(first(clients), 'any', keyType).catch(ignoreTransient)
-      const known = await Promise.all([...clients.values()].map((client) => topicsOf(client, [topic])))
-      return Math.min(...known.map(([found]) => found!.partitions.length)) || null
+      const known = await viewsOf(clients, [topic])
+      return Math.min(...known.map(({ partitions }) => partitions.length)) || null
     })
   }
 
@@ -133,11 +123,14 @@ function first(clients: Clients): Client {
   return clients.values().next().value!
 }
 
+/** Resolves to the topics as each node has them. */
+async function viewsOf(clients: Clients, names: readonly string[]) {
+  return (await Promise.all([...clients.values()].map((client) => topicsOf(client, names)))).flat()
+}
+
 /** Resolves to null unless all nodes name the same leader, and that one serves. */
 async function led(clients: Clients, topic: string, partitionIndex: number): Promise<MetadataResponsePartition | null> {
-  const views = await Promise.all(
-    [...clients.values()].map(async (client) => (await topicsOf(client, [topic]))[0]!.partitions[partitionIndex]),
-  )
+  const views = (await viewsOf(clients, [topic])).map(({ partitions }) => partitions[partitionIndex])
   const view = views.find((each) => each !== undefined)
   if (view === undefined) throw new RangeError(`there is no partition ${topic}-${partitionIndex}`)
   const leader = clients.get(view.leaderId)

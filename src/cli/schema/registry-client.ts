@@ -5,6 +5,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { configsOf } from '../../client/admin/configs.ts'
 import { ConnectionError } from '../../client/connection.ts'
 import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
+import { connectToAny } from '../../client/routing/connections.ts'
 import { type ClientSecurity, PLAINTEXT } from '../../client/security.ts'
 import { formatAddress, isLoopback } from '../../config/listeners.ts'
 import { boundedBytes } from '../../lib/bounded-bytes.ts'
@@ -13,7 +14,7 @@ import type { GetSchema } from '../../registry/record-codecs.ts'
 import { bearerTokenOf } from '../../sasl/client/bearer-token.ts'
 import { Profile } from '../profile/profile.ts'
 import { safe } from '../records/record-text.ts'
-import { connectToFirst, type RemoteOptions, usingCluster } from '../remote.ts'
+import { CLIENT, type RemoteOptions, usingCluster } from '../remote.ts'
 import { InputError } from '../terminal.ts'
 
 const [LISTENER, HTTPS] = ['millrace.schema.registry.listener', 'millrace.http.ssl']
@@ -117,7 +118,7 @@ export class RegistryClient {
   }
 
   async #askBrokers(): Promise<URL[]> {
-    const first = await connectToFirst(this.#options.bootstrap)
+    const first = await connectToAny(this.#options.bootstrap, CLIENT)
     const urls = await usingCluster(first, NO_TIMEOUT, async (cluster) => {
       const found = new Map<number, URL>()
       await cluster.eachBroker(async (broker, nodeId) => {

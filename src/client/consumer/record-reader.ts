@@ -1,5 +1,6 @@
 // Reads partitions of a topic from their leaders. Each leader has one request in flight, and none waits for another.
 import { setMaxListeners } from 'node:events'
+import { groupBy } from '../../lib/group-by.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionData } from '../../wire/generated/01-fetch.ts'
@@ -120,16 +121,12 @@ export class RecordReader {
     if (this.#isDone) this.#stopping.abort()
     if (this.#stopping.signal.aborted) return
     const nowMs = realClock.nowMs()
-    const byLeader = new Map<number, Partition[]>()
-    for (const partition of this.#partitions.values()) {
-      const { leaderId } = this.#leaders.leadershipOf(partition.index)
-      if (partition.isBusy || partition.position.isDone || partition.retryAtMs > nowMs || this.#rounds.has(leaderId))
-        continue
-      if (!byLeader.has(leaderId)) byLeader.set(leaderId, [])
-      byLeader.get(leaderId)!.push(partition)
-      partition.isBusy = true
-    }
-    for (const [leaderId, partitions] of byLeader) {
+    const due = [...this.#partitions.values()].filter(
+      ({ isBusy, position, retryAtMs }) => !isBusy && !position.isDone && retryAtMs <= nowMs,
+    )
+    for (const [leaderId, partitions] of groupBy(due, ({ index }) => this.#leaders.leadershipOf(index).leaderId)) {
+      if (this.#rounds.has(leaderId)) continue
+      for (const partition of partitions) partition.isBusy = true
       const round = this.#round(leaderId, partitions).catch((error) => {
         this.#failure ??= error
         this.#stopping.abort()
