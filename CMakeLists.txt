@@ -14,10 +14,11 @@ endif()
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS binding.gyp)
 file(READ binding.gyp BINDING)
-string(REGEX MATCHALL "native/[a-z0-9_]+\\.cc" SOURCES "${BINDING}")
+string(REGEX MATCHALL "native/[a-z0-9_/]+\\.cc" SOURCES "${BINDING}")
 
 add_library(millrace SHARED ${SOURCES})
 set_target_properties(millrace PROPERTIES PREFIX "" SUFFIX ".node" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}")
+target_include_directories(millrace PRIVATE native)
 target_include_directories(millrace SYSTEM PRIVATE ${NODE_HEADERS} ${CMAKE_JS_INC})
 target_compile_definitions(millrace PRIVATE
   NAPI_VERSION=9 NODE_ADDON_API_DISABLE_DEPRECATED NODE_ADDON_API_DISABLE_CPP_EXCEPTIONS

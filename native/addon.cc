@@ -2,18 +2,18 @@
 // JavaScript state in a global.
 #include <napi.h>
 
-#include "acceptor.h"
-#include "batch.h"
-#include "batch_decompressor.h"
-#include "crc32c.h"
-#include "disk_queue.h"
-#include "disk_ring.h"
-#include "file_lock.h"
-#include "file_scan.h"
-#include "handshaker.h"
-#include "names.h"
-#include "reactor.h"
+#include "disk/disk_queue.h"
+#include "disk/disk_ring.h"
+#include "disk/file_lock.h"
+#include "disk/file_scan.h"
+#include "net/acceptor.h"
+#include "net/names.h"
+#include "net/reactor.h"
+#include "records/batch.h"
+#include "records/batch_decompressor.h"
+#include "records/crc32c.h"
 #include "thread.h"
+#include "tls/handshaker.h"
 
 static Napi::Object init(Napi::Env env, Napi::Object exports) {
   exports.Set("constants", Napi::Object::New(env));

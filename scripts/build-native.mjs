@@ -26,7 +26,10 @@ function isFresh() {
   if (!existsSync(addon)) return false
   const builtAt = statSync(addon).mtimeMs
   const native = join(root, 'native')
-  const sources = [join(root, 'binding.gyp'), ...readdirSync(native).map((name) => join(native, name))]
+  const sources = [
+    join(root, 'binding.gyp'),
+    ...readdirSync(native, { recursive: true }).map((name) => join(native, name)),
+  ]
   return sources.every((file) => statSync(file).mtimeMs < builtAt)
 }
 

@@ -13,7 +13,7 @@ if (!existsSync('node_modules'))
   run(process.execPath, process.env.npm_execpath, 'ci', '--include=dev', '--dry-run=false')
 const sourcesMs = Math.max(
   changedMs('binding.gyp'),
-  ...readdirSync('native').map((name) => changedMs(join('native', name))),
+  ...readdirSync('native', { recursive: true }).map((name) => changedMs(join('native', name))),
 )
 for (const name of existsSync('prebuilds') ? readdirSync('prebuilds') : []) {
   if (changedMs(join('prebuilds', name, 'millrace.node')) >= sourcesMs) continue

@@ -1,4 +1,4 @@
-// Translates `TlsOptions` for node:tls, with the rules that native/tls_context.cc gives OpenSSL.
+// Translates `TlsOptions` for node:tls, with the rules that native/tls/tls_context.cc gives OpenSSL.
 import { constants } from 'node:crypto'
 import type { SecureContextOptions } from 'node:tls'
 import type { TlsOptions } from './tls-contract.ts'

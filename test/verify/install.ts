@@ -97,7 +97,8 @@ async function packPlainly(npm: string, clone: string): Promise<string> {
 async function pack(npm: string, directory: string, only: string[]): Promise<string> {
   const needed = ['linux-x64-glibc', ...only.flatMap((name) => PREBUILDS[name] ?? [])]
   const changedMs = (...path: string[]) => statSync(join(ROOT, ...path), { throwIfNoEntry: false })?.mtimeMs ?? 0
-  const sourcesMs = Math.max(...readdirSync(join(ROOT, 'native')).map((file) => changedMs('native', file)))
+  const sources = readdirSync(join(ROOT, 'native'), { recursive: true, encoding: 'utf8' })
+  const sourcesMs = Math.max(...sources.map((file) => changedMs('native', file)))
   const missing = needed.filter((name) => changedMs('prebuilds', name, 'millrace.node') < sourcesMs)
   if (missing.length > 0)
     await runToEnd(typescriptCommand('scripts/prebuild.mjs', ...missing), { cwd: ROOT, timeoutSeconds: 3000 })

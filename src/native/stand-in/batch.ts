@@ -1,4 +1,4 @@
-// Validates record batches step by step as native/batch.cc does, with the same statuses and rows. But it never
+// Validates record batches step by step as native/records/batch.cc does, with the same statuses and rows. But it never
 // decompresses a batch, whatever the run's flags say.
 import { fromWords, highWord, lowWord } from '../../lib/int64.ts'
 import {

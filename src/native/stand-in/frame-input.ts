@@ -1,4 +1,4 @@
-// One connection's input: native/frame_input.h in TypeScript. A socket's buffered bytes are copied to where the add-on
+// One connection's input: native/net/frame_input.h in TypeScript. A socket's buffered bytes are copied to where the add-on
 // would have received them, so that frames, holds and events come out the same.
 import { assert } from '../../lib/assert.ts'
 import {

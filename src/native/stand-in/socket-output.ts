@@ -1,4 +1,4 @@
-// One connection's output over a node:net socket: native/output_queue.h in TypeScript. Bytes are copied, leased bytes
+// One connection's output over a node:net socket: native/net/output_queue.h in TypeScript. Bytes are copied, leased bytes
 // are handed to the socket in place, and files are read and written piece by piece, without sendfile.
 //
 // Invariants: segments reach the socket in the order they were pushed; each token is given back exactly once.

@@ -1,4 +1,4 @@
-// Connection timeouts: native/timeouts.h in TypeScript. Time is counted in sweeps, so it stands still while the process is
+// Connection timeouts: native/net/timeouts.h in TypeScript. Time is counted in sweeps, so it stands still while the process is
 // stalled.
 import type { ReactorTables } from '../contract.ts'
 import type { FrameInput } from './frame-input.ts'

@@ -1,0 +1,28 @@
+// Writes slices to a file, through the page cache or bypassing it. It may sleep, so a disk queue's thread calls it.
+#pragma once
+
+#include <sys/types.h>
+#include <sys/uio.h>
+
+#include <functional>
+#include <vector>
+
+#include "disk/aligned_buffer.h"
+
+namespace millrace {
+
+/** Says whether to retry after the disk was full. */
+using WaitsForRoom = std::function<bool()>;
+
+/** Writes all of the slices, continuing after short writes, and advances them. Returns an errno, or 0. */
+int write_slices(int descriptor, off_t position, std::vector<iovec>& slices, const WaitsForRoom& waits_for_room);
+
+/**
+ * Like `write_slices`, but whole blocks bypass the page cache (O_DIRECT), through `buffer`. The bytes before and after
+ * them use the page cache, so the file has no padding. If the file system has no O_DIRECT, everything uses the page
+ * cache.
+ */
+int write_uncached(int descriptor, off_t position, std::vector<iovec>& slices, AlignedBuffer& buffer,
+                   const WaitsForRoom& waits_for_room);
+
+}  // namespace millrace

@@ -1,0 +1,39 @@
+// Validates the records of one batch, and sums up their keys and timestamps. Pure; it stores no record.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+
+#include "records/unpacker.h"
+
+namespace millrace {
+
+/** Timestamps are clamped to this, so that JavaScript holds them exactly. */
+inline constexpr int64_t TIME_MAX = int64_t{1} << 52;
+inline constexpr int64_t NO_TIMESTAMP = -1;
+
+/** The header of a batch, as far as its records have to match it. */
+struct RecordRules {
+  int32_t count;
+  int32_t last_offset_delta;
+  int64_t base_timestamp;
+  /** Compaction has left gaps between the offset deltas. */
+  bool has_gaps;
+  /** The limit for decompressed bytes. More is RecordsVerdict::TOO_LONG. */
+  size_t bytes_max;
+};
+
+struct SeenRecords {
+  bool has_null_key = false;
+  // NO_TIMESTAMP if no record has one. Both are clamped to ±TIME_MAX.
+  int64_t timestamp_max = NO_TIMESTAMP;
+  int64_t timestamp_min = NO_TIMESTAMP;
+};
+
+enum class RecordsVerdict { VALID, INVALID, TOO_LONG };
+
+/** `body` has the records. With an unpacker they are compressed. */
+RecordsVerdict walk_records(const uint8_t* body, size_t length, Unpacker* unpacker, const RecordRules& rules, SeenRecords& seen);
+
+}  // namespace millrace
