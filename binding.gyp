@@ -7,7 +7,6 @@
       'target_name': 'millrace',
       'sources': [
         'native/addon.cc',
-        'native/border.cc',
         'native/disk/disk_queue.cc',
         'native/disk/disk_ring.cc',
         'native/disk/file_lock.cc',
@@ -35,7 +34,6 @@
         'native/records/unpack_library.cc',
         'native/records/unpack_lz4.cc',
         'native/records/unpack_snappy.cc',
-        'native/thread.cc',
         'native/tls/handshake_thread.cc',
         'native/tls/handshaker.cc',
         'native/tls/openssl.cc',

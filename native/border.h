@@ -4,9 +4,11 @@
 #pragma once
 
 #include <napi.h>
+#include <uv.h>
 
 #include <cstdint>
 #include <initializer_list>
+#include <string>
 
 namespace millrace {
 
@@ -22,7 +24,15 @@ inline void export_constants(Napi::Object exports, std::initializer_list<Constan
 }
 
 /** Throws `{ code, errno, syscall }` as Node's own system errors have them; `error` is a positive errno. */
-void throw_system_error(napi_env env, const char* syscall, int error);
+inline void throw_system_error(napi_env raw_env, const char* syscall, int error) {
+  Napi::Env env(raw_env);
+  const char* code = uv_err_name(-error);
+  Napi::Error thrown = Napi::Error::New(env, std::string(syscall) + ": " + uv_strerror(-error) + " (" + code + ")");
+  thrown.Set("code", Napi::String::New(env, code));
+  thrown.Set("errno", Napi::Number::New(env, error));
+  thrown.Set("syscall", Napi::String::New(env, syscall));
+  thrown.ThrowAsJavaScriptException();
+}
 
 /** Throws a RangeError. The caller returns this function's result. */
 inline Napi::Value throw_range_error(Napi::Env env, const char* why) {
