@@ -15,6 +15,7 @@ import { countReplica } from '../../src/shard/replica/replica-fetches.ts'
 import type { Routes } from '../../src/storage/routes.ts'
 import { seededIntegers } from '../kit/random.ts'
 import { brokerRecord, uuid } from '../metadata/records.ts'
+import { testCanaries } from '../simulation/histories.ts'
 
 const LEADER = 1
 const FOLLOWERS = [2, 3]
@@ -47,11 +48,11 @@ interface Follower {
 }
 
 /** A bug that is injected on purpose, which the invariant must find. */
-type Canary = 'none' | 'takes a lost response for a rejection' | 'forgets the epochs of brokers'
+type Bug = 'none' | 'takes a lost response for a rejection' | 'forgets the epochs of brokers'
 
 class History {
   readonly #random: (below: number) => number
-  readonly #canary: Canary
+  readonly #bug: Bug
   readonly #log = new Offsets()
   readonly #image = new MetadataImage()
   readonly #isr: IsrChanges
@@ -68,9 +69,9 @@ class History {
   #proposal: IsrChange | null = null
   joins = 0
 
-  constructor(seed: number, canary: Canary) {
+  constructor(seed: number, bug: Bug) {
     this.#random = seededIntegers(seed)
-    this.#canary = canary
+    this.#bug = bug
     const log = this.#log as unknown as PartitionLog
     this.#isr = new IsrChanges({
       nodeId: LEADER,
@@ -142,7 +143,7 @@ class History {
   #deliverFetch(): void {
     const [fetch] = this.#fetches.splice(this.#random(this.#fetches.length), 1)
     if (fetch === undefined) return
-    const replicaEpoch = this.#canary === 'forgets the epochs of brokers' ? -1 : fetch.replicaEpoch
+    const replicaEpoch = this.#bug === 'forgets the epochs of brokers' ? -1 : fetch.replicaEpoch
     const request = { ...fetch, replicaEpoch, isFirstRead: true } as unknown as PartitionFetch
     const replicas = { isrChanges: this.#isr, lowWatermarkWaits: { onFetch: () => undefined } }
     countReplica(this.#image, replicas as never, this.#log as unknown as PartitionLog, request)
@@ -183,7 +184,7 @@ class History {
     if (change === null || this.#random(4) === 0) return
     const error = this.#judge(change)
     const isLost = this.#random(3) === 0
-    if (isLost && this.#canary !== 'takes a lost response for a rejection') return
+    if (isLost && this.#bug !== 'takes a lost response for a rejection') return
     this.#proposal = null
     this.#responses.push({
       change,
@@ -212,10 +213,10 @@ class History {
 }
 
 /** The first seed that breaks the rule; null if none does. */
-function firstViolation(seeds: number, canary: Canary): string | null {
+function firstViolation(seeds: number): string | null {
   for (let seed = 1; seed <= seeds; seed++) {
     try {
-      new History(seed, canary).run()
+      new History(seed, 'none').run()
     } catch (error) {
       return `seed ${seed}: ${(error as Error).message}`
     }
@@ -225,14 +226,19 @@ function firstViolation(seeds: number, canary: Canary): string | null {
 
 describe('every replica in the ISR has everything that is committed', () => {
   test('in 500 histories, in which replicas join again and again', () => {
-    expect(firstViolation(500, 'none')).toBe(null)
+    expect(firstViolation(500)).toBe(null)
     const history = new History(1, 'none')
     history.run()
     expect(history.joins).toBeGreaterThan(0)
   })
 
-  test.each<Canary>(['takes a lost response for a rejection', 'forgets the epochs of brokers'])(
-    'and not with a leader that %s',
-    (canary) => expect(firstViolation(500, canary)).toMatch(/is in sync and ends at/),
+  const breaks = /is in sync and ends at/
+  testCanaries<never, Bug>(
+    {
+      'a leader takes a lost response for a rejection': { breaks, bug: 'takes a lost response for a rejection' },
+      'a leader forgets the epochs of brokers': { breaks, bug: 'forgets the epochs of brokers' },
+    },
+    500,
+    (seed, _climate, bug = 'none') => new History(seed, bug).run(),
   )
 })

@@ -5,12 +5,14 @@
 //   GROUP_SEEDS=20000 npx vitest run test/simulation/consumer-groups.test.ts -t faults       as many runs, and a fifth of share groups
 //   GROUP_SEED=4711 GROUP_SEEDS=1 …                                                          one of them again
 import { expect, test } from 'vitest'
+import { isFullTier } from '../kit/tier.ts'
 import { CANARIES, KAFKA_CANARIES, SHARE_CANARIES } from './consumer-groups/canaries.ts'
 import { ShareWorld } from './consumer-groups/share-world.ts'
 import { World } from './consumer-groups/world.ts'
+import { testCanaries } from './histories.ts'
 
 const FIRST_SEED = Number(process.env.GROUP_SEED ?? 1)
-const SEEDS = Number(process.env.GROUP_SEEDS ?? 200 * Number(process.env.HISTORIES_TIMES ?? 1))
+const SEEDS = Number(process.env.GROUP_SEEDS ?? (isFullTier ? 200 * Number(process.env.HISTORIES_TIMES ?? 1) : 4))
 const CANARY_SEEDS = 500
 
 type Run = (seed: number) => { readonly violations: readonly string[]; readonly seen: Readonly<Record<string, number>> }
@@ -32,22 +34,10 @@ test.each([
     }
     process.stdout.write(`${seeds} seeds from ${FIRST_SEED}: ${JSON.stringify(seen)}\n`)
     expect(violations.slice(0, 20)).toEqual([])
-    expect(seen[event]! / seeds).toBeGreaterThan(10)
+    if (isFullTier) expect(seen[event]! / seeds).toBeGreaterThan(10)
   },
   180_000 + SEEDS * 200,
 )
 
-test.each([
-  ...Object.entries({ ...CANARIES, ...KAFKA_CANARIES }).map(([name, install]) => [name, install, consumers] as const),
-  ...Object.entries(SHARE_CANARIES).map(([name, install]) => [name, install, workers] as const),
-])('a bug is found: %s', (_, install, run) => {
-  const remove = install()
-  let found = 0
-  try {
-    for (let seed = 1; seed <= CANARY_SEEDS && found === 0; seed++) if (run(seed).violations.length > 0) found = seed
-  } finally {
-    remove()
-  }
-  expect(found).toBeGreaterThan(0)
-  expect(new World(found).run().violations).toEqual([])
-})
+testCanaries({ ...CANARIES, ...KAFKA_CANARIES }, CANARY_SEEDS, consumers)
+testCanaries(SHARE_CANARIES, CANARY_SEEDS, workers)

@@ -3,10 +3,11 @@ import { expect, test } from 'vitest'
 import { errorName } from '../../src/model/error-codes.ts'
 import { benchWith } from '../coordinator/consumer/members.ts'
 import { Random } from '../kit/random.ts'
+import { isFullTier } from '../kit/tier.ts'
 import { ClassicClient, type Client, NewClient } from './consumer-groups/clients.ts'
 import { Compactor } from './consumer-groups/kafka-replay.ts'
 
-const SEEDS = Number(process.env.GROUP_SEEDS ?? 100)
+const SEEDS = Number(process.env.GROUP_SEEDS ?? (isFullTier ? 100 : 4))
 const HARMLESS = ['NONE', 'REBALANCE_IN_PROGRESS', 'MEMBER_ID_REQUIRED']
 const PARTITIONS = 6
 

@@ -5,12 +5,15 @@
 //
 //   GROUP_SEEDS=10000 npx vitest run test/simulation/groups.test.ts -t faults       as many runs
 //   GROUP_SEED=4711 GROUP_SEEDS=1 …                                                 one of them again
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { isFullTier } from '../kit/tier.ts'
 import { CANARIES } from './groups/canaries.ts'
 import { World } from './groups/world.ts'
+import { testCanaries } from './histories.ts'
 
 const FIRST_SEED = Number(process.env.GROUP_SEED ?? 1)
-const SEEDS = Number(process.env.GROUP_SEEDS ?? 100)
+const SEEDS = Number(process.env.GROUP_SEEDS ?? (isFullTier ? 100 : 3))
+const CANARY_SEEDS = 200
 const TIMEOUT_MS = 60_000 + SEEDS * 1000
 
 test(
@@ -29,21 +32,9 @@ test(
     const perSecond = Math.round((SEEDS * 1000) / (performance.now() - startedAt))
     process.stdout.write(`${SEEDS} seeds from ${FIRST_SEED}, ${perSecond} a second: ${JSON.stringify(seen)}\n`)
     expect(violations.slice(0, 20)).toEqual([])
-    expect(seen.commits / SEEDS).toBeGreaterThan(50)
+    if (isFullTier) expect(seen.commits / SEEDS).toBeGreaterThan(50)
   },
   TIMEOUT_MS,
 )
 
-describe('a bug is found', () => {
-  test.each(Object.entries(CANARIES))(
-    '%s',
-    (name, { seeds, canary }) => {
-      let found = 0
-      for (let seed = 1; seed <= seeds && found === 0; seed++)
-        if (new World(seed, canary).run().violations.length > 0) found = seed
-      process.stdout.write(`found by seed ${found}: ${name}\n`)
-      expect(found, `not found in ${seeds} seeds`).toBeGreaterThan(0)
-    },
-    TIMEOUT_MS,
-  )
-})
+testCanaries(CANARIES, CANARY_SEEDS, (seed, _climate, bug) => new World(seed, bug).run())

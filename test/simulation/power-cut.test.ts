@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
+import { isFullTier } from '../kit/tier.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
 import { noEvents, SmallNode } from './small-node.ts'
@@ -14,7 +15,7 @@ const PARTITIONS = 16
 /** The other partitions get a little now and then, which stays in memory while the journal wraps around. */
 const BUSY = 3
 /** Operations between two cuts: 1 takes an hour. */
-const STRIDE = Number(process.env.POWER_CUT_STRIDE ?? 97)
+const STRIDE = Number(process.env.POWER_CUT_STRIDE ?? (isFullTier ? 97 : 997))
 const JOURNAL_BYTES = 4 * 16 * 1024
 const METADATA: MetadataRecord[] = [
   topicRecord('logs', 1),
@@ -154,10 +155,10 @@ describe('the power is cut', () => {
         throw new Error(`seed ${seed}, cut after ${cutAfter}`, { cause: error })
       }
     }
-    expect(cuts).toBeGreaterThan(5)
+    if (isFullTier) expect(cuts).toBeGreaterThan(5)
   })
 
-  test('and the runs covered moves, carries, deltas and batches out of order', () => {
+  test.runIf(isFullTier)('and the runs covered moves, carries, deltas and batches out of order', () => {
     process.stdout.write(`${nodes} shards: ${JSON.stringify(counts)}\n`)
     expect(counts.moves).toBeGreaterThan(100)
     expect(counts.carriedBatches).toBeGreaterThan(1000)

@@ -4,7 +4,8 @@ export function replaceMethod<Name extends string>(
   name: Name,
   make: (original: never) => unknown,
 ): () => void {
-  const original = Object.getOwnPropertyDescriptor(prototype, name)!
+  const original = Object.getOwnPropertyDescriptor(prototype, name)
+  if (original === undefined) throw new TypeError(`${prototype.constructor.name} has no ${name} to replace`)
   const changed =
     'get' in original && original.get ? { get: make(original.get as never) } : { value: make(original.value as never) }
   Object.defineProperty(prototype, name, { ...changed, configurable: true } as PropertyDescriptor)

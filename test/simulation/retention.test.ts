@@ -8,6 +8,7 @@ import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
+import { isFullTier } from '../kit/tier.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
 import { SmallNode } from './small-node.ts'
@@ -184,7 +185,7 @@ async function play(shards: number, cutAfter: number): Promise<boolean> {
 
 test('the power is cut at every operation while retention deletes', async () => {
   let cuts = 0
-  for (let isWhole = false, cutAfter = 21; !isWhole; cutAfter += 61, cuts++) {
+  for (let isWhole = false, cutAfter = 21; !isWhole; cutAfter += isFullTier ? 61 : 499, cuts++) {
     const shards = 1 + (cuts % 3)
     try {
       isWhole = await play(shards, cutAfter)
@@ -192,7 +193,7 @@ test('the power is cut at every operation while retention deletes', async () => 
       throw new Error(`with ${shards} shards, cut after ${cutAfter}`, { cause: error })
     }
   }
-  expect(cuts).toBeGreaterThan(5)
+  if (isFullTier) expect(cuts).toBeGreaterThan(5)
 })
 
 describe('while the node runs', () => {

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
 import { seededRandom } from '../kit/random.ts'
+import { isFullTier } from '../kit/tier.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk, PowerCut } from '../raft/fake-disk.ts'
 import { type Acked, checkPartition, load } from './many-logs.ts'
@@ -11,10 +12,10 @@ import { SmallNode } from './small-node.ts'
 /** More than recovery drains, whatever the number of shards. */
 const PARTITIONS = LIMITS.checkpointDrainsMax * 2 + 200
 const JOURNAL_BYTES = 4 * 256 * 1024
-const RUNS = 6
+const RUNS = isFullTier ? 6 : 2
 /** With this many logs, a clean shutdown leaves either most of them in the journals, or none. */
 const STOPS = ['millrace.stop.drains.max=100', 'millrace.stop.drains.max=-1']
-const SEEDS = Number(process.env.STRAGGLER_SEEDS ?? 6)
+const SEEDS = Number(process.env.STRAGGLER_SEEDS ?? (isFullTier ? 6 : 1))
 
 const METADATA = {
   offset: 10,

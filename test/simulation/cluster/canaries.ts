@@ -9,18 +9,12 @@ import { HighWatermarkTracker } from '../../../src/replication/high-watermark.ts
 import { LogManager } from '../../../src/storage/log-manager.ts'
 import { JournalEntryWriter } from '../../../src/storage/write/journal-entry-writer.ts'
 import { FakeFile } from '../../raft/fake-disk.ts'
+import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
-
-export interface Canary {
-  /** The tests begin with this seed, which finds the bug quickly. */
-  readonly firstSeed: number
-  /** Returns a function that removes the bug. */
-  install(): () => void
-}
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'recovery drops records that a follower has acknowledged': {
-    firstSeed: 1,
+    breaks: /a consumer has read beyond the end|was acknowledged, and is lost/,
     install: () =>
       replaceMethod(
         LogManager.prototype,
@@ -33,7 +27,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'acknowledged records are not fsynced': {
-    firstSeed: 1,
+    breaks: /was fsynced, but is missing|was acknowledged, and is lost/,
     install: () =>
       replaceMethod(
         FakeFile.prototype,
@@ -45,7 +39,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'truncated records come back after a crash': {
-    firstSeed: 5,
+    breaks: /\.log: \d+ bytes, but \d+ were fsynced/,
+    seed: 11,
     install: () =>
       replaceMethod(
         JournalEntryWriter.prototype,
@@ -59,7 +54,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'after a start the end of the log counts as committed': {
-    firstSeed: 1,
+    breaks: /is committed at broker \d+, and broker \d+ ends at/,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -74,15 +69,15 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'an epoch without records is forgotten (KAFKA-7415)': {
-    firstSeed: 1,
+    breaks: /epoch \d+ has begun, and -?\d+ is known/,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
   'a coordinator starts without the committed offsets': {
-    firstSeed: 1,
+    breaks: /committed \d+, and gets -1/,
     install: () => replaceMethod(GroupMachine.prototype, 'replay', () => () => undefined),
   },
   'a power cut takes a broker out of the eligible leader replicas': {
-    firstSeed: 1,
+    breaks: /leads by an unclean election/,
     install: () => replaceMethod(RunRecordKeeper.prototype, 'onMetadata', () => () => undefined),
   },
 }

@@ -2,8 +2,9 @@
 import type { RequestEvent } from '../../../src/coordinator/contract.ts'
 import { ClassicGroup } from '../../../src/coordinator/groups/classic/group.ts'
 import { Rebalances } from '../../../src/coordinator/groups/classic/rebalance.ts'
+import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
-import type { Canary } from './coordinator.ts'
+import type { Bug } from './coordinator.ts'
 
 const OFFSET_COMMIT = 8
 const HEARTBEAT = 12
@@ -11,35 +12,53 @@ const ILLEGAL_GENERATION = 22
 const UNKNOWN_MEMBER_ID = 25
 const FENCED_INSTANCE_ID = 82
 const MEMBER_ERRORS = [ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID]
+const TWO_OWNERS_IN_A_GENERATION = /of generation \d+ belongs to \S+ and to/
 
 const isHeartbeat = ({ apiKey }: RequestEvent): boolean => apiKey === HEARTBEAT
 
-/** The bugs by description, each with the number of seeds within which it must be found. */
-export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonly canary: Canary }>> = {
-  'a commit is acknowledged before it is durable': { seeds: 20, canary: { respondsBeforeAppend: true } },
-  'an assignment is sent before it is durable': { seeds: 200, canary: { assignsBeforeAppend: true } },
-  'an append that failed counts as done': { seeds: 20, canary: { ignoresFailedAppends: true } },
-  'tombstones are not written': { seeds: 20, canary: { dropsTombstones: true } },
-  'a topic that is created again inherits offsets': { seeds: 20, canary: { seesOneTopicId: true } },
+export const CANARIES: Readonly<Record<string, Canary<never, Bug>>> = {
+  'a commit is acknowledged before it is durable': {
+    breaks: /was committed at \d+, found/,
+    bug: { respondsBeforeAppend: true },
+  },
+  'an assignment is sent before it is durable': {
+    breaks: TWO_OWNERS_IN_A_GENERATION,
+    seed: 5,
+    bug: { assignsBeforeAppend: true },
+  },
+  'an append that failed counts as done': {
+    breaks: /was committed at \d+, found/,
+    bug: { ignoresFailedAppends: true },
+  },
+  'tombstones are not written': {
+    breaks: /is at \d+, not -1/,
+    bug: { dropsTombstones: true },
+  },
+  'a topic that is created again inherits offsets': {
+    breaks: /is at \d+, not -1/,
+    bug: { seesOneTopicId: true },
+  },
   'a heartbeat of an unknown member succeeds': {
-    seeds: 20,
-    canary: {
+    breaks: /has [2-9] owners/,
+    seed: 3,
+    bug: {
       response: (event, response) => {
         if (isHeartbeat(event) && response.errorCode === UNKNOWN_MEMBER_ID) response.errorCode = 0
       },
     },
   },
   'a static member that was replaced is not fenced': {
-    seeds: 50,
-    canary: {
+    breaks: /has [2-9] owners/,
+    bug: {
       response: (_event, response) => {
         if (response.errorCode === FENCED_INSTANCE_ID) response.errorCode = 0
       },
     },
   },
   'a commit succeeds for any member and generation': {
-    seeds: 50,
-    canary: {
+    breaks: /is committed at \d+ after \d+/,
+    seed: 2,
+    bug: {
       response: (event, response) => {
         if (event.apiKey !== OFFSET_COMMIT) return
         for (const { partitions } of response.topics as { partitions: { errorCode: number }[] }[])
@@ -48,46 +67,42 @@ export const CANARIES: Readonly<Record<string, { readonly seeds: number; readonl
     },
   },
   'the generation is not bumped': {
-    seeds: 20,
-    canary: {
-      install: () =>
-        replaceMethod(
-          ClassicGroup.prototype,
-          'startGeneration',
-          (original: (wallMs: number) => void) =>
-            function (this: ClassicGroup, wallMs: number): void {
-              if (this.generation > 0) this.generation--
-              original.call(this, wallMs)
-            },
-        ),
-    },
+    breaks: TWO_OWNERS_IN_A_GENERATION,
+    install: () =>
+      replaceMethod(
+        ClassicGroup.prototype,
+        'startGeneration',
+        (original: (wallMs: number) => void) =>
+          function (this: ClassicGroup, wallMs: number): void {
+            if (this.generation > 0) this.generation--
+            original.call(this, wallMs)
+          },
+      ),
   },
   'offsets of an active group expire': {
-    seeds: 20,
-    canary: { install: () => replaceMethod(ClassicGroup.prototype, 'isSubscribedTo', () => () => false) },
+    breaks: /was committed at \d+, found -1/,
+    install: () => replaceMethod(ClassicGroup.prototype, 'isSubscribedTo', () => () => false),
   },
   'sessions never expire': {
-    seeds: 20,
-    canary: {
-      install: () => replaceMethod(Rebalances.prototype, 'renewSession', () => (): void => {}),
-    },
+    breaks: /has 0 owners/,
+    seed: 5,
+    install: () => replaceMethod(Rebalances.prototype, 'renewSession', () => (): void => {}),
   },
   'a rebalance does not wait for the existing members': {
-    seeds: 20,
-    canary: { install: () => replaceMethod(ClassicGroup.prototype, 'allHaveJoined', () => () => true) },
+    breaks: /has [2-9] owners/,
+    install: () => replaceMethod(ClassicGroup.prototype, 'allHaveJoined', () => () => true),
   },
   'a SyncGroup of an interrupted rebalance succeeds': {
-    seeds: 200,
-    canary: {
-      install: () =>
-        replaceMethod(
-          Rebalances.prototype,
-          'failSyncs',
-          () =>
-            function (this: Rebalances, group: ClassicGroup): void {
-              for (const member of group.members.values()) this.respondToSync(group, member, 0)
-            },
-        ),
-    },
+    breaks: TWO_OWNERS_IN_A_GENERATION,
+    seed: 39,
+    install: () =>
+      replaceMethod(
+        Rebalances.prototype,
+        'failSyncs',
+        () =>
+          function (this: Rebalances, group: ClassicGroup): void {
+            for (const member of group.members.values()) this.respondToSync(group, member, 0)
+          },
+      ),
   },
 }

@@ -11,7 +11,7 @@ import { callerNamed } from '../../model/callers.ts'
 import type { Schedule } from './schedule.ts'
 import { requestOverTheWire, responseOverTheWire } from './wire.ts'
 
-export type Canary = Partial<{
+export type Bug = Partial<{
   /** The machine learns at once that an append is durable. */
   readonly respondsBeforeAppend: boolean
   readonly assignsBeforeAppend: boolean
@@ -20,8 +20,6 @@ export type Canary = Partial<{
   readonly seesOneTopicId: boolean
   request(event: RequestEvent): RequestEvent
   response(event: RequestEvent, response: Record<string, unknown>): void
-  /** Patches the machine's classes, and returns a function that undoes it. */
-  install(): () => void
 }>
 
 interface Append {
@@ -34,7 +32,7 @@ export interface CoordinatorOptions {
   readonly random: Random
   readonly settings: Omit<GroupSettings, 'consumerGroup' | 'streamsGroup' | 'shareGroup'>
   readonly topics: Pick<GroupTopics, 'idOf' | 'nameOf'>
-  readonly canary: Canary
+  readonly bug: Bug
 }
 
 const WALL_START_MS = 1_700_000_000_000
@@ -60,7 +58,7 @@ export class Coordinator {
   #appends: Append[] = []
   #isWriting = false
   #wakeAtMs = Number.POSITIVE_INFINITY
-  /** The last ticket that a canary has settled too early. */
+  /** The last ticket that a bug has settled too early. */
   #toldTicket = 0
   readonly #callers = new Map<number, { event: RequestEvent; reply: (response: unknown) => void }>()
   /** While faults happen, some appends fail. */
@@ -77,7 +75,7 @@ export class Coordinator {
   start(): void {
     const { settings, topics } = this.#options
     const newMemberId = (prefix: string): string => `${prefix}-${this.#nextMember++}`
-    const seen = this.#options.canary.seesOneTopicId ? { ...topics, idOf: () => 'BBBBBBBBBBBBBBBBBBBBBA' } : topics
+    const seen = this.#options.bug.seesOneTopicId ? { ...topics, idOf: () => 'BBBBBBBBBBBBBBBBBBBBBA' } : topics
     const unused = surroundings(new Map())
     const machine = new GroupMachine({
       settings: {
@@ -122,7 +120,7 @@ export class Coordinator {
     const caller = callerNamed(clientId)
     const decoded = requestOverTheWire(apiKey, apiVersion, request)
     const requested: RequestEvent = { type: 'request', token, apiKey, apiVersion, caller, request: decoded }
-    const event = this.#options.canary.request?.(requested) ?? requested
+    const event = this.#options.bug.request?.(requested) ?? requested
     this.#callers.set(token, { event, reply })
     this.#machine.step(event, this.#nowMs(), this.#wallMs(), this.#effects())
     this.#afterStep()
@@ -146,7 +144,7 @@ export class Coordinator {
         this.#callers.delete(token)
         const { event, reply } = caller
         if (event.apiKey === JOIN_GROUP) this.#noteJoin(event, response)
-        this.#options.canary.response?.(event, response as Record<string, unknown>)
+        this.#options.bug.response?.(event, response as Record<string, unknown>)
         reply(responseOverTheWire(event.apiKey, event.apiVersion, response))
       },
       append: (ticket: number, records: readonly CoordinatorRecord[]): void => {
@@ -163,7 +161,7 @@ export class Coordinator {
   }
 
   #tellEarly(): void {
-    const { respondsBeforeAppend, assignsBeforeAppend } = this.#options.canary
+    const { respondsBeforeAppend, assignsBeforeAppend } = this.#options.bug
     if (!respondsBeforeAppend && !assignsBeforeAppend) return
     const early = this.#appends.filter(({ ticket, records }) => {
       const isGroup = records.some(({ key }) => key[1] === GROUP_KEY)
@@ -187,7 +185,7 @@ export class Coordinator {
       this.#isWriting = false
       const fails = this.appendsFail && random.chance(20)
       if (!fails) this.#keep(records)
-      const error = fails && !this.#options.canary.ignoresFailedAppends ? NOT_ENOUGH_REPLICAS : 0
+      const error = fails && !this.#options.bug.ignoresFailedAppends ? NOT_ENOUGH_REPLICAS : 0
       if (ticket > this.#toldTicket) this.#step({ type: 'appended', ticket, error })
       this.#write()
     })
@@ -195,7 +193,7 @@ export class Coordinator {
 
   #keep(records: readonly CoordinatorRecord[]): void {
     for (const record of records) {
-      if (record.value || !this.#options.canary.dropsTombstones) this.log.push(record)
+      if (record.value || !this.#options.bug.dropsTombstones) this.log.push(record)
       if (record.value || record.key[1] !== GROUP_KEY) continue
       const group = decoder.decode(record.key.subarray(4))
       this.#deletions.set(group, (this.#deletions.get(group) ?? 0) + 1)

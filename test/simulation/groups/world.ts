@@ -2,7 +2,7 @@
 import { Random } from '../../kit/random.ts'
 import { COOPERATIVE, type Partition, RANGE } from './assignors.ts'
 import { Consumer, type ConsumerOptions } from './consumer.ts'
-import { type Canary, Coordinator } from './coordinator.ts'
+import { type Bug, Coordinator } from './coordinator.ts'
 import { Operator } from './operator.ts'
 import { Schedule } from './schedule.ts'
 import { Truth } from './truth.ts'
@@ -28,7 +28,6 @@ const SETTINGS = {
 export class World {
   readonly schedule = new Schedule()
   readonly truth = new Truth()
-  readonly #canary: Canary
   readonly #random: Random
   readonly #coordinator: Coordinator
   readonly #consumers: Consumer[] = []
@@ -38,29 +37,19 @@ export class World {
   #hasFaults = true
   #nextName = 1
 
-  constructor(seed: number, canary: Canary = {}) {
+  constructor(seed: number, bug: Bug = {}) {
     const random = new Random(seed)
     for (let i = 0; i < 8; i++) random.below(2)
     this.#random = random
-    this.#canary = canary
     for (const name of ['busy', 'quiet', 'temporary']) this.#newTopicId(name)
     const idOf = (name: string): string | undefined => this.#topicIds.get(name)
     const nameOf = (id: string): string | undefined => [...this.#topicIds].find(([, own]) => own === id)?.[0]
     const settings = { ...SETTINGS, groupInitialRebalanceDelayMs: random.oneOf([0, 500, 3000]) }
-    this.#coordinator = new Coordinator({ schedule: this.schedule, random, settings, topics: { idOf, nameOf }, canary })
+    this.#coordinator = new Coordinator({ schedule: this.schedule, random, settings, topics: { idOf, nameOf }, bug })
     this.#operator = new Operator(this, 'operated', 'temporary', random)
   }
 
   run(): Truth {
-    const undo = this.#canary.install?.()
-    try {
-      return this.#run()
-    } finally {
-      undo?.()
-    }
-  }
-
-  #run(): Truth {
     const { schedule } = this
     this.#coordinator.start()
     this.#coordinator.appendsFail = true

@@ -1,20 +1,26 @@
 // Bugs of the disk's side that the simulation must find. Apache Kafka had those with a number.
 import { MetadataLog } from '../../../src/raft/store/metadata-log.ts'
 import { FakeFile } from '../../raft/fake-disk.ts'
+import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
 
-/** Each returns how to undo it. */
-export const CANARIES: Readonly<Record<string, () => () => void>> = {
-  'a snapshot gets its name before it is on disk (KAFKA-15312)': () => leaveUnsynced('.checkpoint.part'),
-  'log goes that no snapshot stands for (KAFKA-14238)': () =>
-    replaceMethod(
-      MetadataLog.prototype,
-      'dropBefore',
-      (original: MetadataLog['dropBefore']) =>
-        function (this: MetadataLog) {
-          return original.call(this, this.endOffset)
-        },
-    ),
+export const CANARIES: Readonly<Record<string, Canary>> = {
+  'a snapshot gets its name before it is on disk (KAFKA-15312)': {
+    breaks: /\.checkpoint is corrupt/,
+    install: () => leaveUnsynced('.checkpoint.part'),
+  },
+  'log goes that no snapshot stands for (KAFKA-14238)': {
+    breaks: /has a snapshot of all that comes before its log/,
+    install: () =>
+      replaceMethod(
+        MetadataLog.prototype,
+        'dropBefore',
+        (original: MetadataLog['dropBefore']) =>
+          function (this: MetadataLog) {
+            return original.call(this, this.endOffset)
+          },
+      ),
+  },
 }
 
 /** Files whose path ends so. */

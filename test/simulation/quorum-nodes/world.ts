@@ -3,6 +3,7 @@
 //
 // `../quorum` plays the machine alone, and far more histories of it.
 
+import { basename } from 'node:path'
 import type { MetadataBatch } from '../../../src/metadata/image.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import type { Voter } from '../../../src/raft/machine/replicas.ts'
@@ -244,6 +245,7 @@ export class World {
     if (!this.agenda.playNext(ms)) return false
     // All promises that can go on do so.
     await new Promise(setImmediate)
+    for (const node of this.nodes) this.#checkLogStart(node)
     return true
   }
 
@@ -285,6 +287,18 @@ export class World {
 
   #lastIsThere(): boolean {
     return this.#acknowledged.has('last')
+  }
+
+  /** A segment's name begins with its first offset, and a snapshot's with its end offset. */
+  #checkLogStart({ id, disk }: SimulatedNode): void {
+    const paths = [...disk.names.keys()]
+    const offsetsOf = (suffix: string) =>
+      paths.filter((path) => path.endsWith(suffix)).map((path) => Number.parseInt(basename(path), 10))
+    const starts = offsetsOf('.log')
+    // A fetched snapshot gets its final name only after it has replaced the log.
+    const covered = Math.max(0, ...offsetsOf('.checkpoint'), ...offsetsOf('.checkpoint.taking'))
+    const isCovered = starts.length === 0 || Math.min(...starts) <= covered
+    this.check(isCovered, `node ${id} has a snapshot of all that comes before its log`)
   }
 
   /** No file had two writers at once, and the snapshot that a start would begin with is whole. */

@@ -12,17 +12,11 @@ import { majorityEnd, type Voter } from '../../../src/raft/machine/replicas.ts'
 import type { Follower, Role } from '../../../src/raft/machine/roles.ts'
 import { Term } from '../../../src/raft/machine/term.ts'
 import { VoterChanges } from '../../../src/raft/machine/voter-changes.ts'
+import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { type Climate, QUIET } from './climate.ts'
 import { FakeNode } from './fake-node.ts'
 import { TIMES } from './surroundings.ts'
-
-interface Canary {
-  /** The climate in which the bug shows soon; any by default. */
-  readonly climate?: Partial<Climate>
-  /** Returns how to undo it. */
-  install(): () => void
-}
 
 /** Leaders die as soon as they are elected. */
 const FRAGILE: Partial<Climate> = { voterCount: 3, observerCount: 0, fragility: 0.15, loss: 0, delayMsMax: 10 }
@@ -38,8 +32,10 @@ const CHANGING: Partial<Climate> = {
   disturbances: ['change-voters', 'change-voters', 'divide'],
 }
 
-export const CANARIES: Readonly<Record<string, Canary>> = {
+export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   'a voter does not look at the log of a candidate': {
+    breaks: /has what was committed at/,
+    seed: 2,
     install: () =>
       replaceMethod(
         Elections.prototype,
@@ -55,6 +51,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a vote is told before it is on disk': {
+    breaks: /epoch \d+ begins once/,
+    seed: 32,
     climate: { ...FRAGILE, diskMsMax: 100 },
     install: () =>
       replaceMethod(
@@ -69,6 +67,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a node that led leads on in the same epoch after its restart (KAFKA-10527)': {
+    breaks: /epoch \d+ begins once/,
+    seed: 11,
     climate: UNLUCKY,
     install: () => {
       const running = new WeakSet<QuorumNode>()
@@ -98,6 +98,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'the leader counts records that its own disk may lose (KAFKA-10533)': {
+    breaks: /a majority has what is committed/,
+    seed: 6,
     install: () =>
       replaceMethod(
         Term.prototype,
@@ -109,9 +111,13 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a follower asks for the next records before its sync (KAFKA-17332)': {
+    breaks: /a majority has what is committed/,
+    seed: 2,
     install: () => replaceMethod(QuorumNode.prototype, 'isWriting', () => () => false),
   },
   'a new leader commits what earlier ones wrote before a record of its own (KAFKA-12619)': {
+    breaks: /nobody is electable without the record/,
+    seed: 4,
     climate: UNLUCKY,
     install: () =>
       replaceMethod(
@@ -124,6 +130,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a majority is one too few': {
+    breaks: /a majority has what is committed/,
+    seed: 3,
     install: () =>
       replaceMethod(
         Term.prototype,
@@ -135,6 +143,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a leader that does not vote counts itself (KAFKA-16530)': {
+    breaks: /a majority has what is committed/,
+    seed: 2,
     climate: CHANGING,
     install: () =>
       replaceMethod(
@@ -150,6 +160,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a leader that nobody hears leads on (KAFKA-15489)': {
+    breaks: /resigns: it leads .* beside node/,
     climate: { ...UNLUCKY, fragility: 0, calmMsMax: 4000, disturbances: ['divide'] },
     install: () => {
       let nowMs = 0
@@ -171,6 +182,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'a leader that is the only voter waits for others (KAFKA-16144)': {
+    breaks: /a leader that a majority hears leads on/,
     climate: { ...QUIET, voterCount: 1 },
     install: () =>
       replaceMethod(
@@ -183,9 +195,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a leader that resigns leaves fetches without a response (KAFKA-10677)': {
+    breaks: /responds to every request/,
+    seed: 14,
     install: () => replaceMethod(Term.prototype, 'takeAll', () => () => []),
   },
   'voters that stand wait equally long (KAFKA-18345)': {
+    breaks: /one node leads in the end/,
     climate: { ...QUIET, voterCount: 3, observerCount: 0, delayMsMax: 0, diskMsMax: 0, disturbances: [] },
     install: () =>
       replaceMethod(
@@ -198,6 +213,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a node that comes back begins an epoch without asking first (KAFKA-16164)': {
+    breaks: /a leader that a majority hears leads on/,
+    seed: 2,
     climate: { ...QUIET, voterCount: 3 },
     install: () =>
       replaceMethod(
@@ -210,6 +227,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a replaced disk votes for the old one (KAFKA-17426)': {
+    breaks: /a majority has what is committed/,
+    seed: 10,
     climate: { voterCount: 3, disturbances: ['replace-disk', 'replace-disk', 'power-cut', 'divide'] },
     install: () => {
       const nameless = new WeakMap<readonly Voter[], readonly Voter[]>()
@@ -230,6 +249,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'a follower keeps records that its leader does not have': {
+    breaks: /has what was committed at/,
     install: () =>
       replaceMethod(
         Following.prototype,
@@ -244,6 +264,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a cut leaves the voters of the records that went': {
+    breaks: /nobody is electable without the record/,
+    seed: 44,
     climate: CHANGING,
     install: () =>
       replaceMethod(
@@ -258,10 +280,14 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'voters change while the last change is not committed': {
+    breaks: /nobody is electable without the record/,
+    seed: 16,
     climate: CHANGING,
     install: () => replaceMethod(LogOutline.prototype, 'votersOffset', () => () => -1),
   },
   'voters change before the leader has committed a record of its own': {
+    breaks: /one node leads in the end/,
+    seed: 169,
     climate: {
       ...{ voterCount: 3, observerCount: 0, fragility: 0.05, loss: 0, delayMsMax: 200, diskMsMax: 10, calmMsMax: 200 },
       ...{ batchesAtOnce: 1, disturbances: ['change-voters', 'change-voters', 'change-voters', 'divide'] },

@@ -1,6 +1,7 @@
 // The quorum under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim -- --seeds 100000`.
 import { expect, test } from 'vitest'
-import { testHistories } from '../histories.ts'
+import { isFullTier } from '../../kit/tier.ts'
+import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
@@ -15,18 +16,8 @@ testHistories(
   { elections: 500, truncations: 100, snapshotsTaken: 50, voterChanges: 50, replacedDisks: 50 },
 )
 
-test('the same seed gives the same history', () => {
+test.runIf(isFullTier)('the same seed gives the same history', () => {
   for (const seed of [3, 17]) expect(new World(seed).run()).toEqual(new World(seed).run())
 })
 
-test.each(Object.entries(CANARIES))('the simulation finds that %s', (_bug, { climate, install }) => {
-  const undo = install()
-  const play = () => {
-    for (let seed = 1; seed <= CANARY_SEEDS; seed++) new World(seed, climate).run()
-  }
-  try {
-    expect(play).toThrow(/^seed \d+, \d+ ms: /)
-  } finally {
-    undo()
-  }
-})
+testCanaries(CANARIES, CANARY_SEEDS, (seed, climate) => new World(seed, climate).run())

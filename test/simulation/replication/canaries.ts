@@ -9,7 +9,7 @@ import { TopicsImage } from '../../../src/metadata/topics.ts'
 import { HighWatermarkTracker } from '../../../src/replication/high-watermark.ts'
 import { IsrTracker, type ProposedMember } from '../../../src/replication/isr-tracker.ts'
 import { LeaderEpochs } from '../../../src/replication/leader-epochs.ts'
-import { Partition } from '../../../src/replication/partition.ts'
+import type { Partition } from '../../../src/replication/partition.ts'
 import { PartitionReads } from '../../../src/shard/fetch/partition-reads.ts'
 import { FetchedPartitions } from '../../../src/shard/replica/fetched-partitions.ts'
 import { FollowedPartition } from '../../../src/shard/replica/followed-partition.ts'
@@ -17,17 +17,12 @@ import { FollowerChanges } from '../../../src/shard/replica/follower-changes.ts'
 import { IsrChanges } from '../../../src/shard/replica/isr-changes.ts'
 import { LogManager } from '../../../src/storage/log-manager.ts'
 import type { PartitionChangeRecord } from '../../../src/wire/generated/metadata-records.ts'
-import { replaceMethod } from '../replace-method.ts'
+import type { Canary } from '../canary.ts'
+import { around, replaceMethod } from '../replace-method.ts'
 import type { Climate, TopicPlan } from './climate.ts'
 
-interface Canary {
-  /** The climate in which the bug shows soon; by default, any. */
-  readonly climate?: Partial<Climate>
-  /** The seed to begin with, if the first ones do not find the bug. */
-  readonly firstSeed?: number
-  /** Returns how to undo it. */
-  install(): () => void
-}
+const LACKS_COMMITTED = /is in sync and lacks \d+ committed batches/
+const DIVERGES = /has another batch at \d+, where one is committed/
 
 const TOPIC: TopicPlan = {
   partitionCount: 1,
@@ -84,12 +79,15 @@ function replaceCommand(
 
 const unchanged = (_controller: Controller, command: never) => command
 
-export const CANARIES: Readonly<Record<string, Canary>> = {
+export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   'the high watermark passes replicas that were proposed for the ISR': {
+    breaks: LACKS_COMMITTED,
+    seed: 52,
     climate: ONE_NEEDED,
     install: () => replaceMethod(IsrTracker.prototype, 'joining', () => () => []),
   },
   'a leaving replica stops counting before the controller has confirmed the shrink': {
+    breaks: LACKS_COMMITTED,
     climate: ONE_NEEDED,
     install: () => {
       const proposals = new WeakMap<IsrTracker, readonly ProposedMember[]>()
@@ -104,31 +102,27 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
               return members
             },
         ),
-        replaceMethod(
-          Partition.prototype,
-          'setJoiningReplicas',
-          (original: Partition['setJoiningReplicas']) =>
-            function (this: Partition, ...given: Parameters<Partition['setJoiningReplicas']>) {
-              original.apply(this, given)
-              const members = proposals.get(this.isr!)
-              if (members !== undefined)
-                this.isrCommitted(
-                  members.map(({ brokerId }) => brokerId),
-                  1,
-                )
-              proposals.delete(this.isr!)
-            },
-        ),
+        around(HighWatermarkTracker.prototype, 'joining', (original, partition: Partition, replicas) => {
+          const members = proposals.get(partition.isr!)
+          proposals.delete(partition.isr!)
+          if (members === undefined || replicas.length > 0) return original(replicas)
+          const staying = members.map(({ brokerId }) => brokerId)
+          return partition.isrCommitted(staying, 1)
+        }),
       )
     },
   },
   'a leader does not compare epochs before it gives records': {
+    breaks: DIVERGES,
+    seed: 7,
     install: () => replaceMethod(LeaderEpochs.prototype, 'divergence', () => () => null),
   },
   'a follower fetches the next records before its fsync': {
+    breaks: LACKS_COMMITTED,
     install: () => replaceMethod(FollowedPartition.prototype, 'isSafe', () => () => true),
   },
   'a leader counts records that its own disk may lose': {
+    breaks: LACKS_COMMITTED,
     install: () =>
       replaceMethod(
         LogProgress.prototype,
@@ -140,6 +134,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'eligible replicas are ignored: another one is elected': {
+    breaks: LACKS_COMMITTED,
     climate: ELIGIBLE,
     install: () =>
       replaceMethod(
@@ -156,16 +151,20 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a replica joins the ISR before it has reached the current epoch (KAFKA-7128)': {
+    breaks: LACKS_COMMITTED,
+    seed: 189,
     climate: { ...FRAGILE, brokerCount: 4, topics: [{ ...TOPIC, replicationFactor: 4, inSyncMin: 1 }] },
-    firstSeed: 170,
     install: () => replaceMethod(LeaderEpochs.prototype, 'latestStartOffset', () => () => 0),
   },
   'a new leader does not note where its epoch begins (KAFKA-7415)': {
+    breaks: DIVERGES,
+    seed: 502,
     climate: FRAGILE,
-    firstSeed: 480,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
   'a follower takes the high watermark before it has truncated its log (KAFKA-14704)': {
+    breaks: DIVERGES,
+    seed: 7,
     install: () => {
       const told = new Map<string, number>()
       return all(
@@ -193,6 +192,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'a broker that is fenced, or stops, joins the ISR (KAFKA-13916)': {
+    breaks: /joins the ISR, and does not serve/,
     climate: { ...ONE_NEEDED, metadataMsMax: 300 },
     install: () =>
       all(
@@ -211,6 +211,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'records are committed while the ISR is too small (KAFKA-15583)': {
+    breaks: /is eligible and lacks/,
     climate: ELIGIBLE,
     install: () =>
       replaceMethod(
@@ -223,6 +224,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'the high watermark stands still when the ISR shrinks (KAFKA-13091)': {
+    breaks: /the high watermark .* could have moved before/,
+    seed: 8,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -237,10 +240,14 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a fully truncated log keeps its high watermark (KAFKA-9491, KAFKA-7414)': {
+    breaks: /is committed, and the log begins at/,
+    seed: 3,
     climate: { ...THREE, disturbances: ['delete-records', 'delete-records', 'divide', 'kill'] },
     install: () => replaceMethod(HighWatermarkTracker.prototype, 'learnCommitted', () => () => false),
   },
   'a leader counts the offset of a follower whose log has diverged (KAFKA-13141)': {
+    breaks: LACKS_COMMITTED,
+    seed: 17,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -256,12 +263,16 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a broker that comes back goes on leading in its old epoch (KAFKA-18106)': {
+    breaks: LACKS_COMMITTED,
+    seed: 79,
     install: () =>
       replaceCommand('register-broker', unchanged, () =>
         replaceMethod(TopicsImage.prototype, 'all', () => () => [].values()),
       ),
   },
   'an unclean shutdown is taken for a clean one': {
+    breaks: /is eligible and lacks/,
+    seed: 20,
     climate: { ...ELIGIBLE, topics: [{ ...TOPIC, isDurable: false }] },
     install: () =>
       replaceCommand('register-broker', ({ image }, command: { readonly brokerId: number }) => {
@@ -269,12 +280,15 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       }),
   },
   'producers are not told that another broker leads': {
+    breaks: /was acknowledged, and is lost/,
+    seed: 18,
     climate: RESTLESS,
     install: () => replaceMethod(LogWaits.prototype, 'dismissProducers', () => () => undefined),
   },
   'a truncation leaves the producer state as it was (KAFKA-12153)': {
+    breaks: /was acknowledged, and is lost/,
+    seed: 285,
     climate: RESTLESS,
-    firstSeed: 270,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -286,6 +300,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'recovery takes everything that is on the disk for committed': {
+    breaks: /follows, and knows of \d+ before a leader does/,
+    seed: 2,
     install: () =>
       replaceMethod(
         LogManager.prototype,
@@ -297,6 +313,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a follower does not learn of producers': {
+    breaks: /is there twice/,
+    seed: 5,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -309,6 +327,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a partition that is led here for a moment is removed from its fetch session for ever': {
+    breaks: /partitions are healthy.* has the replicas .*, and in sync/,
+    seed: 56,
     // The others keep the session open.
     climate: { ...RESTLESS, topics: [{ ...TOPIC, partitionCount: 3 }], disturbances: ['pause', 'elect-preferred'] },
     install: () => {

@@ -1,6 +1,5 @@
 // For more seeds, or one of them again: npm run sim -- --share --seeds 20000, or --seed 4711.
-import { expect, test } from 'vitest'
-import { testHistories } from '../histories.ts'
+import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES, KAFKA_CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
@@ -11,13 +10,4 @@ testHistories('share groups keep their promises under faults', 200, (seed) => ne
   ...{ loads: 3000, failedWrites: 3000, fencedWrites: 200, wideWrites: 200, coordinatorLoads: 3000, prunings: 2000 },
 })
 
-test.each(Object.entries({ ...CANARIES, ...KAFKA_CANARIES }))('a bug is found: %s', (_, [harm, install]) => {
-  const remove = install()
-  try {
-    expect(() => {
-      for (let seed = 1; seed <= CANARY_SEEDS; seed++) new World(seed).run()
-    }).toThrow(harm)
-  } finally {
-    remove()
-  }
-})
+testCanaries({ ...CANARIES, ...KAFKA_CANARIES }, CANARY_SEEDS, (seed) => new World(seed).run())

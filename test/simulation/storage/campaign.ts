@@ -114,13 +114,16 @@ interface Point {
 export class Campaign {
   readonly outcome = emptyOutcome()
   readonly #seed: number
+  readonly #stride: number
   readonly #steps: number
   readonly #journalBytes: number
   readonly #valueBytesMax: number
 
-  constructor(seed: number) {
+  /** With a `stride`, the history is the same, but only one in so many of its crashes is tried. */
+  constructor(seed: number, stride = 1) {
     const random = seededRandom(seed)
     this.#seed = seed
+    this.#stride = stride
     this.#steps = [40, 80, 200][random() % 3]!
     this.#journalBytes = 4 * [16, 16, 32, 64][random() % 4]! * 1024
     this.#valueBytesMax = [50, 200, 900, 2500][random() % 4]!
@@ -175,7 +178,7 @@ export class Campaign {
     if (node !== null) this.#discard(node)
     // One more crash comes at the end.
     points.push(this.#crash(disk, history, points.length, random))
-    for (const point of points) await this.#tryPoint(point, 0, `${point.number}`)
+    for (const point of points) if (point.number % this.#stride === 0) await this.#tryPoint(point, 0, `${point.number}`)
     for (let i = 0; !disk.hasFailed && i < ROTTEN_DISKS; i++)
       await this.#tryRot(this.#crash(disk, history, i, random), random)
     return this.outcome

@@ -23,17 +23,13 @@ import { JournalEntryWriter } from '../../../src/storage/write/journal-entry-wri
 import { PageCacheUse } from '../../../src/storage/write/page-cache-use.ts'
 import { SegmentSyncs } from '../../../src/storage/write/segment-syncs.ts'
 import { FakeDisk, FakeFile } from '../../raft/fake-disk.ts'
+import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { History } from './history.ts'
 
-export interface Canary {
-  /** The number of crash points within which it must be found. */
-  readonly points: number
-  /** The seed that the suite begins with, because it finds the bug at once. The default is 1. */
-  readonly firstSeed?: number
-  /** Returns how to undo it. */
-  install(): () => void
-}
+const LOSES_SYNCED = /ends at \d+, but was synced to/
+const NOT_DURABLE = /is served, but not durable/
+const FORGETS_PRODUCER = /the last batch of producer \d+, at \d+, is not known/
 
 const nothing = () => (): void => undefined
 const asyncNothing = () => async (): Promise<void> => undefined
@@ -51,23 +47,24 @@ const syncOnly = (isSynced: (path: string) => boolean) =>
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'acknowledged-before-fsync': {
-    points: 500,
+    breaks: LOSES_SYNCED,
     install: () => syncOnly((path) => !path.includes('.journal-')),
   },
   'checkpoint-before-segment-fsync': {
-    points: 500,
+    breaks: NOT_DURABLE,
     install: () => replaceMethod(Drainer.prototype, 'syncAll', asyncNothing),
   },
   'flush-without-fsync': {
-    points: 500,
+    breaks: LOSES_SYNCED,
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
   'stream-acknowledged-before-fsync': {
-    points: 2000,
+    breaks: LOSES_SYNCED,
     install: () => replaceMethod(SegmentSyncs.prototype, 'syncTo', asyncNothing),
   },
   'joined-write-not-synced': {
-    points: 2000,
+    breaks: LOSES_SYNCED,
+    seed: 2,
     install: () =>
       replaceMethod(
         DiskWriter.prototype,
@@ -89,7 +86,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'uncached-write-taken-for-synced': {
-    points: 1000,
+    breaks: NOT_DURABLE,
     install: () => {
       const uncached = new WeakSet<Segment>()
       const undoWrite = replaceMethod(
@@ -114,7 +111,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'batches-left-for-readers-taken-for-new': {
-    points: 2000,
+    breaks: LOSES_SYNCED,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -127,7 +124,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'grown-journal-file-without-durable-name': {
-    points: 5000,
+    breaks: /but was synced to|but \d+ were fsynced|was fsynced, but is missing/,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -141,15 +138,17 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'journal-shrinks-before-its-checkpoint': {
-    points: 20_000,
+    breaks: /write \d+ was fsynced, but is missing/,
+    seed: 4,
     install: () => replaceMethod(FileRotation.prototype, 'isRetiring', () => () => false),
   },
   'moved-log-left-in-the-old-journal': {
-    points: 20_000,
+    breaks: LOSES_SYNCED,
+    seed: 7,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
-    points: 500,
+    breaks: NOT_DURABLE,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -161,11 +160,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'stale-journal-writes-replayed': {
-    points: 500,
+    breaks: /epoch \d+ at \d+, not \d+/,
     install: () => replaceMethod(History.prototype, 'epochOnDisk', () => () => 1),
   },
   'journal-file-freed-early': {
-    points: 4000,
+    breaks: /journal write \d+ is missing/,
+    seed: 2,
     install: () =>
       replaceMethod(
         Journal.prototype,
@@ -177,16 +177,16 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'changed-row-not-written': {
-    points: 500,
+    breaks: LOSES_SYNCED,
     install: () => replaceMethod(RowChanges.prototype, 'changing', nothing),
   },
   'producers-forgotten': {
-    points: 500,
+    breaks: FORGETS_PRODUCER,
     install: () => replaceMethod(ProducerState.prototype, 'asOf', () => () => [].values()),
   },
   'log-start-not-journaled': {
-    points: 1000,
-    firstSeed: 2,
+    breaks: /what was deleted to \d+ is back/,
+    seed: 2,
     install: () =>
       replaceMethod(
         JournalEntryWriter.prototype,
@@ -200,7 +200,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'recovery-truncates-without-fsync': {
-    points: 500,
+    breaks: NOT_DURABLE,
     install: () =>
       replaceMethod(
         FakeFile.prototype,
@@ -212,16 +212,17 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'cleaned-segment-not-synced': {
-    points: 5000,
+    breaks: NOT_DURABLE,
+    seed: 4,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
-    points: 1000,
-    firstSeed: 3,
+    breaks: /before any crash: .*ENOSPC/,
+    seed: 3,
     install: () => replaceMethod(DiskSpace.prototype, 'setPatient', nothing),
   },
   'truncation-within-a-batch': {
-    points: 1000,
+    breaks: /is truncated to \d+, not \d+/,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -233,7 +234,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'truncation-forgets-producers': {
-    points: 1000,
+    breaks: FORGETS_PRODUCER,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -245,8 +246,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'truncation-remembers-five-batches': {
-    points: 1000,
-    firstSeed: 2,
+    breaks: FORGETS_PRODUCER,
+    seed: 2,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -266,15 +267,15 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'truncated-marker-still-ends-its-transaction': {
-    points: 2000,
+    breaks: /was aborted, and/,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
-    points: 500,
+    breaks: /epoch \d+ has begun, and -?\d+ is known/,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
   'follower-believes-its-end-is-committed': {
-    points: 500,
+    breaks: /committed up to \d+, but the leader said/,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -289,7 +290,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'snapshots-outlive-a-truncation': {
-    points: 5000,
+    breaks: FORGETS_PRODUCER,
+    seed: 8,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -301,7 +303,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'gap-written-before-its-row': {
-    points: 5000,
+    breaks: /ends at \d+, but was (written|synced) to/,
     install: () =>
       replaceMethod(
         DirectWrites.prototype,
@@ -313,15 +315,15 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'index-files-without-turns': {
-    points: 1000,
-    firstSeed: 384,
+    breaks: /index: another task is writing this file/,
+    seed: 384,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')
     },
   },
   'topic-recreated-elsewhere': {
-    points: 5000,
+    breaks: /partition\.metadata: another task is writing this file/,
     install: () =>
       replaceMethod(
         Routes.prototype,

@@ -5,9 +5,10 @@
 //   npm run simulate:storage -- --canary acknowledged-before-fsync   with a bug: how soon is it found?
 //
 // After Ctrl-C it finishes the seeds in flight, and reports how far it came. Exits with 1 if it found a violation; with
-// a canary, if it found none.
+// a canary, if it found none of the invariant that the canary names.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import { isFoundBy } from '../canary.ts'
 import { playOnEveryCore, serveSeeds } from '../every-core.ts'
 import { Campaign, emptyOutcome, type Outcome } from './campaign.ts'
 import { CANARIES } from './canaries.ts'
@@ -34,7 +35,7 @@ const isAgain = values.seed !== undefined && values.points === undefined && valu
 
 if (process.send === undefined) await lead()
 else {
-  if (values.canary !== undefined) CANARIES[values.canary]!.install()
+  if (values.canary !== undefined) CANARIES[values.canary]!.install?.()
   serveSeeds(play)
 }
 
@@ -42,7 +43,15 @@ async function play(seed: number): Promise<Report> {
   const campaign = new Campaign(seed)
   const violation = await campaign.run().then(
     () => null,
-    (error: Error) => (isAgain ? `${error.message}\n${(error.cause as Error).stack}` : error.message),
+    (error: Error) => {
+      if (values.canary !== undefined && !isFoundBy(CANARIES[values.canary]!, error)) {
+        process.stdout.write(`not the canary's invariant: ${error.message}\n`)
+        // The crash counts, so that the search ends even if every history fails at once.
+        campaign.outcome.points++
+        return null
+      }
+      return isAgain ? `${error.message}\n${(error.cause as Error).stack}` : error.message
+    },
   )
   return { seed, outcome: campaign.outcome, violation }
 }

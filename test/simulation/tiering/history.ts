@@ -17,10 +17,10 @@ const STEPS = 250
 const PAGE_RUNS = 3
 const TOPIC = { name: 't', partitions: 1, replicationFactor: 3, configs: {} }
 
-export type Canary = (writer: TierWriter) => void
+export type Bug = (writer: TierWriter) => void
 
 /** Resolves to the number of evicted records. */
-export async function runHistory(seed: number, canary?: Canary): Promise<number> {
+export async function runHistory(seed: number, bug?: Bug): Promise<number> {
   const random = new Random(seed)
   const names = {
     uint32: () => random.below(2 ** 31),
@@ -52,7 +52,7 @@ export async function runHistory(seed: number, canary?: Canary): Promise<number>
   })
   const elect = (leaderEpoch: number, epochs: EpochStarts, startOffset: number) => {
     const writer = writerTo(failingStore())
-    canary?.(writer)
+    bug?.(writer)
     return {
       writer,
       isBusy: false,

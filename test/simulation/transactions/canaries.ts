@@ -1,4 +1,5 @@
 // Bugs that the simulation must find. Each patches the product's classes for one test. Those with a number were bugs in Apache Kafka.
+import { Markers } from '../../../src/coordinator/transactions/markers.ts'
 import { TransactionMachine } from '../../../src/coordinator/transactions/transaction-machine.ts'
 import { isPrepared, Status, type TransactionState } from '../../../src/coordinator/transactions/transaction-state.ts'
 import { TransactionalIds } from '../../../src/coordinator/transactions/transactional-ids.ts'
@@ -10,18 +11,10 @@ import { MarkerWrites } from '../../../src/shard/transactions/marker-writes.ts'
 import { PartitionSyncs } from '../../../src/shard/transactions/partition-syncs.ts'
 import { TransactionCoordinator } from '../../../src/shard/transactions/transaction-coordinator.ts'
 import type { PartitionRoute } from '../../../src/storage/routes.ts'
-import { replaceMethod } from '../replace-method.ts'
+import type { Canary } from '../canary.ts'
+import { around, replaceMethod, together } from '../replace-method.ts'
 import type { Climate } from './climate.ts'
 import { Node } from './node.ts'
-
-export interface Canary {
-  /** A climate in which the bug shows quickly. By default any will do. */
-  readonly climate?: Partial<Climate>
-  /** The seed to start from, if the first seeds do not find the bug. */
-  readonly firstSeed?: number
-  /** Returns how to undo it. */
-  install(): () => void
-}
 
 /** Transactions follow each other closely, and requests that have timed out still arrive. */
 const HASTY: Partial<Climate> = {
@@ -57,8 +50,10 @@ function isComplete({ status }: TransactionState): boolean {
   return status === Status.CompleteCommit || status === Status.CompleteAbort
 }
 
-export const CANARIES: Readonly<Record<string, Canary>> = {
+export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   'a late marker ends the next transaction (KAFKA-19446, KAFKA-19999)': {
+    breaks: /as a whole, or not at all/,
+    seed: 6,
     climate: HASTY,
     install: () =>
       replaceMethod(
@@ -71,6 +66,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'markers are lost where a coordinator has been before (KAFKA-16352)': {
+    breaks: /a transaction ends in time/,
     climate: FRAGILE,
     install: () => {
       const left = new WeakSet<PartitionRoute>()
@@ -98,6 +94,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'the Complete record is applied twice, and ends the next transaction (KAFKA-10080)': {
+    breaks: /a transaction ends in time/,
     climate: HASTY,
     install: () => {
       const ended = new Map<string, TransactionState>()
@@ -115,6 +112,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'a marker is acknowledged before its offsets are applied (KAFKA-17507)': {
+    breaks: /a transaction ends in time: __consumer_offsets/,
+    seed: 9,
     // Only a client that has just started fetches its offsets.
     climate: { ...FRAGILE, disturbances: ['crash-client', 'crash-client', 'move', 'stall'] },
     install: () =>
@@ -129,6 +128,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'the Complete record is not retried after a failed append (KAFKA-5416)': {
+    breaks: /every application makes progress/,
+    seed: 19,
     climate: FRAGILE,
     install: () =>
       replaceChange((_ids, original, id, next, settled) => {
@@ -136,6 +137,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       }),
   },
   'an id is busy for ever when its record cannot be written (KAFKA-7519)': {
+    breaks: /a transaction ends in time/,
+    seed: 19,
     climate: FRAGILE,
     install: () =>
       replaceChange((ids, original, id, next, settled) =>
@@ -146,6 +149,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a producer whose epoch is exhausted does not get the next id (KAFKA-18660, KAFKA-20090)': {
+    breaks: /a producer keeps running while there are no faults/,
     climate: LAST_EPOCHS,
     install: () =>
       replaceChange((_ids, original, id, next, settled) => {
@@ -154,6 +158,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       }),
   },
   'read_committed consumers get records above the last stable offset (KAFKA-9807)': {
+    breaks: /readers get what is committed/,
+    seed: 3,
     install: () =>
       replaceMethod(
         AbortedSearch.prototype,
@@ -167,12 +173,14 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a topic of a transaction is forgotten when it ends, and gets no marker': {
+    breaks: /a transaction ends in time/,
     install: () =>
       replaceChange((_ids, original, id, next, settled) =>
         original(id, isPrepared(next) ? { ...next, partitions: next.partitions.slice(0, 1) } : next, settled),
       ),
   },
   'consumers miss an abort whose marker is in a later segment': {
+    breaks: /readers get what is committed/,
     climate: HASTY,
     install: () =>
       replaceMethod(
@@ -188,18 +196,31 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a commit is acknowledged before it is in the log': {
+    breaks: /as a whole, or not at all: attempt \d+ \(committed/,
+    seed: 9,
     climate: FRAGILE,
     install: () =>
       replaceChange((_ids, original, id, next, settled) => {
-        if (isPrepared(next)) settled(ErrorCode.None)
-        original(id, next, (error) => (isPrepared(next) ? undefined : settled(error)))
+        if (next.status !== Status.PrepareCommit) return original(id, next, settled)
+        // Only the response is early. It shows the next state, and the markers still wait for the record.
+        const undo = together(
+          around(TransactionalIds.prototype, 'find', () => next),
+          around(Markers.prototype, 'send', (send) =>
+            original(id, next, (error) => error === ErrorCode.None && send(id)),
+          ),
+        )
+        settled(ErrorCode.None)
+        undo()
       }),
   },
   'a power cut loses the marker of a transaction that its coordinator has forgotten': {
+    breaks: /as a whole, or not at all/,
     climate: DARK,
     install: () => replaceMethod(Node.prototype, 'syncMarker', () => async () => undefined),
   },
   'a commit does not check whether a power cut has lost some of its records': {
+    breaks: /as a whole, or not at all: attempt \d+ \(committed/,
+    seed: 3,
     climate: DARK,
     install: () =>
       replaceMethod(
@@ -212,8 +233,9 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'a coordinator acts on records that other replicas may lack': {
+    breaks: /as a whole, or not at all/,
+    seed: 261,
     climate: FRAGILE,
-    firstSeed: 250,
     install: () =>
       replaceMethod(
         TransactionMachine.prototype,

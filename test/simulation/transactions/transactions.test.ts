@@ -1,6 +1,7 @@
 // Transactions under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim -- --transactions --seeds 50000`.
 import { expect, test } from 'vitest'
-import { testHistories } from '../histories.ts'
+import { isFullTier } from '../../kit/tier.ts'
+import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
@@ -24,21 +25,8 @@ test.each([
   await new World(seed).run()
 })
 
-test('the same seed gives the same history', async () => {
+test.runIf(isFullTier)('the same seed gives the same history', async () => {
   for (const seed of [3, 17]) expect(await new World(seed).run()).toEqual(await new World(seed).run())
 })
 
-test.each(Object.entries(CANARIES))(
-  'the simulation finds that %s',
-  async (_bug, { climate, firstSeed = 1, install }) => {
-    const undo = install()
-    const play = async () => {
-      for (let seed = firstSeed; seed < firstSeed + CANARY_SEEDS; seed++) await new World(seed, climate).run()
-    }
-    try {
-      await expect(play()).rejects.toThrow(/^seed \d+, \d+ ms: /)
-    } finally {
-      undo()
-    }
-  },
-)
+testCanaries(CANARIES, CANARY_SEEDS, (seed, climate) => new World(seed, climate).run())
