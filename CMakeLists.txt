@@ -22,8 +22,9 @@ target_include_directories(millrace PRIVATE native)
 target_include_directories(millrace SYSTEM PRIVATE ${NODE_HEADERS} ${CMAKE_JS_INC})
 target_compile_definitions(millrace PRIVATE
   NAPI_VERSION=9 NODE_ADDON_API_DISABLE_DEPRECATED NODE_ADDON_API_DISABLE_CPP_EXCEPTIONS
-  NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS)
+  NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS _GLIBCXX_ASSERTIONS)
+target_precompile_headers(millrace PRIVATE <napi.h>)
 target_compile_options(millrace PRIVATE
-  -Wall -Wextra -Werror -Wno-cast-function-type -fno-exceptions -fno-omit-frame-pointer -O1 -g
+  -Wall -Wextra -Werror -Wno-cast-function-type -fno-exceptions -fno-omit-frame-pointer -O1 -g1
   -fsanitize=address,undefined -fno-sanitize-recover=undefined)
 target_link_options(millrace PRIVATE -fsanitize=address,undefined)

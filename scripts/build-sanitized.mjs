@@ -34,6 +34,7 @@ if (tests !== -1) {
   const vitest = join(dirname(find('vitest/package.json')), 'vitest.mjs')
   run([vitest, 'run', 'test/native', ...process.argv.slice(tests + 1)], {
     MILLRACE_ADDON: join(out, 'millrace.node'),
+    MILLRACE_NATIVE: 'on',
     LD_PRELOAD: `${runtimeLibrary('libasan.so')} ${runtimeLibrary('libubsan.so')}`,
     ASAN_OPTIONS: 'detect_leaks=0',
     UBSAN_OPTIONS: 'print_stacktrace=1',

@@ -4,6 +4,8 @@ import { afterAll, expect, test } from 'vitest'
 import { loadNative } from '../../src/native/load.ts'
 import { batchOf } from '../kit/batches.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { seededIntegers } from '../kit/random.ts'
+import { corrupted, ROUNDS, SEED } from './corruption.ts'
 
 const [native, directory] = [loadNative(), temporaryDirectory('scan')]
 afterAll(() => removeDirectory(directory))
@@ -25,6 +27,21 @@ test('a scan has the CRC and every header, wherever a piece ends', async () => {
 test.each([0, 0x80, 0xff])('a scan of a short file that is filled with %i ends, within its length', async (byte) => {
   const { length, headers } = await scan(Buffer.alloc(300_000, byte), 400_000)
   expect([length, headers.length <= length]).toEqual([300_000, true])
+})
+
+test('a scan of corrupt batches follows their lengths, and never goes backwards', async () => {
+  const random = seededIntegers(SEED)
+  const batches = [1, 500, 70_000, 130_980].map((length) => batchOf(['x'.repeat(length)]))
+  for (let round = 0; round < ROUNDS / 4; round++) {
+    const bytes = Buffer.concat(Array.from({ length: 4 }, () => corrupted(batches[random(batches.length)]!, random)))
+    const expected: Buffer[] = []
+    for (let at = 0; at < bytes.length; ) {
+      expected.push(bytes.subarray(at, at + 61))
+      at += at + 61 > bytes.length ? 61 : Math.max(61, 12 + bytes.readUInt32BE(at + 8))
+    }
+    const [crc, headers] = [native.crc32c(bytes, 0, bytes.length, 0), Buffer.concat(expected)]
+    expect(await scan(bytes), `seed ${SEED}, round ${round}`).toEqual({ length: bytes.length, crc, headers })
+  }
 })
 
 test('an empty range has no header, and a failed read rejects', async () => {

@@ -1,6 +1,6 @@
 // Which add-on a program gets, and what an install does for it.
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -75,6 +75,14 @@ describe('the install', () => {
 
   test('compiles when the add-on of the package does not load on this machine', () => {
     put(prebuiltPath(folder))
+    expect(install().stdout).toBe('compiles\n')
+  })
+
+  test('compiles again only when a source is newer than the add-on, in whichever folder', () => {
+    const inHours = (hours: number) => new Date(Date.now() + hours * 3_600_000)
+    utimesSync(put(join(folder, 'build/Release/millrace.node')), 0, inHours(1))
+    expect(install()).toMatchObject({ status: 0, stdout: '' })
+    utimesSync(put(join(folder, 'native/net/edited.cc')), 0, inHours(2))
     expect(install().stdout).toBe('compiles\n')
   })
 

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -16,6 +16,12 @@ describe('which implementation', () => {
     expect(loadNative({ ...process.env, MILLRACE_NATIVE: 'on' }).kind).toBe('addon')
     expect(loadNative({ MILLRACE_NATIVE: 'off' }).kind).toBe('stand-in')
     expect(() => loadNative({ MILLRACE_NATIVE: 'of' })).toThrow("MILLRACE_NATIVE is 'of'")
+  })
+
+  test('the process maps only the chosen add-on, which MILLRACE_ADDON names in a sanitized run', () => {
+    loadNative()
+    const mapped = readFileSync('/proc/self/maps', 'utf8').match(/\/.*\/millrace\.node$/gm)
+    expect(new Set(mapped)).toEqual(new Set([realpathSync(process.env.MILLRACE_ADDON || addonPath())]))
   })
 
   test('a missing add-on says how to build it, and never becomes the stand-in', () => {

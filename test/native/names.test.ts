@@ -26,7 +26,9 @@ function resolver(native: string, hosts: readonly string[]): NodeProcess {
       if (line !== last) console.log(line)
       last = line
     }, 5)`
-  const environment = { ...names.environment, MILLRACE_NATIVE: native }
+  // In a sanitized run, the sanitizers' libraries must stay first.
+  const preloaded = `${process.env.LD_PRELOAD ?? ''} ${names.environment.LD_PRELOAD}`
+  const environment = { ...names.environment, LD_PRELOAD: preloaded, MILLRACE_NATIVE: native }
   const command = [process.execPath, '--input-type=module', '-e', program]
   return new NodeProcess(command, { stderrPath: join(base, `${hosts.at(-1)}.log`), environment })
 }

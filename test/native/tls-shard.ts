@@ -1,5 +1,6 @@
 // A small shard behind a handshaker, and the node:tls clients that its tests connect with.
 import { connect as connectPlain, type Socket } from 'node:net'
+import { Duplex } from 'node:stream'
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls'
 import { onTestFinished } from 'vitest'
 import { ADD_TLS, type Native } from '../../src/native/contract.ts'
@@ -103,4 +104,22 @@ export class Peer<Kind extends Socket = TLSSocket> {
     await until(() => this.#length >= count)
     return Buffer.concat(this.#chunks)
   }
+}
+
+/** A client whose encrypted bytes pass through `pass`, which writes them to the socket when and how it likes. */
+export function relayed(
+  port: number,
+  pass: (bytes: Buffer, wire: Duplex) => void,
+  options: ConnectionOptions = {},
+): Peer {
+  const wire = Peer.plain(port).socket
+  const socket = new Duplex({
+    read() {},
+    write(bytes, _, done) {
+      pass(bytes, wire)
+      done()
+    },
+  })
+  wire.on('data', (bytes) => socket.push(bytes)).on('close', () => socket.push(null))
+  return Peer.secure(port, { socket, ...options })
 }

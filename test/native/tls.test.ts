@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { closeSync, ftruncateSync, openSync, writeSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
-import { Duplex } from 'node:stream'
+import type { Duplex } from 'node:stream'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import {
   ADD_TLS,
@@ -22,7 +22,7 @@ import { seededIntegers } from '../kit/random.ts'
 import { hasProgram } from '../kit/run.ts'
 import { until } from '../kit/until.ts'
 import { framed, type SmallShard } from './small-shard.ts'
-import { authority, Peer, TlsShard } from './tls-shard.ts'
+import { authority, Peer, relayed, TlsShard } from './tls-shard.ts'
 
 const MEBIBYTE = 1 << 20
 const request = framed(Buffer.from('a request'))
@@ -37,24 +37,6 @@ function fileWith(bytes: Buffer, holeBytes = 0): number {
     return removeDirectory(directory)
   })
   return descriptor
-}
-
-/** A client whose encrypted bytes pass through `pass`, which writes them to the socket when and how it likes. */
-function relayed(
-  port: number,
-  pass: (bytes: Buffer, wire: Duplex) => void,
-  maxVersion: 'TLSv1.2' | 'TLSv1.3' = 'TLSv1.3',
-): Peer {
-  const wire = Peer.plain(port).socket
-  const socket = new Duplex({
-    read() {},
-    write(bytes, _, done) {
-      pass(bytes, wire)
-      done()
-    },
-  })
-  wire.on('data', (bytes) => socket.push(bytes)).on('close', () => socket.push(null))
-  return Peer.secure(port, { socket, maxVersion })
 }
 
 /** Resolves once the shard has had its turns for whatever is ready. */
@@ -135,7 +117,7 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
           wire.write(bytes.subarray(at, at + length))
         }
       }
-      const client = relayed(shard.port, cut, version)
+      const client = relayed(shard.port, cut, { maxVersion: version })
       const frames = Array.from({ length: 3000 }, (_, index) =>
         randomBytes(8 + below(index % 300 === 0 ? 500_000 : index % 20 === 0 ? 60_000 : 30)),
       )
