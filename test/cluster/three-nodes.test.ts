@@ -71,7 +71,8 @@ test('after the active controller is killed, the others create topics, and it ca
   }
   await cluster.start(active + 1)
   clients[active] = cluster.clients.get(active + 1)!
-  await until(async () => (await leadersOf(clients[others[0]!]!, 'orders')).toSorted().join() === '1,1,2,2,3,3')
+  for (const i of [active, ...others])
+    await until(async () => (await leadersOf(clients[i]!, 'orders')).toSorted().join() === '1,1,2,2,3,3')
   const [partition] = (await leadersOf(clients[active]!, 'orders')).flatMap((leader, i) =>
     leader - 1 === active ? i : [],
   )
