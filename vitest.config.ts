@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { isFullTier } from './test/kit/tier.ts'
 
 const REPORTS = process.env.TEST_REPORTS
 
@@ -21,6 +22,38 @@ const TOGETHER = [
 /** What a test allocates is measured in a process of its own. */
 const together = TOGETHER.map((folder) => `test/${folder}/**/!(allocation).test.ts`)
 
+/** The quick tier leaves out what starts many nodes or other programs, or waits for real timeouts. A new file is in both tiers. */
+const SLOW = [
+  '{bench,examples,outage,verify}/*',
+  '**/allocation',
+  'broker/{embedded-broker,metadata-guard,services,stored-stores}',
+  'cli/{apply/apply,cluster/try,completion,failover,hot-and-behind,log,queue-troubles,records/outages,records/records,secrets,security/commands,share-groups}',
+  'cluster/!(hostile-leader|transactions)',
+  'console/{cluster,client-certificates,login,records}',
+  'coordinator/memory',
+  'docs/{authentication,command,programs,sessions}',
+  'engine/{engine,hosts,processes}',
+  'native/{bench,corrupt-streams,deadlines,handshaker,load,names,reactor-threads}',
+  'quota/own-client',
+  'registry/{cluster,security,tools}',
+  'scenarios/!(admin|data-path|real-client|share-groups|transactions|wire-traps)',
+  'security/secured-*',
+  'share-fetch/{beyond-kafka,moves,rights}',
+  'storage/moved-replicas',
+  'testing/{cluster,other-systems}',
+  'tier/{cluster,damage,damaged-restore,drill,one-node,restore,state}',
+].map((name) => `test/${name}.test.ts`)
+const ALL = 'test/**/*.test.ts'
+const PLAYS = 'test/verify/*.test.ts'
+
+const QUICK = [{ name: 'quick', include: [ALL], exclude: SLOW, isolate: false, maxWorkers: availableParallelism() + 1 }]
+const FULL = [
+  { name: 'together', include: together, isolate: false },
+  { name: 'alone', include: [ALL], exclude: [...together, PLAYS] },
+  // Each play runs several hosts, which would starve the other tests.
+  { name: 'plays', include: [PLAYS], maxConcurrency: 3, sequence: { groupOrder: 1 } },
+]
+
 export default defineConfig({
   test: {
     pool: 'forks',
@@ -32,9 +65,6 @@ export default defineConfig({
     expect: { poll: { timeout: 60_000 } },
     // CI counts the tests and their skips in these reports.
     ...(REPORTS && { reporters: ['default', 'json'], outputFile: join(REPORTS, `${process.pid}.json`) }),
-    projects: [
-      { extends: true, test: { name: 'together', include: together, isolate: false } },
-      { extends: true, test: { name: 'alone', include: ['test/**/*.test.ts'], exclude: together } },
-    ],
+    projects: (isFullTier ? FULL : QUICK).map((test) => ({ extends: true, test })),
   },
 })

@@ -5,7 +5,13 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 
 /** No installation can make these tests run. */
-const EXPECTED_SKIPS = [{ start: 'test/native/disk-ring.test.ts: disk ring ', reason: 'the kernel forbids io_uring' }]
+const EXPECTED_SKIPS = [
+  { start: 'test/native/disk-ring.test.ts: disk ring ', reason: 'the kernel forbids io_uring' },
+  {
+    start: 'test/native/tls.test.ts: with MILLRACE_NATIVE=off a connection moves',
+    reason: 'the stand-in moves no TLS connection',
+  },
+]
 
 const [exitCode, folder] = process.argv.slice(2)
 const files = readdirSync(folder).flatMap((name) => JSON.parse(readFileSync(join(folder, name), 'utf8')).testResults)

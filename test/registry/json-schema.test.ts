@@ -5,6 +5,7 @@ import { Document } from '../../src/registry/json-schema/compile.ts'
 import { matches } from '../../src/registry/json-schema/pattern.ts'
 import { accepts } from '../../src/registry/json-schema/validate.ts'
 import { Random } from '../kit/random.ts'
+import { isFullTier } from '../kit/tier.ts'
 import { jsonValue, pairOf, parse, rulesOf } from './generated.ts'
 
 const SEEDS = Number(process.env.SCHEMA_SEEDS ?? 1000)
@@ -74,7 +75,7 @@ function withOverlaps(_: string, value: { oneOf?: unknown; allOf?: unknown[] } |
     : { ...value, oneOf: undefined, allOf: [...(value.allOf ?? []), { anyOf: value.oneOf }] }
 }
 
-test('generated data of an accepted writer is valid for its reader, by another validator', () => {
+test.runIf(isFullTier)('generated data of an accepted writer is valid for its reader, by another validator', () => {
   const random = new Random(1)
   const values = Array.from({ length: 400 }, () => jsonValue(random))
   let [accepted, read] = [0, 0]
