@@ -1,4 +1,4 @@
-// What a handler can ask of the shard that owns a partition. Arguments and results are a few numbers, so that each fits one ring message.
+// A handler can call these methods on the shard that owns a partition. Arguments and results are a few numbers, so that each fits one ring message.
 import type { FetchIsolation } from '../log/read/commit-limit.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { PartitionRoute } from '../storage/routes.ts'

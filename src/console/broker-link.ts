@@ -1,6 +1,6 @@
 // The console's connections to the cluster, all with one identity: a client of the local broker, through which it finds the others.
 //
-// Which brokers exist, and which of them respond, is determined anew for each request.
+// Each request finds out anew which brokers exist, and which of them respond.
 import { Cluster } from '../client/admin/cluster.ts'
 import type { Client } from '../client/client.ts'
 import { NO_TIMEOUT } from '../client/routing/brokers.ts'

@@ -1,4 +1,4 @@
-// What every part of a shard may use. A part's options pick the members that it needs, and a feature assembles its parts from all of it.
+// The core has what every part of a shard may use. A part's options pick the members that it needs, and a feature assembles its parts from all of it.
 //
 // Owner: the shard.
 import { LIMITS } from '../config/limits.ts'

@@ -19,7 +19,7 @@ import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerAppends } from './follower-appends.ts'
 import type { ReplicaRecords } from './replica-records.ts'
 
-/** What a follower does to the logs of its shard. */
+/** A follower changes the logs of its shard through these parts. */
 export interface FollowedLogs {
   truncations: Pick<Truncations, 'truncate' | 'truncateFully'>
   starts: Pick<LogStarts, 'advance'>
