@@ -1,6 +1,9 @@
-// Helpers for every file at the border to JavaScript: exporting constants and throwing errors.
+// Helpers for every file at the border to JavaScript: reading values, exporting constants and throwing errors.
 //
 // The add-on is built without C++ exceptions: a function that has thrown into JavaScript returns at once.
+//
+// In a worker that is being terminated, every call that could run JavaScript returns an empty value, and a conversion
+// of that aborts the process. So values are read with the functions below, and never with ToNumber and its like.
 #pragma once
 
 #include <napi.h>
@@ -12,6 +15,16 @@
 
 namespace millrace {
 
+/** Returns -1 if the value is no number. */
+inline int64_t integer_of(Napi::Value value) { return value.IsNumber() ? value.As<Napi::Number>().Int64Value() : -1; }
+
+inline std::string text_of(Napi::Value value) { return value.IsString() ? value.As<Napi::String>().Utf8Value() : ""; }
+
+inline bool is_true(Napi::Value value) { return value.IsBoolean() && value.As<Napi::Boolean>().Value(); }
+
+/** Every constructor asks this first: an object that could not be wrapped must start nothing, since nothing would end it. */
+inline bool is_terminating(const Napi::Reference<Napi::Object>& wrapped) { return wrapped.IsEmpty(); }
+
 struct Constant {
   const char* name;
   int32_t value;
@@ -20,6 +33,7 @@ struct Constant {
 /** Sets each constant on `exports.constants`, where src/native/load.ts compares it with src/native/contract.ts. */
 inline void export_constants(Napi::Object exports, std::initializer_list<Constant> constants) {
   Napi::Object table = exports.Get("constants").As<Napi::Object>();
+  if (table.IsEmpty()) return;
   for (const Constant& constant : constants) table.Set(constant.name, constant.value);
 }
 

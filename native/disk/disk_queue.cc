@@ -256,6 +256,7 @@ class DiskThread {
 class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
  public:
   explicit DiskQueue(const Napi::CallbackInfo& info) : Napi::ObjectWrap<DiskQueue>(info) {
+    if (is_terminating(*this)) return;
     const Napi::Env env = info.Env();
     const Words<int32_t> progress = int32_words(env, info[1]);
     int32_t doorbell;

@@ -106,6 +106,7 @@ class SyncedWriter {
 class DiskRing : public Napi::ObjectWrap<DiskRing> {
  public:
   explicit DiskRing(const Napi::CallbackInfo& info) : Napi::ObjectWrap<DiskRing>(info) {
+    if (is_terminating(*this)) return;
     const Napi::Env env = info.Env();
     int32_t doorbell;
     if (!arenas_.hold(env, info[0]) || napi_get_value_int32(env, info[1], &doorbell) != napi_ok) {

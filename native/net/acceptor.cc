@@ -25,6 +25,7 @@ Napi::Function Acceptor::define(Napi::Env env) {
 }
 
 Acceptor::Acceptor(const Napi::CallbackInfo& info) : Napi::ObjectWrap<Acceptor>(info) {
+  if (is_terminating(*this)) return;
   const Napi::Env env = info.Env();
   if (!info[0].IsFunction()) {
     Napi::TypeError::New(env, "acceptor: no callback").ThrowAsJavaScriptException();
@@ -60,10 +61,10 @@ static int bind_and_listen(int descriptor, const sockaddr_storage& address, int 
 
 Napi::Value Acceptor::listen(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
-  const int32_t number = info[0].ToNumber().Int32Value();
-  const std::string text = info[1].ToString().Utf8Value();
-  const int port = info[2].ToNumber().Int32Value();
-  const int backlog = info[3].ToNumber().Int32Value();
+  const int32_t number = integer_of(info[0]);
+  const std::string text = text_of(info[1]);
+  const int port = integer_of(info[2]);
+  const int backlog = integer_of(info[3]);
   const auto fail = [&](int error) {
     throw_system_error(env, "listen", error);
     return Napi::Value();
@@ -144,7 +145,7 @@ void Acceptor::hand_over(int descriptor, int32_t listener, const std::string& ad
 }
 
 void Acceptor::pause(const Napi::CallbackInfo& info) {
-  const int64_t backoff_ms = info[0].ToNumber().Int64Value();
+  const int64_t backoff_ms = integer_of(info[0]);
   if (!is_closed_ && backoff_ms > 0) back_off(static_cast<uint64_t>(backoff_ms));
 }
 

@@ -53,6 +53,7 @@ Napi::Function Reactor::define(Napi::Env env) {
 }
 
 Reactor::Reactor(const Napi::CallbackInfo& info) : Napi::ObjectWrap<Reactor>(info) {
+  if (is_terminating(*this)) return;
   const Napi::Env env = info.Env();
   if (!info[0].IsObject() || !info[1].IsFunction() || !take_tables(info[0].As<Napi::Object>())) {
     if (!env.IsExceptionPending()) Napi::TypeError::New(env, "reactor: bad tables").ThrowAsJavaScriptException();
@@ -78,7 +79,7 @@ bool Reactor::take_tables(const Napi::Object& tables) {
     held_tables_.push_back(Napi::Persistent(value.As<Napi::Object>()));
     return found;
   };
-  const auto number = [&](const char* name) { return tables.Get(name).ToNumber().Int64Value(); };
+  const auto number = [&](const char* name) { return integer_of(tables.Get(name)); };
 
   if (!arenas_.hold(env, tables.Get("arenas"))) return false;
   own_ = static_cast<int32_t>(number("own"));
@@ -118,7 +119,7 @@ bool Reactor::take_tables(const Napi::Object& tables) {
   intake_.first_frame_bytes_max = static_cast<int32_t>(first_frame_bytes_max);
   timeouts_.set_limits(first_frame_ms, progress_ms, idle_ms);
   counter_words_ = counters.data;
-  is_ring_wanted_ = tables.Get("isRingWanted").ToBoolean();
+  is_ring_wanted_ = is_true(tables.Get("isRingWanted"));
   output_bytes_max_ = static_cast<uint32_t>(output_bytes_max);
   output_bytes_high_ = static_cast<uint32_t>(output_bytes_high);
   held_output_bytes_max_ = static_cast<uint64_t>(held_output_bytes_max);

@@ -22,7 +22,7 @@ void close_descriptor(int& descriptor) {
 /** connect(address: string, port: number): number */
 Napi::Value Reactor::connect(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
-  const std::string text = info[0].ToString().Utf8Value();
+  const std::string text = text_of(info[0]);
   int32_t port = -1;
   napi_get_value_int32(env, info[1], &port);
   const auto fail = [&](int error) {

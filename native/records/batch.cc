@@ -170,6 +170,7 @@ void validate_run(const uint8_t* arena, size_t from, size_t to, int32_t limits, 
 class BatchValidator : public Napi::ObjectWrap<BatchValidator> {
  public:
   explicit BatchValidator(const Napi::CallbackInfo& info) : Napi::ObjectWrap<BatchValidator>(info) {
+    if (is_terminating(*this)) return;
     uint32_t decompressed_bytes_max;
     if (!arenas_.hold(info.Env(), info[0]) || napi_get_value_uint32(info.Env(), info[1], &decompressed_bytes_max) != napi_ok) {
       Napi::TypeError::New(info.Env(), "new BatchValidator(arenas: Uint8Array[], decompressedBytesMax)").ThrowAsJavaScriptException();

@@ -117,6 +117,7 @@ class DecompressorThread {
 class BatchDecompressor : public Napi::ObjectWrap<BatchDecompressor> {
  public:
   explicit BatchDecompressor(const Napi::CallbackInfo& info) : Napi::ObjectWrap<BatchDecompressor>(info) {
+    if (is_terminating(*this)) return;
     const Napi::Env env = info.Env();
     const Napi::Value tables = info[1];
     Words<int32_t> progress, results, rows;

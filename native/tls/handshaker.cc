@@ -17,6 +17,7 @@ namespace millrace {
 class Handshaker : public Napi::ObjectWrap<Handshaker> {
  public:
   explicit Handshaker(const Napi::CallbackInfo& info) : Napi::ObjectWrap<Handshaker>(info) {
+    if (is_terminating(*this)) return;
     const Napi::Env env = info.Env();
     const napi_value name = Napi::String::New(env, "handshakes");
     if (!info[1].IsFunction() || napi_create_threadsafe_function(env, info[1], nullptr, name, 0, 1, nullptr, nullptr, nullptr,
@@ -29,7 +30,7 @@ class Handshaker : public Napi::ObjectWrap<Handshaker> {
       HandshakeJob* const given = job.release();
       if (napi_call_threadsafe_function(callback, given, napi_tsfn_nonblocking) != napi_ok) delete given;
     };
-    thread_ = std::make_unique<HandshakeThread>(info[0].ToNumber().Uint32Value(), on_ended);
+    thread_ = std::make_unique<HandshakeThread>(integer_of(info[0]), on_ended);
     // Hooks run in reverse order, so the thread ends before the callback does.
     napi_add_env_cleanup_hook(env, end_with_environment, this);
     if (!thread_->is_running()) throw_system_error(env, "epoll", EMFILE);
@@ -69,25 +70,25 @@ class Handshaker : public Napi::ObjectWrap<Handshaker> {
   /** configure(slot: number, options: TlsOptions): void */
   void configure(const Napi::CallbackInfo& info) {
     std::string error;
-    TlsContext context = create_tls_context(info[1].ToObject(), error);
+    TlsContext context = create_tls_context(info[1].As<Napi::Object>(), error);
     if (context == nullptr) Napi::Error::New(info.Env(), error).ThrowAsJavaScriptException();
-    else contexts_[info[0].ToNumber().Int32Value()] = std::move(context);
+    else contexts_[integer_of(info[0])] = std::move(context);
   }
 
   /** accept(ticket: number, slot: number, descriptor: number): void */
   void accept(const Napi::CallbackInfo& info) {
     auto job = std::make_unique<HandshakeJob>();
-    job->descriptor = info[2].ToNumber().Int32Value();
+    job->descriptor = integer_of(info[2]);
     submit(info, std::move(job));
   }
 
   /** connect(ticket: number, slot: number, address: string, port: number, host: string, checksHost: boolean): void */
   void connect(const Napi::CallbackInfo& info) {
     auto job = std::make_unique<HandshakeJob>();
-    job->host = info[4].ToString().Utf8Value();
-    job->checks_host = info[5].ToBoolean();
+    job->host = text_of(info[4]);
+    job->checks_host = is_true(info[5]);
     sockaddr_in6 peer{};
-    if (job->host.empty() || !parse_address(info[2].ToString().Utf8Value(), info[3].ToNumber().Int32Value(), peer)) {
+    if (job->host.empty() || !parse_address(text_of(info[2]), integer_of(info[3]), peer)) {
       return throw_system_error(info.Env(), "connect", EINVAL);
     }
     job->descriptor = open_outbound_socket(peer);
@@ -97,18 +98,18 @@ class Handshaker : public Napi::ObjectWrap<Handshaker> {
   }
 
   void submit(const Napi::CallbackInfo& info, std::unique_ptr<HandshakeJob> job) {
-    const auto context = contexts_.find(info[1].ToNumber().Int32Value());
+    const auto context = contexts_.find(integer_of(info[1]));
     if (thread_ == nullptr || context == contexts_.end()) return throw_system_error(info.Env(), "handshake", EBADF);
     const int yes = 1;
     setsockopt(job->descriptor, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-    job->ticket = info[0].ToNumber().Int32Value();
+    job->ticket = integer_of(info[0]);
     job->context = context->second;
     thread_->submit(std::move(job));
   }
 
   /** discard(descriptor: number): void */
   void discard(const Napi::CallbackInfo& info) {
-    const int descriptor = info[0].ToNumber().Int32Value();
+    const int descriptor = integer_of(info[0]);
     if (const std::unique_ptr<TlsStream> stream = take_tls_stream(descriptor)) stream->say_goodbye();
     ::close(descriptor);
   }
@@ -136,15 +137,15 @@ static auto& notes = *new std::unordered_map<int32_t, std::u16string>;
 
 /** attachNote(descriptor: number, note: string): void */
 static void attach_note(const Napi::CallbackInfo& info) {
-  const int32_t descriptor = info[0].ToNumber().Int32Value();
-  std::u16string note = info[1].ToString().Utf16Value();
+  const int32_t descriptor = integer_of(info[0]);
+  std::u16string note = info[1].As<Napi::String>().Utf16Value();
   const std::lock_guard lock(notes_mutex);
   notes[descriptor] = std::move(note);
 }
 
 /** takeNote(descriptor: number): string */
 static Napi::Value take_note(const Napi::CallbackInfo& info) {
-  const int32_t descriptor = info[0].ToNumber().Int32Value();
+  const int32_t descriptor = integer_of(info[0]);
   std::unique_lock lock(notes_mutex);
   const auto found = notes.extract(descriptor);
   lock.unlock();

@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "border.h"
+
 namespace millrace {
 
 // ssl.h, x509_vfy.h.
@@ -94,7 +96,7 @@ static void name_authorities(SslContext* context, const std::string& trusted) {
 
 static bool configure(SslContext* context, const Napi::Object& options) {
   const OpenSsl& library = openssl();
-  const auto text = [&](const char* name) { return options.Get(name).ToString().Utf8Value(); };
+  const auto text = [&](const char* name) { return text_of(options.Get(name)); };
   const auto version = [&](const char* name) { return text(name) == "TLSv1.3" ? TLS_1_3 : TLS_1_2; };
   library.SSL_CTX_set_options(context, OP_IGNORE_UNEXPECTED_EOF | OP_NO_TICKET | OP_NO_COMPRESSION | OP_PRIORITIZE_CHACHA |
                                            OP_CIPHER_SERVER_PREFERENCE | OP_NO_RENEGOTIATION);

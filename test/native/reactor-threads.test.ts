@@ -135,7 +135,7 @@ describe('threads', () => {
 })
 
 describe('processes', () => {
-  const preamble = `
+  const tables = `
     const addon = require(${JSON.stringify(addonPath())})
     const tables = {
       arenas: [new Uint8Array(new SharedArrayBuffer(1 << 20))], own: 0, blockHolders: new Int32Array(16),
@@ -143,6 +143,8 @@ describe('processes', () => {
       sends: new Int32Array(4096), counters: new Int32Array(17), frameBytesMax: 1e6, outputBytesMax: 1e6,
       outputBytesHigh: 1e5, heldOutputBytesMax: 1e9, connectionsMax: 10, firstFrameBytesMax: 1e6, firstFrameMs: 1e6, progressMs: 1e6, idleMs: 1e6,
     }
+  `
+  const preamble = `${tables}
     const reactor = new addon.Reactor(tables, (rows) => { onTick(rows); reactor.flush(0, -1) })
     const acceptor = new addon.Acceptor((descriptor) => onAccepted(descriptor))
     const port = acceptor.listen(0, '127.0.0.1', 0, 10)
@@ -150,6 +152,27 @@ describe('processes', () => {
     const hold = setInterval(() => {}, 1e9)
   `
   const run = (script: string) => spawnSync(process.execPath, ['-e', preamble + script], { encoding: 'utf8' })
+
+  test.each([
+    'new addon.Reactor(tables, () => {}).close()',
+    "const acceptor = new addon.Acceptor(() => {}); acceptor.listen(0, '127.0.0.1', 0, 1); acceptor.close()",
+    'new addon.DiskQueue(tables.arenas, new Int32Array(new SharedArrayBuffer(4096)), -1, 0).close()',
+    'new addon.Handshaker(1000, () => {}).close()',
+    'process.dlopen({ exports: {} }, Object.keys(require.cache)[0])',
+  ])('the process outlives workers that are terminated within %s', (calls) => {
+    const body = `${tables}
+      require('node:worker_threads').parentPort.postMessage('busy')
+      ;(function repeat() { for (let i = 0; i < 50; i++) { ${calls} }; setImmediate(repeat) })()`
+    const script = `(async () => {
+      for (let round = 0; round < 40; round++) {
+        const worker = new worker_threads.Worker(${JSON.stringify(body)}, { eval: true })
+        await events.once(worker, 'message')
+        await worker.terminate()
+      }
+    })()`
+    const { status, stderr } = spawnSync(process.execPath, ['-e', script], { encoding: 'utf8' })
+    expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
+  })
 
   test('process.exit in a tick', () => {
     const { status, stderr } = run('var onTick = () => process.exit(7)')
