@@ -68,12 +68,13 @@ function follower(voters: readonly Voter[], joinsByItself = true) {
   machine.start(nowMs, sent)
   return {
     /** The next fetches bring a record, which may name the voters, and then nothing. */
-    fetch(voters: readonly Voter[] | null = null): string {
+    fetch(voters: readonly Voter[] | null = null, everyMs = QUORUM_TIMES.fetchTimeoutMs / 2): string {
       news = voters
       while (news !== undefined) response()
       pending = ''
       for (let i = 0; i < 6; i++) {
-        nowMs += QUORUM_TIMES.fetchTimeoutMs / 2
+        nowMs += everyMs
+        step({ type: 'time' })
         response()
       }
       return pending
@@ -98,4 +99,14 @@ test('a voter that an operator removed does not join again', () => {
 test('a new disk takes the place of the one before it only if that one had the same address', () => {
   expect(follower([leader, voter(1, 11)]).fetch()).toMatch(/^remove false/)
   expect(follower([leader, voter(1, 11, 'another-host')]).fetch()).toBe('')
+})
+
+test('a voter that has moved asks again as soon as the change of another voter is committed', () => {
+  const [before, other] = [voter(1, 1, 'old-host'), voter(3)]
+  const node = follower([leader, before, voter(3, 3, 'old-other')])
+  node.fetch(null, 0)
+  expect(node.fetch(null, 0), 'it does not repeat itself').toBe('')
+  expect(node.fetch([leader, before, other], 0)).toBe('update true')
+  expect(node.fetch(null, 500), 'a fetch in flight does not cost it its turn').toBe('update true')
+  expect(node.fetch([leader, self, other])).toBe('')
 })

@@ -49,6 +49,7 @@ export class Following {
       this.fetchFromAny()
       return
     }
+    if (!node.requests.isFree(leader.id, node.nowMs)) return
     const change = role.hasFetched && node.nowMs >= role.updateAtMs ? this.#neededChange(role) : null
     if (change !== null) {
       role.updateAtMs = node.nowMs + node.options.times.fetchTimeoutMs
@@ -87,11 +88,12 @@ export class Following {
       this.#beginSnapshot(role, response.snapshot)
       return
     }
-    // The voter set has changed, so this node may need another change for itself.
-    if (response.batches.some(({ voters }) => voters !== null)) role.updateAtMs = 0
     const rejected = response.batches.findIndex((batch) => !this.#append(batch))
     // An immediate retry would get the same batches.
     if (rejected === 0) this.#node.requests.backOff(this.#node.leaderId, this.#node.nowMs)
+    // The leader rejects a change of the voters until the last one is committed, so this is the moment to ask again.
+    const votersOffset = Math.max(0, this.#node.log.votersOffset)
+    if (role.highWatermark <= votersOffset && votersOffset < response.highWatermark) role.updateAtMs = 0
     role.highWatermark = response.highWatermark
     this.advance(role)
   }

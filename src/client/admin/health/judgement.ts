@@ -20,6 +20,8 @@ const OBSERVER_SILENT_MS_MAX = 2000
 /** A user who only monitors should not need to read records, so this is advice and no problem. */
 const TRANSACTIONS_DENIED =
   'this user cannot check for hanging transactions: that needs Read on all topics and Describe on all transactional ids'
+const OLD_DISK_VOTES =
+  'has a new disk, and its old one is still a voter: if that lasts, see "A node has lost its disk" in docs/cluster.md'
 
 export interface Survey {
   readonly clusterId: string
@@ -97,7 +99,8 @@ function judgeNode(
     voter !== undefined || broker === undefined || (!('unknown' in broker.facts) && broker.facts.isController)
   const faults = broker === undefined ? [] : brokerFaults(broker, topics)
   if (quorum !== null) {
-    if (voter !== undefined || !broker?.isFenced) faults.push(...fetchFaults(replica, quorum))
+    if (voter?.silentMs === null && quorum.observers.some(isIt)) faults.push(['no vote', OLD_DISK_VOTES])
+    else if (voter !== undefined || !broker?.isFenced) faults.push(...fetchFaults(replica, quorum))
     if (isController && voter === undefined) faults.push(['no vote', notVoterText(broker)])
   }
   const roles = [...(broker === undefined ? [] : ['broker' as const]), ...(isController ? ['controller' as const] : [])]

@@ -1,0 +1,56 @@
+// Each fault alone makes `millrace status` fail, and is named. test/outage causes them in a real cluster.
+import { expect, test } from 'vitest'
+import { judge } from '../../src/client/admin/health/judgement.ts'
+import { DENIED } from '../../src/client/admin/health/transactions.ts'
+
+const LIVE = { node: 1, behind: 0, silentMs: 0, isHeard: true, isCaughtUp: true }
+const NEVER = { ...LIVE, silentMs: null, isHeard: false, isCaughtUp: false }
+const FACTS = { isController: true, openListeners: [], fullDirectories: [], failedDirectories: [] }
+
+function statusOf({
+  facts = {},
+  isFenced = false,
+  voters = [LIVE],
+  observers = [],
+  ...survey
+}: {
+  facts?: object
+  [key: string]: unknown
+}) {
+  return judge({
+    controllers: { quorum: { leader: 1, voters, observers }, reassignments: [] },
+    brokers: [{ node: 1, isFenced, facts: { ...FACTS, ...facts } }],
+    ...{ topics: [], hiddenTopics: 0, lacking: [], transactions: [], ...survey },
+  } as never)
+}
+
+test.each([
+  ['is fenced', { isFenced: true }],
+  ['does not respond', { facts: { unknown: 'timeout' } }],
+  ['the disk of /a is full', { facts: { fullDirectories: ['/a'] } }],
+  ['offline log directory: /a', { facts: { failedDirectories: ['/a'] } }],
+  ['tiered storage fails on node 1: down (and 1 more)', { facts: { tier: { problem: 'down', failures: 2 } } }],
+  ['no active controller responds', { controllers: { unknown: 'timeout' } }],
+  ['has never fetched', { voters: [NEVER] }],
+  ['has not fetched metadata for 9 s', { voters: [{ ...NEVER, silentMs: 9000 }] }],
+  ['is 7 metadata records behind', { voters: [{ ...LIVE, isCaughtUp: false, behind: 7 }] }],
+  ['has not joined the voters', { voters: [], observers: [LIVE] }],
+  ['has a new disk, and its old one is still a voter', { voters: [NEVER], observers: [LIVE] }],
+  ['may not describe 1 of the topics', { hiddenTopics: 1 }],
+  ['unknown whether transactions hang', { transactions: { unknown: 'timeout' } }],
+  ['hangs in t-0', { transactions: [{ topic: 't', partition: 0, startOffset: 1, transactionalId: null }] }],
+])('a problem: %s', (text, survey) => {
+  expect(statusOf(survey)).toMatchObject({ isWell: false, problems: [expect.stringContaining(text)] })
+})
+
+test.each([
+  ['cannot check for hanging transactions', { transactions: DENIED }],
+  ['OPEN of node 1', { facts: { openListeners: ['OPEN'] } }],
+  ['a stalled queue', { facts: { queueNotices: ['a stalled queue'] } }],
+])('only advice: %s', (text, survey) => {
+  expect(statusOf(survey)).toMatchObject({ isWell: true, advice: [expect.stringContaining(text)] })
+})
+
+test('a controller that was removed and has stopped is forgotten', () => {
+  expect(statusOf({ observers: [{ ...NEVER, node: 2, silentMs: 2000 }] }).isWell).toBe(true)
+})
