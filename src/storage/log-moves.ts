@@ -17,6 +17,7 @@ import type { Disk } from '../lib/env.ts'
 import type { Arrivals } from '../log/arrivals.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
+import { indexTurns } from '../log/segment/index-turns.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
 import type { ArenaView } from '../memory/arena.ts'
 import type { Native } from '../native/contract.ts'
@@ -98,6 +99,9 @@ export class LogMoves {
       const startIsFinal = entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
       await Promise.all([this.#quiesce(log), startIsFinal])
       if (hasFollowers || log.checkpoint.wasTruncated) await passJournal()
+      // Readers and retention go on here until the new shard has the log, and may be rebuilding an index.
+      for (const segment of log.segments) segment.isHandedOver = true
+      for (const segment of log.segments) await indexTurns.whenIdle(segment)
       await take({ checkpointRow: rowOf(log, arenas), cleanOffset: log.cleanOffset, arrivals: log.arrivals })
       manager.handOver(route, shard)
       await drainer.discard(log)

@@ -205,19 +205,22 @@ describe('index files after a crash', () => {
     }
   })
 
-  test('the indexes of a segment that is gone are rebuilt in memory, and its files are left alone', async () => {
-    const { disk, segment, file } = await segmentOf(6, 60)
-    await storeIndexes(disk, segment)
-    const others = Buffer.from('of another segment')
-    disk.setBytes(segment.indexPath('index'), others)
-    const gone = new Segment(IDENTITY, segment.baseOffset, segment.drainedBytes)
-    gone.isGone = true
-    await loadIndexes(disk, gone, file, INTERVAL)
-    await loadLargestTimestamp(disk, gone, file, INTERVAL)
-    expect(gone.offsetIndex!.encode(0)).toEqual(segment.offsetIndex!.encode(0))
-    expect(gone.largestTimestamp).toBe(segment.largestTimestamp)
-    expect(Buffer.from(disk.bytesOf(segment.indexPath('index')))).toEqual(others)
-  })
+  test.each(['isGone', 'isHandedOver'] as const)(
+    'a segment that %s rebuilds its indexes only in memory',
+    async (state) => {
+      const { disk, segment, file } = await segmentOf(6, 60)
+      await storeIndexes(disk, segment)
+      const others = Buffer.from('of another segment')
+      disk.setBytes(segment.indexPath('index'), others)
+      const gone = new Segment(IDENTITY, segment.baseOffset, segment.drainedBytes)
+      gone[state] = true
+      await loadIndexes(disk, gone, file, INTERVAL)
+      await loadLargestTimestamp(disk, gone, file, INTERVAL)
+      expect(gone.offsetIndex!.encode(0)).toEqual(segment.offsetIndex!.encode(0))
+      expect(gone.largestTimestamp).toBe(segment.largestTimestamp)
+      expect(Buffer.from(disk.bytesOf(segment.indexPath('index')))).toEqual(others)
+    },
+  )
 
   test('a sealed segment knows its largest timestamp, also one that no index entry has', async () => {
     const { disk, segment, file, batches } = await segmentOf(6, 61)

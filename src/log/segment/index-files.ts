@@ -103,7 +103,7 @@ async function loadInTurn(
 ): Promise<Indexes> {
   if (segment.isGone) return rebuildIndexes(segment, file, intervalBytes)
   const found = await findIndexes(disk, segment, file, intervalBytes, endOffset)
-  await rewriteIndexes(disk, segment, found)
+  if (!segment.isHandedOver) await rewriteIndexes(disk, segment, found)
   return found
 }
 
@@ -147,6 +147,7 @@ export async function loadLargestTimestamp(
   const copy = new Segment(segment.identity, segment.baseOffset, segment.drainedBytes)
   await indexTurns.run(segment, () => {
     copy.isGone = segment.isGone
+    copy.isHandedOver = segment.isHandedOver
     return loadInTurn(disk, copy, file, intervalBytes, null)
   })
   takeTimestamps(segment, copy)

@@ -73,6 +73,8 @@ export class Segment {
   producers: readonly SnapshotProducer[] | null = null
   /** The segment was deleted or replaced, or its log is closed. Its file is never opened again. */
   isGone = false
+  /** Its log is moving to another shard, which owns the index files from now on. */
+  isHandedOver = false
   /** Its slot in `SegmentFiles`, or -1 while closed. */
   slot = -1
 
