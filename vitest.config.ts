@@ -40,8 +40,8 @@ const SLOW = [
   'security/secured-*',
   'share-fetch/{beyond-kafka,moves,rights}',
   'storage/moved-replicas',
-  'testing/{cluster,other-systems}',
-  'tier/{cluster,damage,damaged-restore,drill,one-node,restore,state}',
+  'testing/other-systems',
+  'tier/{cluster,damage,damaged-restore,drill,one-node,restore}',
 ].map((name) => `test/${name}.test.ts`)
 const ALL = 'test/**/*.test.ts'
 const PLAYS = 'test/verify/*.test.ts'

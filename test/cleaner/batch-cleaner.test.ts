@@ -67,6 +67,15 @@ test('a tombstone gets its delete horizon at the first cleaning, and is removed 
   expect(late).toMatchObject({ lastOffset: 2, records: ['1:b=1'], horizonMs: 10_500, timesMs: [3000] })
 })
 
+test('an empty value is no tombstone', () => {
+  const alone = batch(1, ['b='])
+  expect(cleaner({}).clean(alone)).toBe(alone)
+  const first = cleaner({})
+    .clean(batch(1, ['b=', 'a']))!
+    .slice()
+  expect(clean(cleaner({}, { timeMs: 10_500 }), first)!.records).toEqual(['1:b='])
+})
+
 test('an expired tombstone or marker is held for groups that have not read it', () => {
   const aborted = new AbortedTransactions()
   aborted.add(new DataView(transactional(3, 7, ['x=1']).buffer), 0, -1)

@@ -40,6 +40,15 @@ describe('a leader that sends AlterPartition', () => {
     expect(play.state()).toBe('1@0 [1,2,3] []')
   })
 
+  test('cannot undo a later change with a delayed request', () => {
+    const play = threeOf()
+    play.alterIsr([1, 2])
+    expect(play.alterIsr([1, 2, 3], { partitionEpoch: 0 })).toBe(ErrorCode.InvalidUpdateVersion)
+    stop(play, 1)
+    expect(play.alterIsr([2, 3], { leaderEpoch: 0 })).toBe(ErrorCode.FencedLeaderEpoch)
+    expect(play.state()).toBe('2@1 [2] []')
+  })
+
   test('cannot add a replica that is fenced, is shutting down, or has restarted since', () => {
     const play = threeOf()
     play.alterIsr([1])

@@ -88,9 +88,10 @@ test('only the partition whose metadata is too long is rejected', () => {
   const partitions = [
     { ...partition, partitionIndex: 0, committedMetadata: 'x'.repeat(11) },
     { ...partition, partitionIndex: 1, committedMetadata: null },
+    { ...partition, partitionIndex: 2, committedMetadata: 'x'.repeat(10) },
   ]
   const token = bench.commit({}, {}, 9, { partitions })
-  expect(bench.commitErrors(token)).toEqual([ErrorCode.OffsetMetadataTooLarge, 0])
+  expect(bench.commitErrors(token)).toEqual([ErrorCode.OffsetMetadataTooLarge, 0, 0])
   expect(bench.fetch([0, 1])).toMatchObject([{ committedOffset: -1 }, { committedOffset: 1, metadata: '' }])
 })
 
