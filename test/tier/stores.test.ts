@@ -1,9 +1,10 @@
 // One contract for all stores.
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { realDisk } from '../../src/lib/real-env.ts'
 import { MemoryStore } from '../../src/tier/stores/memory-store.ts'
 import { probeConditions } from '../../src/tier/stores/probe.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
@@ -110,4 +111,14 @@ test('a PUT does without its checksum after 501, has lost after 409, and names a
   expect([await put(), await put()]).toEqual(['tag', null])
   await expect(put()).rejects.toThrow('refused a PUT with status 507 StorageFull')
   expect(seen.map((headers) => 'x-amz-checksum-crc32c' in headers)).toEqual([true, false, false, false])
+})
+
+test('a directory that vanishes during a put is not created again, as an empty store', async () => {
+  const root = temporaryDirectory('store')
+  const fsync = vi
+    .spyOn(realDisk, 'syncDirectory')
+    .mockImplementationOnce(async () => rmSync(root, { recursive: true }))
+  onTestFinished(() => fsync.mockRestore())
+  await expect(storeOf({ 'millrace.tier.url': `file://${root}` }).put('a/b/c', Buffer.from('x'))).rejects.toThrow(root)
+  expect(existsSync(root)).toBe(false)
 })

@@ -3,7 +3,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
 import type { DiskFile } from '../../lib/env.ts'
-import { readdir, statfs } from '../../lib/node-files.ts'
+import { mkdir, readdir, statfs } from '../../lib/node-files.ts'
 import { realDisk as disk } from '../../lib/real-env.ts'
 import type { Native } from '../../native/contract.ts'
 import { OBJECT_BYTES_MAX, type Range, type Store, type StoredObject } from './store.ts'
@@ -89,7 +89,9 @@ export class DirectoryStore implements Store {
       return
     }
     await this.#makeFolder(dirname(folder))
-    await disk.makeDirectory(`${this.#root}/${folder}`)
+    await mkdir(`${this.#root}/${folder}`).catch((error) => {
+      if (error.code !== 'EEXIST') throw error
+    })
     await disk.syncDirectory(`${this.#root}/${dirname(folder)}`)
   }
 
