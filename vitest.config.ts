@@ -27,7 +27,7 @@ const SLOW = [
   '{bench,examples,outage,verify}/*',
   '**/allocation',
   'broker/{embedded-broker,metadata-guard,services,stored-stores}',
-  'cli/{apply/apply,cluster/try,completion,failover,hot-and-behind,log,queue-troubles,records/outages,records/records,secrets,security/commands,share-groups}',
+  'cli/{apply/apply,cluster/try,completion,failover,hot-and-behind,queue-troubles,records/outages,records/records,secrets,security/commands,share-groups}',
   'cluster/!(hostile-leader|transactions)',
   'console/{cluster,client-certificates,login,records}',
   'coordinator/memory',

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Client, isRequestFailure, RefusedError } from '../../src/client/client.ts'
 import { ConnectionError } from '../../src/client/connection.ts'
 import { firstToRespond } from '../../src/client/routing/connections.ts'
+import { KnownBrokers } from '../../src/client/routing/known-brokers.ts'
 import { NodeLink } from '../../src/client/routing/node-link.ts'
 import { pause, retrying } from '../../src/client/routing/retries.ts'
 import { Router } from '../../src/client/routing/router.ts'
@@ -90,4 +91,14 @@ test('states are saved over one connection, which is replaced when it is lost', 
   client.close()
   await vi.waitFor(() => states.save('node', route), 30_000)
   expect(connect).toHaveBeenCalledTimes(2)
+})
+
+test('a command that keeps running never goes on in another cluster', async () => {
+  const both = await Promise.all([startBroker(), startBroker()])
+  const brokers = new KnownBrokers(
+    both.map(({ address }) => address),
+    { clientId: 'test' },
+  )
+  brokers.putLast((await brokers.use(itself)).address)
+  await expect(brokers.use(itself)).rejects.toThrow('is a broker of another cluster')
 })

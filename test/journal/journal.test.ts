@@ -594,4 +594,5 @@ test('a write that only followers wait for rings no doorbell, but must be polled
   expect(flagsWith({ isFollowed: true }, { isFollowed: true })).toEqual([DISK_QUIET, true])
   expect(flagsWith({ isFollowed: true }, { isFollowed: false })).toEqual([0, false])
   expect(flagsWith({ isFollowed: true, waitsForWrite: true })).toEqual([DISK_RING_WRITTEN, false])
+  expect(flagsWith({ isFollowed: true, waitsForWrite: true }, { isFollowed: true })).toEqual([DISK_RING_WRITTEN, false])
 })

@@ -53,6 +53,11 @@ test.each([
   expect([false, true].map((isLenient) => rulesOf('JSON', reader, writer, isLenient))).toEqual([strictly, leniently])
 })
 
+test('the properties of a pattern may be widened, but not narrowed', () => {
+  const [wide, narrow] = [number, integer].map((type) => closed({}, { patternProperties: { '^a': type } }))
+  expect([rulesOf('JSON', wide!, narrow!), rulesOf('JSON', narrow!, wide!)]).toEqual(['', '$.* CONSTRAINT_NARROWED'])
+})
+
 test('a change in a referenced schema counts, by name, id, pointer and anchor', () => {
   for (const $ref of ['money.json#/$defs/a~1b', 'urn:money#amount']) {
     const using = (type = number) =>
