@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, w
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { isFullTier } from '../kit/tier.ts'
 
 type Package = typeof import('../../src/index.ts')
 type RunningEngine = Awaited<ReturnType<Package['Engine']['open']>>
@@ -47,7 +48,7 @@ async function values(log: Log, partition: number, options = {}): Promise<string
 
 const names = (count: number, prefix = 'r') => Array.from({ length: count }, (_, i) => `${prefix}${i}`)
 
-describe.each([0, 1, 2])('with %i threads of its own', (shards) => {
+describe.each(isFullTier ? [0, 1, 2] : [2])('with %i threads of its own', (shards) => {
   test.each(['os', 'durable'] as const)(
     '%s: what was flushed is read back, and again after a restart',
     async (durability) => {
