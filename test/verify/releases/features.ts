@@ -24,6 +24,7 @@ export async function checkFeatures(
   writeFileSync(schema, JSON.stringify(SCHEMA))
   const settings = {
     ...OFTEN,
+    'num.partitions': 1,
     'millrace.tier.url': `file://${store}`,
     'millrace.schema.registry.listener': `127.0.0.1:${await freePort()}`,
   }
