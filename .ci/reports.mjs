@@ -24,6 +24,7 @@ for (const { name, status, message, assertionResults } of files) {
     const expected = EXPECTED_SKIPS.find(({ start }) => title.startsWith(start))
     if (test.status === 'passed') passed++
     else if (test.status === 'failed') failures.push(`FAILED ${title}\n${test.failureMessages[0]?.slice(0, 1000)}`)
+    else if (test.status === 'pending') failures.push(`UNFINISHED, as when its process dies: ${title}`)
     else if (expected === undefined) failures.push(`SKIPPED unexpectedly ${title}`)
     else console.log(`skipped ${title} (${expected.reason})`)
   }
