@@ -104,7 +104,7 @@ describe.each(isFullTier ? [0, 1, 2] : [2])('with %i threads of its own', (shard
   })
 })
 
-describe('reading', () => {
+describe.runIf(isFullTier)('reading', () => {
   test('from an offset, from a time, in small pieces, from memory and from segments', async () => {
     const settings = { 'log.segment.bytes': 1 << 20 }
     const log = await (await open({ settings, batchBytes: 4096 })).topic('events')
@@ -327,7 +327,7 @@ describe('topics', () => {
   })
 })
 
-describe('the end', () => {
+describe.runIf(isFullTier)('the end', () => {
   test('close finishes what was appended, and rejects what comes after', async () => {
     const { EngineClosedError } = millrace
     await open({ memoryBytes: 8 << 20, lingerMs: 60_000 })

@@ -19,6 +19,7 @@ import {
 import { type BatchOptions, RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { recordsIn } from '../kit/batches.ts'
 import { Random } from '../kit/random.ts'
+import { isFullTier } from '../kit/tier.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
@@ -185,7 +186,7 @@ test('later batches of a log wait behind one that is being recompressed, and oth
   expect(stored().map(([, value]) => value)).toEqual(['a', 'b', 'c', 'd'])
 })
 
-test('each log keeps its producers’ order, in whichever order jobs finish', async () => {
+test.runIf(isFullTier)('each log keeps its producers’ order, in whichever order jobs finish', async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Random(seed)
     await start({ 'compression.type': random.oneOf(['uncompressed', 'snappy', 'lz4']) }, 3)

@@ -5,6 +5,7 @@ import { loadNative } from '../../src/native/load.ts'
 import { isBatchIntact } from '../../src/wire/record-batch.ts'
 import { batchOf } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
+import { isFullTier } from '../kit/tier.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 import { IDENTITY, pathOf, recover } from './recover.ts'
 
@@ -62,7 +63,7 @@ test('a gap ends a log, unless another broker has compacted it', async () => {
   expect([await ends(false), await ends(true)]).toEqual([3, 7])
 })
 
-test('recovery removes nothing of a sealed segment, whichever byte is corrupt', async () => {
+test.runIf(isFullTier)('recovery removes nothing of a sealed segment, whichever byte is corrupt', async () => {
   const disk = await diskWith([0, 1], [2, 3])
   disk.setBytes(pathOf(0), new Uint8Array(64 << 10))
   const sealed = disk.bytesOf(pathOf(0))
