@@ -49,10 +49,11 @@ function load(path: string): unknown {
 function stopTime(): void {
   runInContext(
     `Date.now = () => 0
-     performance = { now: () => 0 }
+     Object.defineProperty(globalThis, 'performance', { value: { now: () => 0 } })
      setTimeout = setInterval = setImmediate = () => ({ ref() {}, unref() {} })`,
     realm,
   )
+  expect(performance.now(), 'time goes on for the other tests of this process').toBeGreaterThan(0)
 }
 
 test('another realm is one', () => {
