@@ -1,4 +1,4 @@
-// Each fault alone makes `millrace status` fail, and is named. test/outage causes them in a real cluster.
+// Each fault alone makes `millrace status` fail, and is named.
 import { expect, test } from 'vitest'
 import { judge } from '../../src/client/admin/health/judgement.ts'
 import { DENIED } from '../../src/client/admin/health/transactions.ts'
