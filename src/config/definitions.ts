@@ -323,7 +323,7 @@ const KAFKA_DEFINITIONS = {
     documentation: 'How often the transaction coordinator removes expired transactional ids.',
   },
   'transaction.two.phase.commit.enable': {
-    documentation: 'Whether producers may request two-phase commit (KIP-939). Such transactions never time out.',
+    documentation: 'No effect: two-phase commit (KIP-939) needs InitProducerId version 6, which is not served.',
   },
   'transaction.state.log.load.buffer.size': {
     documentation: 'The read size with which a transaction coordinator loads `__transaction_state`.',

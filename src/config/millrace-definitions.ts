@@ -53,7 +53,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '1000',
     min: -1,
     documentation:
-      'With more partitions than this, a clean shutdown leaves small amounts of records in the journals, which Apache Kafka cannot read. With -1, it always writes everything to segments.',
+      'With more partitions on a shard than its even share of this, a clean shutdown leaves small amounts of records in the journals, which Apache Kafka cannot read. With -1, it always writes everything to segments.',
   },
   'millrace.io.uring.enable': {
     type: 'BOOLEAN',
