@@ -8,7 +8,7 @@ export interface RecordHeader {
   readonly value: Uint8Array | string | null
 }
 
-/** A record to append. Its bytes may be reused once `append` has returned, or an awaited append has settled. */
+/** A record to append. Its bytes may be reused once the call has returned, or `appendMany` has settled. */
 export interface RecordInput {
   /** The key, by which compaction works. Text is written as UTF-8. The default is null. */
   readonly key?: Uint8Array | string | null | undefined

@@ -130,7 +130,7 @@ export class TopicLog {
       // A record costs one promise and nothing more, besides its fsync.
       const target = this.#targetOf(partition)
       const offset = target.turn === null ? this.#context.appends.appendAwaited(target, record) : null
-      return offset ?? this.#appendInTurn(target, record)
+      return offset ?? this.#appendInTurn(target, copyOf(record))
     } catch (error) {
       return Promise.reject(error)
     }
@@ -278,4 +278,15 @@ export class TopicLog {
 function checkedBytes({ bytesMax = READ_BYTES }: ReadOptions): number {
   checkWholeNumber('bytesMax', bytesMax, 1, READ_BYTES_MAX)
   return bytesMax
+}
+
+/** The caller may reuse its buffers while the record waits for room. */
+function copyOf({ key, value, headers, timestamp }: RecordInput): RecordInput {
+  const own = <Field>(field: Field) => (field instanceof Uint8Array ? Buffer.from(field) : field)
+  return {
+    key: own(key),
+    value: own(value),
+    headers: headers?.map((each) => ({ key: each.key, value: own(each.value) })),
+    timestamp,
+  }
 }

@@ -220,15 +220,16 @@ describe('appending', () => {
     expect(read).toBe(40_000)
   })
 
-  test('records that are awaited keep their order, also where they wait for room', async () => {
+  test('records that are awaited keep their order and their bytes, also where they wait for room', async () => {
     const log = await (await open({ memoryBytes: 8 << 20 })).topic('events')
     const value = Buffer.alloc(500_000)
     const offsets: Promise<number>[] = []
     for (let i = 0; i < 200; i++) {
-      offsets.push(log.appendDurable(0, { value }))
+      offsets.push(log.appendDurable(0, { value: value.fill(i) }))
       if (i % 10 === 9) await new Promise((resolve) => setImmediate(resolve))
     }
     expect(await Promise.all(offsets)).toEqual(Array.from({ length: 200 }, (_, i) => i))
+    for await (const batch of log.read(0)) for (const each of batch) expect(each.value![0]).toBe(each.offset)
   })
 
   test('no record is taken that memory could not hold', async () => {
