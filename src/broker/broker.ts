@@ -286,7 +286,7 @@ class LocalBroker implements EngineBroker {
     await this.#unlessFailed(this.#membership.serve())
     await this.#openServices(plane, directories)
     this.#env.disk.isPatient = true
-    this.#shards.balance((shard) => this.#listeners.directTo(shard))
+    this.#shards.balance((shards) => this.#listeners.directTo(shards))
   }
 
   async createTopics(wanted: readonly WantedTopic[]): Promise<void> {

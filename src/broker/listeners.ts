@@ -94,9 +94,9 @@ export class Listeners {
     }
   }
 
-  /** Sends new connections to this shard from now on: see `Acceptors.directTo`. */
-  directTo(shard: number | null): void {
-    this.#acceptors?.directTo(shard)
+  /** Sends new connections to these shards from now on: see `Acceptors.directTo`. */
+  directTo(shards: readonly number[]): void {
+    this.#acceptors?.directTo(shards)
   }
 
   get isHandingOver(): boolean {

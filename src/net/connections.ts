@@ -71,11 +71,11 @@ export class Connections {
     for (const connection of this.#byNumber) connection?.home.follow()
   }
 
-  /** Spreads the connections over all shards. Each moves after its next response. */
-  share(shards: number): void {
+  /** Spreads the connections over these shards. Each moves after its next response. */
+  share(shards: readonly number[]): void {
     let next = 0
     for (const connection of this.#byNumber) {
-      const shard = next % shards
+      const shard = shards[next % shards.length]!
       if (connection === undefined) continue
       if (shard !== this.#options.shardIndex) connection.home.leaveFor(shard)
       next++

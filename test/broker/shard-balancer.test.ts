@@ -8,7 +8,7 @@ afterEach(() => vi.useRealTimers())
 test('a node that started on one shard distributes its connections when it spreads, and stores each change', async () => {
   vi.useFakeTimers()
   const done: string[] = []
-  const shares = [0.9, 0]
+  const shares = [0.9, 0, 0]
   const shards = shares.map((_, shard) => {
     let [ranMs, atMs] = [0, Date.now()]
     return {
@@ -17,7 +17,7 @@ test('a node that started on one shard distributes its connections when it sprea
         atMs = Date.now()
         return { ranMs, waitedMs: 0 }
       },
-      shareConnections: () => done.push(`${shard} shares`),
+      shareConnections: (among: readonly number[]) => done.push(`${shard} shares among ${among}`),
       partitionLoads: async () => [0, 1].map((partition) => ({ topicId: 't', partition, records: 10 })),
     }
   })
@@ -29,11 +29,17 @@ test('a node that started on one shard distributes its connections when it sprea
     move: async ({ partition }, from, to, checkpointMsMax) =>
       done.push(`${partition}: ${from} to ${to}, ${checkpointMsMax} ms`) > 0,
     storeSpread: async (isSpread) => void done.push(`spread ${isSpread}`),
-    directTo: (shard) => done.push(`welcome at ${shard}`),
+    directTo: (among) => done.push(`welcome at ${among}`),
     log: createLog({ level: 'fatal', thread: 'main' }),
   })
   await vi.advanceTimersByTimeAsync(2000)
-  expect(done.splice(0)).toEqual(['welcome at 0', 'welcome at null', 'spread true', '0 shares', '1: 0 to 1, 500 ms'])
+  expect(done.splice(0)).toEqual([
+    'welcome at 0',
+    'welcome at 0,1',
+    'spread true',
+    '0 shares among 0,1',
+    '1: 0 to 1, 500 ms',
+  ])
   shares.splice(0, 2, 0.1, 0.05)
   await vi.advanceTimersByTimeAsync(6000)
   expect(done).toEqual(['welcome at 0', 'spread false', '0: 1 to 0, 30 ms', '1: 1 to 0, 30 ms'])

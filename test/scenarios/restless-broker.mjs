@@ -9,7 +9,8 @@ import { createLog } from '../../dist/observe/log.js'
 let rounds = 0
 ShardBalance.prototype.measured = (_nowMs, busy) => {
   const from = rounds++ % busy.length
-  return [{ kind: 'gather', from, to: (from + 1) % busy.length }]
+  const to = (from + 1) % busy.length
+  return [{ kind: 'gather', from, to, needed: [to] }]
 }
 ShardBalance.prototype.stayed = () => undefined
 

@@ -54,7 +54,7 @@ export class Acceptors {
   readonly #tls: TlsAccepts
   /** The sockets that wait because of their address's rate. */
   readonly #held = new Set<number>()
-  #targetShard: number | null = null
+  #targetShards: readonly number[] | null = null
 
   constructor(options: AcceptorsOptions) {
     this.#options = options
@@ -94,9 +94,9 @@ export class Acceptors {
     this.#acceptor.pause(1)
   }
 
-  /** Sends new connections to this shard from now on. With null, each goes to the shard with the fewest connections. */
-  directTo(shard: number | null): void {
-    this.#targetShard = shard
+  /** Sends each new connection to the one of these shards that has the fewest. Until this call all shards take part. */
+  directTo(shards: readonly number[]): void {
+    this.#targetShards = shards
   }
 
   /** Whether a socket is in a ring, where no thread's end would close it. */
@@ -148,7 +148,7 @@ export class Acceptors {
 
   /** Returns false if the ring is full: the shard has thousands of sockets that it has not looked at, and would not serve one more. */
   #handOver(descriptor: number, { listener, addressSlot }: AcceptedSocket): boolean {
-    const shard = this.#targetShard ?? this.#leastLoaded()
+    const shard = this.#leastLoaded()
     const writer = this.#writers[shard]!
     if (writer.isFull()) return false
     Object.assign(this.#accepted, { descriptor, listener, addressSlot }).write(writer.words, writer.claim())
@@ -176,7 +176,7 @@ export class Acceptors {
   #leastLoaded(): number {
     let least = 0
     let leastCount = Number.POSITIVE_INFINITY
-    for (let shard = 0; shard < this.#writers.length; shard++) {
+    for (const shard of this.#targetShards ?? this.#writers.keys()) {
       const count = this.#givenCounts[shard]! - this.#options.endedCount(shard)
       if (count >= leastCount) continue
       least = shard

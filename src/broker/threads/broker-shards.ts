@@ -132,7 +132,7 @@ export class BrokerShards {
   }
 
   /** Starts moving partitions to the shards where they cost least. `ShardBalancerOptions` explains `directTo`. */
-  balance(directTo: (shard: number | null) => void): void {
+  balance(directTo: (shards: readonly number[]) => void): void {
     const { env, settings, log } = this.#options
     if (!this.#mayMove) return
     this.#balancer = new ShardBalancer({

@@ -6,7 +6,7 @@ import type { Clock } from '../../lib/env.ts'
 import type { ThreadTime } from '../../lib/thread-time.ts'
 import type { Log } from '../../observe/log.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
-import { partitionsToMove, ShardBalance, type Shift } from './shard-balance.ts'
+import { partitionsToMove, ShardBalance, type ShardTime, type Shift } from './shard-balance.ts'
 
 /** The interval between measurements. It is longer while the shards are idle, so that an idle broker sleeps. */
 const MEASURE_MS = 1000
@@ -20,8 +20,8 @@ const CHECKPOINT_MS_MAX = { gather: 30, spread: 500 }
 
 export interface BalancedShard {
   threadTime(): ThreadTime
-  /** Distributes the shard's connections over all shards, although their partitions stay. */
-  shareConnections(): void
+  /** Distributes the shard's connections over these shards, although their partitions stay. */
+  shareConnections(shards: readonly number[]): void
   /** Samples how many records the shard appends to each partition, and resolves to the busiest partitions. */
   partitionLoads(): Promise<readonly PartitionLoad[]>
 }
@@ -36,8 +36,8 @@ export interface ShardBalancerOptions {
   readonly move: (load: PartitionLoad, from: number, to: number, checkpointMsMax: number) => Promise<boolean>
   /** Stores for the next start whether the load is spread. */
   readonly storeSpread: (isSpread: boolean) => Promise<void>
-  /** Sends new connections to this shard from now on. With null, each goes to the shard with the fewest connections. */
-  readonly directTo: (shard: number | null) => void
+  /** Sends new connections to these shards from now on. */
+  readonly directTo: (shards: readonly number[]) => void
   readonly log: Log
 }
 
@@ -55,7 +55,7 @@ export class ShardBalancer {
     this.#options = options
     this.#balance = new ShardBalance(options.lightMsMin)
     this.#isTogether = options.beginsTogether
-    if (this.#isTogether) options.directTo(0)
+    if (this.#isTogether) options.directTo([0])
     this.#measuredMs = options.clock.nowMs()
     this.#times = options.shards.map((shard) => shard.threadTime())
     this.#measureIn(Math.min(MEASURE_MS, options.lightMsMin))
@@ -84,7 +84,7 @@ export class ShardBalancer {
     this.#times = times
     try {
       for (const shift of this.#balance.measured(nowMs, shares)) {
-        if ((await this.#carryOut(shift)) === 0) this.#balance.stayed(clock.nowMs(), shift)
+        if ((await this.#carryOut(shift, shares)) === 0) this.#balance.stayed(clock.nowMs(), shift)
       }
     } catch (error) {
       // The broker is about to end, and logs the cause itself.
@@ -96,29 +96,29 @@ export class ShardBalancer {
   }
 
   /** Resolves to the number of partitions that moved. If a full shard can give none away, other shards take some of its connections. */
-  async #carryOut(shift: Shift): Promise<number> {
+  async #carryOut(shift: Shift, times: readonly ShardTime[]): Promise<number> {
     const { clock, shards, move, directTo, storeSpread, log } = this.#options
-    const { kind, from } = shift
-    directTo(kind === 'gather' ? shift.to : null)
-    if (this.#isTogether !== (kind === 'gather')) {
-      this.#isTogether = kind === 'gather'
+    const { kind, from, to, needed } = shift
+    directTo(needed)
+    if (this.#isTogether !== (needed.length === 1)) {
+      this.#isTogether = needed.length === 1
       storeSpread(!this.#isTogether).catch((error) =>
         log.warn({ err: error }, 'the next start will not know how the load is spread'),
       )
-      // A connection that serves many partitions follows none of them.
-      if (kind === 'spread') shards[from]!.shareConnections()
     }
-    const moves = partitionsToMove(shift, await shards[from]!.partitionLoads())
+    // A connection that serves many partitions follows none of them.
+    if (kind === 'spread') shards[from]!.shareConnections([from, to])
+    const moves = partitionsToMove(shift, times, await shards[from]!.partitionLoads())
     const startedMs = clock.nowMs()
     let moved = 0
-    for (const { load, to } of moves.slice(0, LIMITS.partitionsMovedMax)) {
+    for (const load of moves.slice(0, LIMITS.partitionsMovedMax)) {
       if (this.#isClosed) break
       if (await move(load, from, to, CHECKPOINT_MS_MAX[kind])) moved++
     }
     const tookMs = Math.round(clock.nowMs() - startedMs)
     if (moved > 0)
-      log.info({ from, partitions: moved, tookMs }, `the load is ${kind === 'gather' ? 'gathered' : 'spread'}`)
-    if (moved === 0 && kind === 'spread') shards[from]!.shareConnections()
+      log.info({ from, to, partitions: moved, tookMs }, `the load is ${kind === 'gather' ? 'gathered' : 'spread'}`)
+    if (moved === 0 && kind === 'spread') shards[from]!.shareConnections([...shards.keys()])
     return moved
   }
 }

@@ -216,7 +216,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       activeProducers: (partitions) => activeProducers(shard.routes, partitions),
 
       partitionLoads: () => shard.reports.partitionLoads(LIMITS.partitionsMovedMax),
-      shareConnections: () => loop.connections.share(shared.shards),
+      shareConnections: (shards) => loop.connections.share(shards),
       mayMovePartitions: (checkpointMsMax) => shard.mayMovePartitions(checkpointMsMax),
       holdPartition: (topicId, partition) => shard.holdPartition(topicId, partition),
       givePartition: (to) => shard.givePartition(to, control.call.handOver),

@@ -90,7 +90,7 @@ export interface ShardApi {
 
   // Balancing the load between shards: see shard-balancer.ts and partition-mover.ts.
   partitionLoads(): Promise<readonly PartitionLoad[]>
-  shareConnections(): void
+  shareConnections(shards: readonly number[]): void
   mayMovePartitions(checkpointMsMax: number): Promise<boolean>
   holdPartition(topicId: Uuid, partition: number): Promise<boolean>
   /** Calls `ControlApi.handOver` before it resolves to true. */
