@@ -20,6 +20,7 @@
 #include "disk/aligned_buffer.h"
 #include "disk/file_writes.h"
 #include "disk/slices.h"
+#include "disk/sync_group.h"
 #include "raised_count.h"
 #include "thread.h"
 
@@ -37,8 +38,9 @@ static constexpr uint64_t INLINE_NS_MAX = 500'000;
 static constexpr uint64_t INLINE_BACKOFF = 200;
 /** While more tasks wait, background ones ring the doorbell no more often than this. */
 static constexpr uint64_t BACKGROUND_NS = 1'000'000;
-/** Up to this many consecutive fsyncs have their files written back together, so that the disk flushes once for all. */
-static constexpr uint32_t WRITTEN_BACK_MAX = 8;
+/** A group of background fsyncs is smaller, because acknowledgements wait behind what it writes. */
+static constexpr uint32_t BACKGROUND_SYNCS_MAX = 16;
+static_assert(TICKETS_MAX <= SyncGroup::FILES_MAX);
 
 /** The work of one ticket. The slices are a copy, but the bytes that they point to are the owner's. */
 struct Task {
@@ -48,15 +50,9 @@ struct Task {
   /** The errno of an inline write that failed, for the thread to report. */
   int error = 0;
   off_t position = 0;
+  off_t bytes = 0;
   std::vector<iovec> slices;
 };
-
-static int sync_data(int descriptor) {
-  while (fdatasync(descriptor) != 0) {
-    if (errno != EINTR) return errno;
-  }
-  return 0;
-}
 
 // The thread, which the first task starts, and the state that it shares with its owner.
 //
@@ -145,15 +141,13 @@ class DiskThread {
   }
 
   void carry_out_all() {
-    for (uint32_t at = 0;; at++) {
+    for (uint32_t at = 0;;) {
       submitted_.wait_beyond(at);
-      Task& task = tasks_[at % SLOTS];
+      const Task& task = tasks_[at % SLOTS];
       if (task.ticket == LAST || is_abandoned_.load(std::memory_order_relaxed)) return;
-      if (at == written_back_) begin_write_back(at);
-      if (!carry_out(task)) return;
       const bool is_awaited = (task.flags & DISK_BACKGROUND) == 0;
-      completed_.store(at + 1, std::memory_order_release);
-      if (is_awaited || !is_background(at + 1) || now_ns() - rung_ns_ >= BACKGROUND_NS) ring();
+      if (!carry_out_group(at)) return;
+      if (is_awaited || !is_background(at) || now_ns() - rung_ns_ >= BACKGROUND_NS) ring();
     }
   }
 
@@ -163,33 +157,56 @@ class DiskThread {
     return submitted_.seen() != at && task.ticket != LAST && (task.flags & DISK_BACKGROUND) != 0;
   }
 
-  /** Starts writeback for the queued fsyncs. Errors stay with each file, for its fsync to report. */
-  void begin_write_back(uint32_t at) {
-    uint32_t end = at;
-    while (end - at < WRITTEN_BACK_MAX && is_background(end) && tasks_[end % SLOTS].slices.empty()) end++;
-    written_back_ = end == at ? at + 1 : end;
-    for (; end - at > 1; end--) sync_file_range(tasks_[(end - 1) % SLOTS].descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
+  /** Whether the task `next` is submitted, and shares the fsyncs of the group that begins with the task `first`. */
+  bool joins(uint32_t first, uint32_t next) const {
+    constexpr int32_t KIND = DISK_SYNC | DISK_BACKGROUND;
+    const int32_t kind = tasks_[first % SLOTS].flags & KIND;
+    if ((kind & DISK_SYNC) == 0 || (kind == KIND && next - first == BACKGROUND_SYNCS_MAX)) return false;
+    const Task& task = tasks_[next % SLOTS];
+    return submitted_.seen() != next && task.ticket != LAST && (task.flags & KIND) == kind;
   }
 
-  bool carry_out(Task& task) {
-    if (task.error != 0) return fail(task, task.error);
+  /** Carries out the task `at` and those that join it, and advances `at` past them. Returns false after a failure. */
+  bool carry_out_group(uint32_t& at) {
+    const uint32_t first = at;
+    int write_error = 0;
+    for (bool has_next = true; has_next;) {
+      Task& task = tasks_[at % SLOTS];
+      write_error = write(task);
+      if (write_error != 0) break;
+      if ((task.flags & DISK_SYNC) != 0) syncs_.add(task.descriptor);
+      has_next = joins(first, ++at);
+      if (has_next) begin_write_back(task.descriptor);
+    }
+    const int sync_error = syncs_.sync();
+    if (sync_error != 0) return fail(tasks_[first % SLOTS], sync_error);
+    for (uint32_t each = first; each != at; each++) {
+      const Task& task = tasks_[each % SLOTS];
+      if ((task.flags & DISK_EVICT) != 0) evict_written(task.descriptor, task.position, task.bytes);
+    }
+    if (at != first) {
+      publish(PROGRESS_DONE, tasks_[(at - 1) % SLOTS].ticket);
+      completed_.store(at, std::memory_order_release);
+    }
+    return write_error == 0 || fail(tasks_[at % SLOTS], write_error);
+  }
+
+  /** Returns an errno, or 0. */
+  int write(Task& task) {
+    if (task.error != 0) return task.error;
     if (!task.slices.empty()) {
       if ((task.flags & DISK_ALIGNED) != 0) aligned_.gather(task.slices);
       const WaitsForRoom waits = [this] { return waits_for_room(); };
       const int error = (task.flags & DISK_UNCACHED) != 0
                             ? write_uncached(task.descriptor, task.position, task.slices, aligned_, waits)
                             : write_slices(task.descriptor, task.position, task.slices, waits);
-      if (error != 0) return fail(task, error);
+      if (error != 0) return error;
       if (is_waiting_) publish_waiting(false);
+      if ((task.flags & DISK_WRITE_BACK) != 0) write_back(task.descriptor);
     }
     publish(PROGRESS_WRITTEN, task.ticket);
-    if ((task.flags & DISK_SYNC) != 0) {
-      if ((task.flags & DISK_RING_WRITTEN) != 0) ring();
-      const int error = sync_data(task.descriptor);
-      if (error != 0) return fail(task, error);
-    }
-    publish(PROGRESS_DONE, task.ticket);
-    return true;
+    if ((task.flags & DISK_SYNC) != 0 && (task.flags & DISK_RING_WRITTEN) != 0) ring();
+    return 0;
   }
 
   /** Sleeps before a retry on a full disk. Returns false if the owner wants the write to fail instead. */
@@ -232,8 +249,7 @@ class DiskThread {
   /** Only the thread uses these. */
   bool is_waiting_ = false;
   uint64_t rung_ns_ = 0;
-  /** The first task that `begin_write_back` has not seen. */
-  uint32_t written_back_ = 0;
+  SyncGroup syncs_;
   AlignedBuffer aligned_;
   std::array<Task, SLOTS> tasks_;
   pthread_t thread_{};
@@ -310,7 +326,8 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       Napi::Error::New(env, "submit: the queue is closed").ThrowAsJavaScriptException();
       return env.Undefined();
     }
-    constexpr int32_t FLAGS = DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND;
+    constexpr int32_t FLAGS = DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND |
+                              DISK_WRITE_BACK | DISK_EVICT;
     if ((request.flags & ~FLAGS) != 0) return throw_range_error(env, "submit: unknown flags");
     if ((request.flags & DISK_ALIGNED) != 0 && (request.flags & DISK_UNCACHED) != 0) {
       return throw_range_error(env, "submit: an aligned write is not uncached too");
@@ -325,6 +342,7 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
     task->position = static_cast<off_t>(request.position);
     const int64_t total = find_slices(arenas_, request.slices, request.slice_count, task->slices);
     if (total < 0) return throw_range_error(env, "submit: a slice outside of its arena or the table");
+    task->bytes = total;
     if ((request.flags & DISK_ALIGNED) != 0) {
       if (task->position % BLOCK_BYTES != 0) return throw_range_error(env, "submit: an aligned write needs position % 4096 = 0");
       if (static_cast<size_t>(total) > thread_->aligned_bytes_max()) return throw_range_error(env, "submit: more than alignedBytesMax");
@@ -374,6 +392,8 @@ void register_disk_queue(Napi::Env env, Napi::Object exports) {
     {"DISK_RING_WRITTEN", DISK_RING_WRITTEN},
     {"DISK_INLINE", DISK_INLINE},
     {"DISK_BACKGROUND", DISK_BACKGROUND},
+    {"DISK_WRITE_BACK", DISK_WRITE_BACK},
+    {"DISK_EVICT", DISK_EVICT},
     {"DISK_UNCACHED", DISK_UNCACHED},
   });
 }

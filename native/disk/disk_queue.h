@@ -22,6 +22,8 @@ inline constexpr int32_t DISK_RING_WRITTEN = 4;
 inline constexpr int32_t DISK_INLINE = 8;
 inline constexpr int32_t DISK_UNCACHED = 32;
 inline constexpr int32_t DISK_BACKGROUND = 64;
+inline constexpr int32_t DISK_WRITE_BACK = 256;
+inline constexpr int32_t DISK_EVICT = 512;
 
 void register_disk_queue(Napi::Env env, Napi::Object exports);
 

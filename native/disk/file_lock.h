@@ -1,5 +1,5 @@
 // A file lock that an open file description holds. It conflicts with the lock that Kafka's brokers take on their
-// directories.
+// directories. A lease tells whether anything else has a file open.
 #pragma once
 
 #include <napi.h>

@@ -62,20 +62,18 @@ class SliceCursor {
   size_t left_ = 0;
 };
 
-/**
- * Opens a second file descriptor, because O_DIRECT on the shared one would affect its readers too. Returns -1 on
- * failure.
- */
-static int open_uncached(int descriptor) {
+/** Opens a second file descriptor, with its own flags and its own record of errors. Returns -1 on failure. */
+static int open_again(int descriptor, int flags) {
   char path[32];
   std::snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
-  return open(path, O_WRONLY | O_DIRECT | O_CLOEXEC);
+  return open(path, O_WRONLY | O_CLOEXEC | flags);
 }
 
 int write_uncached(int descriptor, off_t position, std::vector<iovec>& slices, AlignedBuffer& buffer,
                    const WaitsForRoom& waits_for_room) {
   const size_t piece_bytes_max = buffer.bytes_max() / BLOCK_BYTES * BLOCK_BYTES;
-  const int uncached = piece_bytes_max == 0 ? -1 : open_uncached(descriptor);
+  // O_DIRECT on the shared file descriptor would affect its readers too.
+  const int uncached = piece_bytes_max == 0 ? -1 : open_again(descriptor, O_DIRECT);
   if (uncached < 0) return write_slices(descriptor, position, slices, waits_for_room);
   thread_local std::vector<iovec> piece;
   SliceCursor cursor(slices);
@@ -98,6 +96,24 @@ int write_uncached(int descriptor, off_t position, std::vector<iovec>& slices, A
   }
   close(uncached);
   return error;
+}
+
+void begin_write_back(int descriptor) { sync_file_range(descriptor, 0, 0, SYNC_FILE_RANGE_WRITE); }
+
+void write_back(int descriptor) {
+  // A wait consumes the error of its file descriptor, which the fsync on the shared one must still find.
+  const int own = open_again(descriptor, 0);
+  if (own < 0) return begin_write_back(descriptor);
+  sync_file_range(own, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+  close(own);
+}
+
+void evict_written(int descriptor, off_t position, off_t bytes) {
+  // The last page must stay, or the next write would read it from the disk.
+  const off_t step = bytes == 0 ? BLOCK_BYTES : 512 << 10;
+  const off_t from = bytes == 0 ? 0 : position / step * step;
+  const off_t to = (position + bytes) / step * step;
+  if (from < to) posix_fadvise(descriptor, from, to - from, POSIX_FADV_DONTNEED);
 }
 
 }  // namespace millrace

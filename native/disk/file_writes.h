@@ -25,4 +25,16 @@ int write_slices(int descriptor, off_t position, std::vector<iovec>& slices, con
 int write_uncached(int descriptor, off_t position, std::vector<iovec>& slices, AlignedBuffer& buffer,
                    const WaitsForRoom& waits_for_room);
 
+/** Starts to write the file's dirty pages to the disk. An error stays with the file, for its fsync to report. */
+void begin_write_back(int descriptor);
+
+/** Like `begin_write_back`, but waits until the disk has taken the pages. They are not durable yet. */
+void write_back(int descriptor);
+
+/**
+ * Drops an fsynced write from the page cache, or leaves that to one of the next writes, which drops several at once.
+ * Without `bytes` it drops what lies before `position`.
+ */
+void evict_written(int descriptor, off_t position, off_t bytes);
+
 }  // namespace millrace

@@ -7,9 +7,12 @@
 #include <algorithm>
 
 #include "net/page_cache.h"
+#include "net/replay_cache.h"
 #include "thread.h"
 
 namespace millrace {
+
+static ReplayCache replay_cache;
 
 uint32_t ReadAhead::read(const FileRange& range, int32_t connection) {
   if (++last_ticket_ == 0) last_ticket_ = 1;
@@ -82,6 +85,7 @@ void ReadAhead::carry_out_all() {
     tasks.pop_front();
     lock.unlock();
     bring_into_cache(task.range, nowhere);
+    replay_cache.on_read(task.range);
     ::close(task.range.descriptor);
     lock.lock();
     if (task.waiter.ticket == 0) continue;

@@ -1,5 +1,6 @@
 // The segment that compaction writes to replace one or several: `<base>.log.cleaned`, which no reader opens, and its
 // indexes. Nothing is written as long as the output equals the single segment that it would replace.
+import { LIMITS } from '../config/limits.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { Segment } from '../log/segment/segment.ts'
@@ -23,6 +24,7 @@ export class CleanedSegment {
   #file: DiskFile | null = null
   readonly #buffer = new Writer()
   writtenBytes = 0
+  #syncedBytes = 0
   /**
    * The output exceeds the largest segment size, since a cleaned batch may be larger than before. The old segments then
    * stay.
@@ -98,8 +100,7 @@ export class CleanedSegment {
     this.#file ??= await this.#open('log')
     if (this.#prefix !== null) await this.#copyPrefix(this.#prefix)
     this.#prefix = null
-    await this.#file.write(this.#buffer.written(), this.writtenBytes)
-    this.writtenBytes += this.#buffer.mark
+    await this.#append(this.#buffer.written())
     this.#buffer.rewind()
   }
 
@@ -108,9 +109,17 @@ export class CleanedSegment {
     while (this.writtenBytes < bytes) {
       const read = await file.read(piece.subarray(0, bytes - this.writtenBytes), this.writtenBytes)
       if (read === 0) throw new Error(`${file.path}: ends at ${this.writtenBytes}, and had ${bytes} bytes`)
-      await this.#file!.write(piece.subarray(0, read), this.writtenBytes)
-      this.writtenBytes += read
+      await this.#append(piece.subarray(0, read))
     }
+  }
+
+  /** One fsync of a whole segment would hold up the acknowledgements on its disk for seconds. */
+  async #append(bytes: Uint8Array): Promise<void> {
+    await this.#file!.write(bytes, this.writtenBytes)
+    this.writtenBytes += bytes.length
+    if (this.writtenBytes - this.#syncedBytes < LIMITS.backgroundPieceBytes) return
+    await this.#file!.sync()
+    this.#syncedBytes = this.writtenBytes
   }
 
   async #writeIndex(kind: 'index' | 'timeindex', bytes: Uint8Array): Promise<void> {

@@ -63,6 +63,8 @@ export const LIMITS = {
   /** The segment files that a shard keeps open, if there are enough file descriptors. */
   segmentFilesOpenMax: 1024,
   segmentFilesOpenMin: 16,
+  /** Removed segments whose space is still being freed take at most 1/n as many more. */
+  removedFilesShare: 4,
   /**
    * The file descriptors for all but segments and client connections: listeners, epoll, journals, indexes, and Node's.
    */
@@ -70,20 +72,23 @@ export const LIMITS = {
   shardDescriptors: 64,
   /** The number of topic names that are recognized without decoding them again. */
   internedNamesMax: 131072,
-  /** A partition with this many bytes in memory is drained to its segment. */
+  /** A partition is drained to its segment at a size between these: see storage/write/drain-pace.ts. */
+  drainBytesMin: 128 * KIB,
   drainBytes: MIB,
   /**
    * A log that is being read keeps this many of its newest bytes in memory, which is a consumer's default fetch size.
    */
   followedBytes: MIB,
-  /** A reader counts as active until this many bytes of its log were written to segments after its last fetch. */
-  readerBytes: 64 * MIB,
+  /** A log has readers for this long after a fetch, which outlasts a deployment or a restart. */
+  readerSeconds: 900,
   /**
-   * A shorter write to a segment goes through the page cache, where it joins the next ones. A longer one bypasses it,
-   * in pieces.
+   * A shorter write to a segment goes through the page cache, where it joins the next ones. A longer one goes to the
+   * disk at once, in pieces.
    */
   uncachedBytesMin: 128 * KIB,
   uncachedPieceBytes: 2 * MIB,
+  /** Other background writes are fsynced in pieces of this size, since an acknowledgement may wait behind one. */
+  backgroundPieceBytes: 512 * KIB,
   /** The index files of an active segment may lack the entries for this many of its fsynced bytes. */
   unindexedBytes: 512 * KIB,
   /**
@@ -146,8 +151,8 @@ export const LIMITS = {
   recompressedBytesMax: 4 * MIB,
   /** The number of idle transaction verifications, which keep later batches behind one that got a retriable error. */
   idleVerificationsMax: 10_000,
-  /** The threads of a shard that fsync segments in parallel. */
-  segmentSyncThreads: 4,
+  /** The threads of a shard that fsync segments: see storage/write/segment-syncs.ts. */
+  segmentSyncThreads: 5,
   /** The rows of a checkpoint are encoded and written in pieces of this size. */
   checkpointPieceBytes: 64 * KIB,
   /** The most that a journal write takes besides its batches: its header and one entry. */
@@ -300,7 +305,6 @@ export function carryBounds(journalBytes: number): CarryBounds {
 export interface DrainBounds {
   drainBytes: number
   followedBytes: number
-  readerBytes: number
   uncachedBytesMin: number
   unindexedBytes: number
 }
@@ -310,7 +314,6 @@ export function drainBounds(journalBytes: number): DrainBounds {
   return {
     drainBytes: Math.min(LIMITS.drainBytes, journalBytes / 8),
     followedBytes: Math.min(LIMITS.followedBytes, journalBytes / 8),
-    readerBytes: Math.min(LIMITS.readerBytes, journalBytes),
     uncachedBytesMin: Math.min(LIMITS.uncachedBytesMin, journalBytes / 64),
     unindexedBytes: Math.min(LIMITS.unindexedBytes, journalBytes / 64),
   }

@@ -115,9 +115,13 @@ export class JournalFiles {
       if (size === fileBytes) return false
       await file.truncate(isOnlyMemory ? fileBytes : Math.min(size, fileBytes))
       if (isOnlyMemory) return true
+      // The journal grows under load. Its first files are written at a first start, which must be quick.
+      const isPaced = this.count >= LIMITS.journalFiles
+      const chunkBytes = isPaced ? LIMITS.backgroundPieceBytes : CHUNK_BYTES
       if (this.#zeros.length === 0) this.#zeros = new Uint8Array(CHUNK_BYTES)
-      for (let position = 0; position < fileBytes && !this.#isClosed; position += CHUNK_BYTES) {
-        await file.write(this.#zeros.subarray(0, Math.min(CHUNK_BYTES, fileBytes - position)), position)
+      for (let position = 0; position < fileBytes && !this.#isClosed; position += chunkBytes) {
+        if (isPaced && position > 0) await file.sync()
+        await file.write(this.#zeros.subarray(0, Math.min(chunkBytes, fileBytes - position)), position)
       }
       await file.sync()
       return true

@@ -6,14 +6,16 @@
 export class CheckpointMarks {
   /** The number of the last snapshot that has the log's row. */
   #snapshot = 0
-  /** The last snapshot whose row predates the latest truncation; -1 if the log was never truncated. */
-  #snapshotBeforeTruncation = -1
+  #wasTruncated = false
   /** The last snapshot whose row does not say yet that offsets may be missing. */
   #snapshotBeforeSparse = -1
   #rowOffset = 0
   #durableOffset = 0
   #hasRow = false
   #hasSparseRow = false
+  /** The row that was taken last is walked, and the log was not truncated since. */
+  #isRowWalked = false
+  #hasWalkedRow = false
   #logStart = 0
 
   /** The base offset of the segment in which the last durable row ends. The row knows earlier segments by name only. */
@@ -31,14 +33,17 @@ export class CheckpointMarks {
     return this.#hasSparseRow
   }
 
-  /** The last row predates the latest truncation. Recovery from it truncates again, and replays later batches from the journal. */
-  get isBeforeTruncation(): boolean {
-    return this.#snapshot === this.#snapshotBeforeTruncation
+  /**
+   * Recovery would keep what the log's segments have, by the durable row and by one in flight. With a row from before a truncation it
+   * would not: it truncates again, and takes the later batches from the journal.
+   */
+  get hasWalkedRow(): boolean {
+    return this.#hasWalkedRow
   }
 
   /** The log was truncated since it was opened. */
   get wasTruncated(): boolean {
-    return this.#snapshotBeforeTruncation >= 0
+    return this.#wasTruncated
   }
 
   /** The log start offset in Kafka's `log-start-offset-checkpoint`, or the one about to be written there; 0 if there is none. */
@@ -51,7 +56,9 @@ export class CheckpointMarks {
   }
 
   /** A snapshot has taken the log's row, which ends in the segment that begins at `segmentBaseOffset`. */
-  onRowTaken(snapshot: number, segmentBaseOffset: number): void {
+  onRowTaken(snapshot: number, segmentBaseOffset: number, isWalked: boolean): void {
+    this.#isRowWalked = isWalked
+    this.#hasWalkedRow &&= isWalked
     this.#snapshot = snapshot
     this.#rowOffset = segmentBaseOffset
   }
@@ -59,6 +66,7 @@ export class CheckpointMarks {
   /** The row that was taken last is durable. */
   onRowDurable(isSparse: boolean): void {
     this.#hasRow = true
+    this.#hasWalkedRow = this.#isRowWalked
     this.#durableOffset = this.#rowOffset
     if (isSparse && this.#snapshot !== this.#snapshotBeforeSparse) this.#hasSparseRow = true
   }
@@ -69,7 +77,8 @@ export class CheckpointMarks {
 
   /** The log was truncated, and its last segment now begins at `segmentBaseOffset`. */
   onTruncated(segmentBaseOffset: number): void {
-    this.#snapshotBeforeTruncation = this.#snapshot
+    this.#wasTruncated = true
+    this.#isRowWalked = this.#hasWalkedRow = false
     this.#rowOffset = Math.min(this.#rowOffset, segmentBaseOffset)
     this.#durableOffset = Math.min(this.#durableOffset, segmentBaseOffset)
   }

@@ -80,7 +80,7 @@ export abstract class LogProgress {
     return this.#isDirect
   }
 
-  /** Whether the log should be direct. It switches at the next checkpoint. */
+  /** Whether the log should be direct. It switches as soon as its checkpoint row allows. */
   get wantsDirect(): boolean {
     // A truncation is a journal entry, and the first batches after it go to the journal too.
     if (this.isTruncating) return false

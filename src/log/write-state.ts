@@ -1,5 +1,5 @@
 // The write state of one log: whether a direct write is in flight, which part of its files is not fsynced, how much each fsync carries, and
-// how far its readers lag.
+// when it was last read.
 //
 // Owner: the shard. drainer.ts, direct-writes.ts, stream-syncs.ts and journal-bypass.ts in storage/write/ change it. Fetches report their
 // reads.
@@ -8,8 +8,10 @@ import type { Segment } from './segment/segment.ts'
 
 /** The moving average covers about 2 ** SYNCS_AVERAGED fsyncs. */
 const SYNCS_AVERAGED = 3
-/** Byte counts saturate here, where V8 still keeps them as small integers. */
-const LONG_AGO_BYTES = 2 ** 29
+/** One fsync counts as this at most, so that the backlog after a stall does not make a log look busy. */
+const SYNC_BYTES_MAX = 256 << 10
+/** V8 still keeps this time as a small integer. */
+const LONG_AGO_SECONDS = -(2 ** 29)
 
 /** The position in a segment's file at which the batches before an offset end. */
 export interface SegmentEnd {
@@ -21,15 +23,16 @@ export interface SegmentEnd {
 export class WriteState {
   #isBusy = false
   #isStreaming = false
+  #hasStreamed = false
   #takesLongBatches = false
   /** Null until there is a direct write. */
   #recentWrites: RecentWrites | null = null
   #syncedEnd: SegmentEnd | null = null
   #journalBytes = 0
   #averageSyncBytes = 0
-  /** Bytes that went to segments since the last read of any kind, and since the last read from a file. */
-  #bytesSinceRead = LONG_AGO_BYTES
-  #bytesSinceFileRead = LONG_AGO_BYTES
+  /** A read only sets the flag, and the next write gives it a time. */
+  #wasRead = false
+  #readAtSeconds = LONG_AGO_SECONDS
 
   /** A direct write is in flight or about to start. Batches that are appended meanwhile gather for the next one. */
   get isBusy(): boolean {
@@ -39,6 +42,11 @@ export class WriteState {
   /** The log gets so much that a copy in the journal would cost more than its own fsyncs; see storage/write/journal-bypass.ts. */
   get isStreaming(): boolean {
     return this.#isStreaming
+  }
+
+  /** The log has streamed since it was opened. Its checkpoint rows let it do so again at any time. */
+  get hasStreamed(): boolean {
+    return this.#hasStreamed
   }
 
   /** The log takes batches that are too long for the journal. */
@@ -56,23 +64,15 @@ export class WriteState {
     return this.#journalBytes
   }
 
-  get bytesSinceRead(): number {
-    return this.#bytesSinceRead
-  }
-
-  get bytesSinceFileRead(): number {
-    return this.#bytesSinceFileRead
-  }
-
   /** A consumer or a follower has fetched records. */
-  onRead(isFromFile: boolean): void {
-    this.#bytesSinceRead = 0
-    if (isFromFile) this.#bytesSinceFileRead = 0
+  onRead(): void {
+    this.#wasRead = true
   }
 
-  countWritten(bytes: number): void {
-    this.#bytesSinceRead = Math.min(this.#bytesSinceRead + bytes, LONG_AGO_BYTES)
-    this.#bytesSinceFileRead = Math.min(this.#bytesSinceFileRead + bytes, LONG_AGO_BYTES)
+  secondsSinceRead(nowSeconds: number): number {
+    if (this.#wasRead) this.#readAtSeconds = nowSeconds
+    this.#wasRead = false
+    return nowSeconds - this.#readAtSeconds
   }
 
   begin(): void {
@@ -85,6 +85,7 @@ export class WriteState {
 
   stream(isStreaming: boolean): void {
     this.#isStreaming = isStreaming
+    this.#hasStreamed ||= isStreaming
   }
 
   takeLongBatches(takesLongBatches: boolean): void {
@@ -126,7 +127,7 @@ export class WriteState {
 
   /** Counts an fsync that carried `bytes` of the log, and returns the moving average. */
   averageSync(bytes: number): number {
-    this.#averageSyncBytes += (bytes - this.#averageSyncBytes) >> SYNCS_AVERAGED
+    this.#averageSyncBytes += (Math.min(bytes, SYNC_BYTES_MAX) - this.#averageSyncBytes) >> SYNCS_AVERAGED
     return this.#averageSyncBytes
   }
 }

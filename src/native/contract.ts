@@ -298,14 +298,20 @@ export const DISK_INLINE = 8
  * The stand-in uses the page cache.
  */
 export const DISK_UNCACHED = 32
-/**
- * No client waits for this ticket. Its doorbell may be merged with that of the next background one, and its fsync may
- * first start writeback for the files of the background fsyncs queued after it.
- */
+/** No client waits for this ticket. Its doorbell may be merged with that of the next background one. */
 export const DISK_BACKGROUND = 64
+/** The ticket is written once the disk has taken the file's dirty pages. They stay cached. The stand-in ignores this. */
+export const DISK_WRITE_BACK = 256
+/**
+ * With DISK_SYNC: the written bytes leave the page cache soon after the fsync. Without slices, those before `position` do.
+ * The stand-in ignores this.
+ */
+export const DISK_EVICT = 512
 
 /**
- * One thread that carries out writes in the order of submission. The first write starts the thread.
+ * One thread that carries out writes in the order of submission. The first write starts the thread. Consecutive
+ * tickets with DISK_SYNC may form a group: all are written, then their files are fsynced at once. If one of these fsyncs
+ * fails, the whole group has failed.
  *
  * Thread:  submit from the one that created it. Completion is published in `progress` and by the reactor's doorbell.
  * Memory:  the slices' bytes must not change until the ticket is written. The table itself is copied. Arenas and
@@ -551,6 +557,11 @@ export interface Native {
    * syscall }`, with EAGAIN if another process has the lock.
    */
   lockFile(descriptor: number): void
+  /**
+   * Whether the file has no name, and is open nowhere else. False if that is unknown, as in the stand-in. Also false with
+   * pages above 4 KiB, where a socket may share a folio of more than 2 MiB with the file.
+   */
+  isAbandoned(descriptor: number): boolean
   /** Reads a range of batches on another thread, up to the file's end. `headers` has the first 61 bytes of each batch. */
   scanFile(
     descriptor: number,

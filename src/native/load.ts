@@ -34,6 +34,7 @@ export interface Addon
     | 'pinThread'
     | 'nameThread'
     | 'lockFile'
+    | 'isAbandoned'
     | 'scanFile'
     | 'resolveName'
     | 'attachNote'
@@ -117,6 +118,7 @@ function fromAddon(addon: Addon): Native {
     pinThread: addon.pinThread,
     nameThread: addon.nameThread,
     lockFile: addon.lockFile,
+    isAbandoned: addon.isAbandoned,
     scanFile: addon.scanFile,
     resolveName: addon.resolveName,
     createHandshaker: (timeoutMs, onHandshake) => new addon.Handshaker(timeoutMs, onHandshake),

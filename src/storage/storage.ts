@@ -111,6 +111,7 @@ export class Storage {
     const pageCache = new PageCacheUse({
       bounds: drainBounds(options.journalBytes),
       isOnlyMemory: options.isOnlyMemory,
+      nowMs: () => this.#nowMs,
       onUncached: (bytes) => counters.add(COUNTER.uncachedBytes, bytes),
     })
     this.drainer = new Drainer({
@@ -151,7 +152,9 @@ export class Storage {
       bytesMax: journalFileBytes(options.journalBytes),
     })
     this.entries = new JournalEntryWriter({ journal: () => this.journal, batches: this.batches, wake })
-    this.#bypass = new JournalBypass(() => this.onRouteChanged())
+    this.#bypass = new JournalBypass((log) => {
+      if (!this.#isClosing && !this.directWrites.reroute(log)) this.onRouteChanged()
+    })
     const streamSyncs = new StreamSyncs({
       syncs,
       bypass: this.#bypass,
@@ -274,8 +277,8 @@ export class Storage {
       sequenceToFree: () => this.#journal?.files.sequenceToFree ?? 0,
       storeLogStarts,
       storeLeaderEpochs: (log) => this.directories.storeLeaderEpochs(log),
-      onRow: (log, isWalked) => {
-        if (!this.#isClosing) this.directWrites.onRow(log, isWalked)
+      onRow: (log) => {
+        if (!this.#isClosing) this.directWrites.reroute(log)
       },
       onCheckpoint: (sequence, segments) => {
         counters.add(COUNTER.checkpoints, 1)
@@ -502,6 +505,7 @@ export class Storage {
 
   #onDrained(bytes: number): void {
     this.#options.counters.add(COUNTER.drainedBytes, bytes)
+    this.#bypass.choice.onDrained(bytes)
     if (this.drainer.unsyncedSegments >= LIMITS.checkpointSegmentsMax) this.#checkpointer?.start()
   }
 

@@ -17,10 +17,12 @@ import {
   type ArenaBytes,
   DISK_ALIGNED,
   DISK_BACKGROUND,
+  DISK_EVICT,
   DISK_INLINE,
   DISK_RING_WRITTEN,
   DISK_SYNC,
   DISK_UNCACHED,
+  DISK_WRITE_BACK,
   type DiskQueue,
   PROGRESS_DONE,
   PROGRESS_ERRNO,
@@ -297,6 +299,38 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     expect([...other.progress.subarray(0, 4)]).toEqual([1, 0, 1, 22]) // EINVAL
     other.queue.close()
     for (const descriptor of [full, nul, disk.descriptor, other.descriptor]) closeSync(descriptor)
+  })
+
+  test('writes with fsyncs to many files all arrive, whatever they leave in the page cache', async () => {
+    const disk = open()
+    const paths = Array.from({ length: 10 }, (_, i) => `${disk.path}-${i}`)
+    const descriptors = paths.map((path) => openSync(path, 'w+'))
+    const hints = [DISK_EVICT, DISK_WRITE_BACK, DISK_UNCACHED, DISK_EVICT, DISK_BACKGROUND]
+    for (const [round, hint] of hints.entries()) {
+      for (const [i, descriptor] of descriptors.entries())
+        disk.queue.submit(
+          descriptor,
+          round * 150_000,
+          Int32Array.of(0, i + round * 150_000, 150_000),
+          1,
+          DISK_SYNC | hint,
+        )
+    }
+    await disk.end(50)
+    for (const descriptor of descriptors) closeSync(descriptor)
+    for (const [i, path] of paths.entries()) expectSame(readFileSync(path), disk.bytes([[0, i, 750_000]]))
+  })
+
+  test('an fsync that fails among others is reported, and its ticket is never done', async () => {
+    const disk = open()
+    const unsyncable = openSync('/dev/null', 'w')
+    disk.submit(0, [[0, 0, 1 << 20]], DISK_SYNC)
+    disk.queue.submit(unsyncable, 0, Int32Array.of(0, 0, 10), 1, DISK_SYNC)
+    disk.submit(0, [[0, 0, 10]], DISK_SYNC)
+    await disk.reaches(PROGRESS_ERRNO, osConstants.errno.EINVAL)
+    disk.queue.close()
+    for (const descriptor of [unsyncable, disk.descriptor]) closeSync(descriptor)
+    expect(disk.progress[PROGRESS_DONE]).toBeLessThan(2)
   })
 
   test('at most 64 tickets are in flight', async () => {

@@ -3,6 +3,7 @@ import { constants } from 'node:os'
 import { DiskError } from '../../src/lib/env.ts'
 import {
   DISK_ALIGNED,
+  DISK_BACKGROUND,
   DISK_INLINE,
   DISK_SYNC,
   DISK_UNCACHED,
@@ -37,7 +38,7 @@ function piecesOf({ position, bytes: { length }, flags }: Task): [from: number, 
   return ends.map((end, i): [number, number] => [ends[i - 1] ?? 0, end]).filter(([from, to]) => from < to)
 }
 
-/** A disk queue that does one step, a write or an fsync, each time `step` is called. */
+/** A disk queue that does one step each time `step` is called: a write, or the fsyncs of a group. Groups form as in the add-on. */
 export class FakeQueue implements DiskQueue {
   readonly #disk: FakeDisk
   readonly #arenas: readonly Uint8Array[]
@@ -45,7 +46,8 @@ export class FakeQueue implements DiskQueue {
   readonly #tasks: Task[] = []
   #submitted = 0
   #done = 0
-  #isWritten = false
+  /** The first tasks are written, and wait for the fsyncs of their group. */
+  #writtenCount = 0
   #isFailed = false
 
   readonly #isQuick: () => boolean
@@ -74,15 +76,9 @@ export class FakeQueue implements DiskQueue {
 
   /** Throws PowerCut. */
   step(): void {
-    const task = this.#tasks[0]
-    if (task === undefined || this.#isFailed) return
-    const file = this.#disk.files[task.descriptor]!
-    if (file.isClosed) {
-      this.#fail()
-      return
-    }
+    if (this.#tasks.length === 0 || this.#isFailed) return
     try {
-      this.#carryOut(file, task)
+      this.#carryOut()
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       const isPatient = Atomics.load(this.#progress, PROGRESS_PATIENT) !== 0
@@ -92,22 +88,37 @@ export class FakeQueue implements DiskQueue {
     }
   }
 
-  #carryOut(file: FakeFile, task: Task): void {
-    if (!this.#isWritten) {
+  /** The disk may finish the fsyncs of a group in any order, so they are not in that of the writes. */
+  filesToSync(group: readonly Task[]): number[] {
+    return [...new Set(group.map(({ descriptor }) => descriptor))].reverse()
+  }
+
+  #carryOut(): void {
+    const first = this.#tasks[0]!
+    const task = this.#tasks[this.#writtenCount]
+    if (task !== undefined && ((task.flags ^ first.flags) & (DISK_SYNC | DISK_BACKGROUND)) === 0) {
+      const file = this.#fileOf(task.descriptor)
       for (const [from, to] of piecesOf(task)) file.writeNow(task.bytes.subarray(from, to), task.position + from)
-      this.#isWritten = true
       Atomics.store(this.#progress, PROGRESS_WAITING, 0)
-      Atomics.store(this.#progress, PROGRESS_WRITTEN, this.#done + 1)
+      Atomics.store(this.#progress, PROGRESS_WRITTEN, this.#done + ++this.#writtenCount)
       if (task.flags & DISK_SYNC) return
     }
-    if (task.flags & DISK_SYNC) file.syncNow()
-    this.#isWritten = false
-    this.#tasks.shift()
-    Atomics.store(this.#progress, PROGRESS_DONE, ++this.#done)
+    const group = this.#tasks.slice(0, this.#writtenCount)
+    if (first.flags & DISK_SYNC) for (const descriptor of this.filesToSync(group)) this.#fileOf(descriptor).syncNow()
+    this.#tasks.splice(0, group.length)
+    this.#writtenCount = 0
+    this.#done += group.length
+    Atomics.store(this.#progress, PROGRESS_DONE, this.#done)
+  }
+
+  #fileOf(descriptor: number): FakeFile {
+    const file = this.#disk.files[descriptor]!
+    if (file.isClosed) throw new DiskError('write', file.path, 'EBADF')
+    return file
   }
 
   /** Fails the queue for good: no later task is carried out. */
-  #fail(errno = constants.errno.EIO): void {
+  #fail(errno: number): void {
     this.#isFailed = true
     Atomics.store(this.#progress, PROGRESS_ERRNO, errno)
     Atomics.store(this.#progress, PROGRESS_FAILED, this.#done + 1)

@@ -108,12 +108,20 @@ describe('a drain', () => {
     expect(await drainedWith(() => undefined)).toEqual({ uncachedShare: 1, leastInMemory: 0 })
   })
 
-  test('keeps the newest batches in memory for a reader at the tail', async () => {
-    const drained = await drainedWith((node) => node.logOf('logs', 0).writes.onRead(false))
-    expect(drained).toEqual({ uncachedShare: 1, leastInMemory: 2 })
+  test('keeps the newest batches in memory, and the others in the page cache, for a reader', async () => {
+    const drained = await drainedWith((node) => node.logOf('logs', 0).writes.onRead())
+    expect(drained).toEqual({ uncachedShare: 0, leastInMemory: 2 })
   })
 
-  test('goes through the page cache while a reader lags', async () => {
-    expect((await drainedWith((node) => node.logOf('logs', 0).writes.onRead(true))).uncachedShare).toBe(0)
+  test('goes through the page cache until its reader has been away for a quarter of an hour', async () => {
+    const node = await startOn(new FakeDisk())
+    node.logOf('logs', 0).writes.onRead()
+    await load(node, 20)
+    await idle(node, 14 * 60_000)
+    await load(node, 200)
+    expect(counted(node, COUNTER.uncachedBytes)).toBe(0)
+    await idle(node, 61_000)
+    await load(node, 20)
+    expect(counted(node, COUNTER.uncachedBytes)).toBeGreaterThan(0)
   })
 })

@@ -22,6 +22,9 @@ class Shard {
   changes = 0
   /** Logs follow the choice after so long, as they do after a checkpoint. */
   switchMs = 0
+  /** The journal writes nothing twice for so long after a switch. */
+  undrainedMs = 0
+  #changedAtMs = 0
   #agreedAtMs = 0
 
   /**
@@ -33,16 +36,19 @@ class Shard {
     let bypassingMs = 0
     for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
       const copyMs = (logs * bytes) / disk.bytesAMs
-      const roundMs = this.isBypassing ? copyMs + logs * disk.segmentSyncMs : 2 * copyMs + disk.syncMs
+      const copies = this.nowMs >= this.#changedAtMs + this.undrainedMs ? 2 : 1
+      const roundMs = this.isBypassing ? copyMs + logs * disk.segmentSyncMs : copies * copyMs + disk.syncMs
       if (this.isBypassing) bypassingMs += roundMs + pauseMs
       choice.run(this.nowMs, true)
       for (let i = 0; i < logs; i++) choice.onSynced(bytes, bytes, this.isBypassing)
+      if (!this.isBypassing && copies === 2) choice.onDrained(logs * bytes)
       choice.run(this.nowMs + roundMs, false)
       this.nowMs += roundMs + pauseMs
       if (choice.admits(bytes, this.isBypassing) === this.isBypassing) this.#agreedAtMs = this.nowMs
       else if (this.nowMs >= this.#agreedAtMs + this.switchMs) {
         this.isBypassing = !this.isBypassing
         this.changes++
+        this.#changedAtMs = this.nowMs
       }
     }
     return bypassingMs / ms
@@ -61,49 +67,65 @@ test('a throttled disk writes batches of 16 KB once, too, if its fsyncs are chea
 
 test('small batches share the fsync of the journal, and are not even tried', () => {
   const shard = new Shard()
+  shard.run(THROTTLED, { logs: 12, bytes: 16_000 }, 60_000)
+  expect(shard.changes).toBe(0)
+})
+
+test('a load is written once from its first moments', () => {
+  expect(new Shard().run(THROTTLED, LARGE, 1000)).toBeGreaterThan(0.95)
+  expect(new Shard().run(THROTTLED, JAVA, 1000)).toBeGreaterThan(0.85)
+})
+
+test('where fsyncs cost more than the second copy, the journal wins within two seconds, and trials get rare', () => {
+  const shard = new Shard()
+  shard.run(FAST, JAVA, 2000)
+  expect(shard.run(FAST, JAVA, 60_000)).toBeLessThan(0.04)
+  expect(shard.run(FAST, JAVA, 1_200_000)).toBeLessThan(0.006)
+})
+
+test('a much larger load does not wait for the next trial', () => {
+  const shard = new Shard()
   shard.run(FAST, JAVA, 60_000)
-  expect(shard.changes).toBe(0)
+  expect(shard.run(FAST, { logs: 2, bytes: 2_000_000 }, 1000)).toBeGreaterThan(0.8)
 })
 
-test('where fsyncs cost more than the second copy, trials fail, and get rare', () => {
-  const shard = new Shard()
-  expect(shard.run(FAST, LARGE, 60_000)).toBeLessThan(0.04)
-  expect(shard.changes).toBeGreaterThan(0)
-  expect(shard.run(FAST, LARGE, 1_200_000)).toBeLessThan(0.003)
-})
-
-test('a journal that keeps up is not bypassed', () => {
-  const shard = new Shard()
-  shard.run(THROTTLED, LARGE, 60_000, 20)
-  expect(shard.changes).toBe(0)
-})
-
-test('the bypass lapses when the load falls to what the journal takes', () => {
-  const shard = new Shard()
-  shard.run(THROTTLED, LARGE, 5000)
-  expect(shard.isBypassing).toBe(true)
-  shard.run(THROTTLED, LARGE, 10_000, 40)
-  expect(shard.isBypassing).toBe(false)
+test('a disk with time to spare writes large batches once without a trial, and leaves small ones to the journal', () => {
+  const [large, small] = [new Shard(), new Shard()]
+  large.run(THROTTLED, LARGE, 60_000, 20)
+  small.run(THROTTLED, JAVA, 60_000, 20)
+  expect([large.changes, small.changes]).toEqual([1, 0])
 })
 
 test('a trial is judged only once the logs have switched', () => {
   const shard = new Shard()
-  shard.switchMs = 1500
-  shard.run(THROTTLED, LARGE, 9000)
-  expect([shard.isBypassing, shard.changes]).toEqual([true, 1])
+  shard.switchMs = 1000
+  shard.run(FAST, JAVA, 15_000)
+  expect(shard.run(FAST, JAVA, 60_000)).toBeLessThan(0.1)
+})
+
+test('a journal that has not begun to drain does not look fast', () => {
+  const shard = new Shard()
+  shard.undrainedMs = 800
+  expect(shard.run(THROTTLED, JAVA, 60_000)).toBeGreaterThan(0.9)
 })
 
 test('a pause of the load does not end the bypass', () => {
   const shard = new Shard()
   shard.run(THROTTLED, LARGE, 3000)
   shard.run(THROTTLED, LARGE, 1, 2000)
-  expect([shard.run(THROTTLED, LARGE, 3000) >= 1, shard.changes]).toEqual([true, 1])
+  expect(shard.run(THROTTLED, LARGE, 3000)).toBeGreaterThanOrEqual(1)
 })
 
-test('a disk that stalls for a second does not make the bypass look good', () => {
+test('a trial that a stall of the disk has misled is corrected within seconds', () => {
   const shard = new Shard()
-  shard.run(FAST, JAVA, 5000)
-  shard.run({ ...FAST, bytesAMs: 20 * MB_A_SECOND }, JAVA, 1000)
-  shard.run(FAST, JAVA, 5000)
-  expect(shard.changes).toBe(0)
+  while (shard.changes < 2) shard.run({ ...THROTTLED, bytesAMs: 20 * MB_A_SECOND }, JAVA, 1)
+  expect(shard.run(THROTTLED, JAVA, 1500)).toBe(0)
+  expect(shard.run(THROTTLED, JAVA, 10_000)).toBeGreaterThan(0.8)
+})
+
+test('a disk that is suddenly throttled does not wait for the next trial', () => {
+  const shard = new Shard()
+  shard.run(FAST, JAVA, 60_000)
+  shard.run(THROTTLED, JAVA, 3000)
+  expect(shard.isBypassing).toBe(true)
 })

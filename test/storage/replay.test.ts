@@ -17,13 +17,16 @@ async function startOn(disk: FakeDisk, run: number, durability: string): Promise
 test('a log that starts within a batch recovers all of that batch, if its file was not durable', async () => {
   const disk = new FakeDisk()
   const node = await startOn(disk, 1, 'durable')
+  // A log that has streamed has a row that is walked, and uses the journal again.
+  const log = node.logOf('t', 0)
+  log.beforeRowChange()
+  log.writes.stream(true)
+  log.writes.stream(false)
+  await node.settle(node.shards[0]!.logs.storage.checkpointAgain())
   await node.settle(node.append(0, 't', 0, batchOf(['one', 'two'])))
   // The batch is drained to a file that is not fsynced yet.
-  const records = [configRecord('t', 'millrace.durability', 'os')]
-  node.shards[0]!.applyMetadata({ offset: 11, epoch: 1, records })
-  for (let i = 0; i < 100; i++) await node.tick()
   await node.settle(node.deleteBefore(0, 't', 0, 1))
-  expect(node.logOf('t', 0)).toMatchObject({ isDirect: true, drainedOffset: 2, logStartOffset: 1 })
+  expect(node.logOf('t', 0)).toMatchObject({ checkpoint: { hasWalkedRow: true }, drainedOffset: 2, logStartOffset: 1 })
   const left = disk.afterPowerCut(() => 0)
   expect([...left.names.keys()].filter((path) => path.endsWith('.log'))).toEqual([])
   const next = await startOn(left, 2, 'os')

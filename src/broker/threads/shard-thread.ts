@@ -5,13 +5,16 @@ import type { MessagePort } from 'node:worker_threads'
 import { LIMITS, replicationBytes } from '../../config/limits.ts'
 import { cpuOf } from '../../lib/allowed-cpus.ts'
 import { DirectoryTurns } from '../../lib/directory-turns.ts'
+import type { Env } from '../../lib/env.ts'
 import { DiskError } from '../../lib/env.ts'
 import { isOnlyMemory } from '../../lib/memory-files.ts'
+import { statfs } from '../../lib/node-files.ts'
 import { isWithoutRoom } from '../../lib/patient-disk.ts'
 import { realClock, realEnvInTurns } from '../../lib/real-env.ts'
 import { ThreadCalls } from '../../lib/thread-calls.ts'
 import { kernelThreadId } from '../../lib/thread-time.ts'
 import { Arena, ArenaView } from '../../memory/arena.ts'
+import type { Native } from '../../native/contract.ts'
 import { loadNative } from '../../native/load.ts'
 import { AddressEnds } from '../../net/address-counts.ts'
 import { ShardRequests } from '../../net/cold-requests.ts'
@@ -29,6 +32,7 @@ import { BackgroundPool } from '../../shard/background-pool.ts'
 import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { Shard } from '../../shard/shard.ts'
+import { GradualRemovals } from '../../storage/disk/gradual-removals.ts'
 import { tierPort } from '../../tier/tier-port.ts'
 import { consumerGroupHeartbeatApi } from '../../wire/generated/68-consumer-group-heartbeat.ts'
 import { threadSecurity } from '../security/thread-security.ts'
@@ -49,7 +53,7 @@ const NO_SLOT = -1
 export function runShard(data: ShardData, port: MessagePort, ownsThread = false, faults?: RequestFaults): void {
   const { shardIndex, settings, shared } = data
   const native = loadNative()
-  const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, settings['log.dirs'], shardIndex, realClock))
+  const env = envOf(data, native)
   const log = createLog({ level: settings['millrace.log.level'], thread: `shard-${shardIndex}` })
   const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => env.clock.nowMs())
   const onFatal = (error: Error): void => {
@@ -259,4 +263,11 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       },
     }
   }
+}
+
+function envOf({ shared, settings, shardIndex, directory }: ShardData, native: Native): Env {
+  const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, settings['log.dirs'], shardIndex, realClock))
+  if (native.kind !== 'addon') return env
+  const filesMax = shared.segmentFilesMax / LIMITS.removedFilesShare
+  return { ...env, disk: new GradualRemovals({ ...env, native, statfs: () => statfs(directory), filesMax }).disk }
 }

@@ -47,6 +47,8 @@ export class Segment {
   storedTimeEntries = 0
   storedAbortedEntries = 0
   hasIndexFiles = false
+  /** Its log had no readers at the last drain, so its pages leave the page cache after the next fsync. */
+  isUnread = false
   /** No batch will be appended. */
   isSealed = false
   bytesSinceIndexEntry = 0

@@ -10,10 +10,12 @@ import {
   type ArenaBytes,
   DISK_ALIGNED,
   DISK_BACKGROUND,
+  DISK_EVICT,
   DISK_INLINE,
   DISK_RING_WRITTEN,
   DISK_SYNC,
   DISK_UNCACHED,
+  DISK_WRITE_BACK,
   type DiskQueue,
   PROGRESS_DONE,
   PROGRESS_ERRNO,
@@ -32,6 +34,8 @@ const blockBytes = 4096
 const alignedBytesLimit = 2 ** 30
 const wasmPageBytes = 65_536
 const roomWaitMs = 20
+/** These flags change only the speed of the add-on. */
+const hints = DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND | DISK_WRITE_BACK | DISK_EVICT
 const noRoom = new Set(['ENOSPC', 'EDQUOT'])
 
 // Node has WebAssembly, but only the browser's type library declares it.
@@ -73,7 +77,7 @@ export class StandInDiskQueue implements DiskQueue {
   submit(descriptor: number, position: number, slices: Int32Array, sliceCount: number, flags: number): number {
     if (this.#isClosed) throw new Error('submit: the queue is closed')
     if (sliceCount * SLICE_WORDS > slices.length) throw new RangeError('submit: more slices than rows')
-    if ((flags & ~(DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND)) !== 0)
+    if ((flags & ~(DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | hints)) !== 0)
       throw new RangeError('submit: unknown flags')
     if ((flags & DISK_ALIGNED) !== 0 && (flags & DISK_UNCACHED) !== 0)
       throw new RangeError('submit: an aligned write is not uncached too')

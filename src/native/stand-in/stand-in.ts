@@ -33,6 +33,7 @@ export const standIn: Native = {
   pinThread() {},
   nameThread() {},
   scanFile: () => Promise.reject(systemError('pread', 'ENOSYS')),
+  isAbandoned: () => false,
   lockFile() {
     throw systemError('fcntl', 'ENOSYS')
   },

@@ -121,9 +121,8 @@ export class PartitionReads {
     const { reader, tables, counters } = this.#options
     const read = this.#readOf(log, fetchOffset, isolation)
     if (read === null) return false
-    const isInMemory = reader.isInMemory(log, fetchOffset)
-    log.writes.onRead(!isInMemory)
-    if (isInMemory) {
+    log.writes.onRead()
+    if (reader.isInMemory(log, fetchOffset)) {
       if (reader.readMemory(log, fetchOffset, bytesMax, read)) takeTable(result, tables)
       counters.add(COUNTER.fetchedMemoryBytes, result.byteLength)
       return true

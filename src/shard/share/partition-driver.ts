@@ -203,7 +203,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
       return null
     }
     this.#reports.onAcquired(part)
-    this.#log.writes.onRead(this.cursor.isInFile)
+    this.#log.writes.onRead()
     return part
   }
 

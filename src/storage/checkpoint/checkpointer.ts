@@ -34,8 +34,8 @@ export interface CheckpointerOptions {
    * offsets earlier.
    */
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
-  /** Called when the log's row is durable. `isWalked` is the row's flag that recovery keeps what the segments have. */
-  onRow: (log: PartitionLog, isWalked: boolean) => void
+  /** Called when the log's row is durable. */
+  onRow: (log: PartitionLog) => void
   /**
    * Called when a checkpoint is durable, with the first journal write that is still needed and the number of segments
    * that it fsynced.
@@ -170,7 +170,7 @@ export class Checkpointer {
     rows.end()
     for (const log of snapshot.taken) {
       log.checkpoint.onRowDurable(log.isSparse)
-      onRow(log, snapshot.walked.has(log))
+      onRow(log)
     }
     onCheckpoint(replayFromSequence, segments)
     for (const resolve of awaiting) resolve()

@@ -51,8 +51,6 @@ export class RowSnapshot implements CheckpointRows {
   readonly removed: PartitionLog['identity'][] = []
   /** The logs whose rows are in the snapshot. */
   readonly taken: PartitionLog[] = []
-  /** The logs whose rows tell recovery to keep what their segments have. */
-  readonly walked = new Set<PartitionLog>()
   readonly #arenas: readonly ArenaView[]
   readonly #number: number
   readonly #isWhole: boolean
@@ -96,20 +94,19 @@ export class RowSnapshot implements CheckpointRows {
   /** Returns false if the snapshot already has the log's row, or needs none because the log is closed. */
   #mark(log: PartitionLog): boolean {
     if (log.isClosed || log.checkpoint.isIn(this.#number)) return false
-    log.checkpoint.onRowTaken(this.#number, firstUndrained(log).baseOffset)
+    log.checkpoint.onRowTaken(this.#number, firstUndrained(log).baseOffset, isWalked(log))
     this.taken.push(log)
-    if (isWalked(log)) this.walked.add(log)
     return true
   }
 }
 
 /**
- * Whether recovery must keep what the log's segments have. It must if the log is direct or about to be
+ * Whether recovery must keep what the log's segments have. It must if the log is direct or may become so
  * (storage/write/direct-writes.ts). A truncation in flight rules that out, because the files may still have the
  * truncated records.
  */
 function isWalked(log: PartitionLog): boolean {
-  return log.isDirect || log.wantsDirect
+  return log.isDirect || log.wantsDirect || (log.writes.hasStreamed && !log.isTruncating)
 }
 
 /** The segment that the next drained batch goes to. */

@@ -7,7 +7,7 @@ import { dirname } from '../../lib/paths.ts'
 import type { Uuid } from '../../model/uuid.ts'
 
 export const METADATA_FILE = 'partition.metadata'
-const DELETE_SUFFIX = '-delete'
+export const DELETE_SUFFIX = '-delete'
 export const STRAY = '-stray'
 const NAME_BYTES_MAX = 255
 

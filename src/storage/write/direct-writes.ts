@@ -7,12 +7,13 @@
 //
 // Owner: the shard. The drain queue's thread does the write, or the shard's thread if it is small. Each log has one
 // write in flight, and whatever is appended meanwhile forms the next. All of this runs by callbacks within the tick.
-// Only opening and fsyncing a file take a promise.
+// Only opening and fsyncing a file take a promise. If its requests wait for the fsync anyway, a write is joined with it,
+// and goes to the disk together with those of other logs (sync-rounds.ts).
 //
-// A log switches between journaled and direct only at a checkpoint. So after a crash the checkpoint always says which
-// to trust, the segments (direct) or the journal:
+// The log's checkpoint row says whether recovery keeps what the segments have, before it replays the journal on top. A
+// log that has streamed keeps such rows, so only its first switch waits for a checkpoint:
 //
-//   to direct      once a durable row says so. Journaled batches are drained before the first direct write.
+//   to direct      once a durable row says so. Journaled batches are drained and fsynced before the first direct write.
 //   to journaled   from the change on, every write is fsynced before it is acknowledged. Once there is a row, the
 //                  next batches go to the journal. Everything before them is fsynced then, so the journal has no gap.
 import { List } from '../../lib/list.ts'
@@ -30,10 +31,13 @@ import type { Drainer } from './drainer.ts'
 import type { PageCacheUse } from './page-cache-use.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
 import type { StreamSyncs } from './stream-syncs.ts'
+import { SyncRounds } from './sync-rounds.ts'
 import { TimedFlushes } from './timed-flushes.ts'
 
 /** The shard's thread does up to this many small writes a tick, which is faster than waking another thread. */
 const INLINE_WRITES_MAX = 8
+/** The lane of a write that is not joined with its fsync. */
+const NO_ROUND = -1
 
 export interface DirectWritesOptions {
   writer: DiskWriter
@@ -69,6 +73,10 @@ export class DirectWrites {
   /** The logs with batches and no write in flight, and those whose writes this tick begins. */
   #ready = new List<PartitionLog>()
   #beginning = new List<PartitionLog>()
+  readonly #rounds = new SyncRounds<PartitionLog>({
+    waitingBytesOf: ({ tail }) => tail?.byteLength ?? 0,
+    begin: (log, lane) => this.#begin(log, lane),
+  })
   readonly #pool: Pool<DirectWrite> = new Pool(() => new DirectWrite(this))
   readonly #slices = new Int32Array(SLICES_PER_WRITE * SLICE_WORDS)
   /** How many writes this tick has begun. */
@@ -108,6 +116,7 @@ export class DirectWrites {
       this.#beginAll()
       this.#pollInline()
     }
+    this.#rounds.run()
     this.#flushes.run(nowMs)
     if (nowMs >= this.#checkpointAtMs) this.#checkpoint()
   }
@@ -117,20 +126,14 @@ export class DirectWrites {
     return Math.min(this.#flushes.nextDeadlineMs(), this.#checkpointAtMs, this.#options.streamSyncs.nextDeadlineMs())
   }
 
-  /** Called when the log's checkpoint row is durable. `isWalked` says that recovery keeps what its segments have. */
-  onRow(log: PartitionLog, isWalked: boolean): void {
-    if (log.isClosed) return
-    // With a row from before a truncation, recovery truncates again, and takes the later batches from the journal.
-    const hasTruncation = log.isTruncating || log.checkpoint.isBeforeTruncation
-    if (log.isDirect && !log.wantsDirect) this.#leave(log)
-    else if (
-      !log.isDirect &&
-      log.wantsDirect &&
-      isWalked &&
-      !hasTruncation &&
-      log.checkpoint.hasSparseRow === log.isSparse
-    )
-      this.#enter(log)
+  /** Begins to switch the log between journaled and direct, if it wants to. Returns false if it needs a checkpoint first. */
+  reroute(log: PartitionLog): boolean {
+    if (log.isClosed || log.isDirect === log.wantsDirect) return true
+    const { hasRow, hasWalkedRow, hasSparseRow } = log.checkpoint
+    if (log.isDirect ? !hasRow : !hasWalkedRow || hasSparseRow !== log.isSparse) return false
+    if (log.isDirect) this.#leave(log)
+    else this.#enter(log)
+    return true
   }
 
   /** Called for a batch that is too large for the journal. The next checkpoint makes the log direct. */
@@ -181,6 +184,7 @@ export class DirectWrites {
     const { syncs } = this.#options
     if (write.isJoined) {
       syncs.endWrite(write.holder)
+      this.#rounds.onDone(write.lane)
       this.#finish(write, true)
       return
     }
@@ -209,53 +213,62 @@ export class DirectWrites {
     this.#ready = this.#beginning
     this.#beginning = beginning
     this.#beganCount = 0
-    for (let i = 0; i < beginning.count; i++) this.#begin(beginning.at(i))
+    for (let i = 0; i < beginning.count; i++) this.#begin(beginning.at(i), NO_ROUND)
     beginning.clear()
   }
 
-  /** Writes the oldest batches of one segment, as many as fit. */
-  #begin(log: PartitionLog): void {
+  /** Writes the oldest batches of one segment, as many as fit. Returns whether it has submitted a joined write. */
+  #begin(log: PartitionLog, lane: number): boolean {
     if (log.isClosed) {
       this.#vacate(log)
-      return
+      return false
     }
-    const { files, writer, syncs, holds, tick, streamSyncs, pageCache } = this.#options
-    if (streamSyncs.isBehind(log)) return
+    const { files, streamSyncs } = this.#options
+    if (streamSyncs.isBehind(log)) return false
+    const { segment } = log.tail!.at(0)
+    const file = files.fileOf(segment)
+    const isJoined = log.config.durable && log.wantsDirect && segment.isNameDurable && streamSyncs.canJoin(log)
+    if (file === null) this.#inBackground(files.open(segment).then(() => this.#ready.push(log)))
+    else if (isJoined && lane === NO_ROUND) this.#rounds.add(log)
+    else {
+      // A durable log's file is nearly always being fsynced, which could block a write on the shard's thread. Nothing
+      // polls for an inline write after a round has begun.
+      const isInline = !log.config.durable && lane === NO_ROUND && this.#beganCount++ < INLINE_WRITES_MAX
+      return this.#submit(log, file.descriptor, isJoined ? lane : NO_ROUND, isInline) && isJoined
+    }
+    return false
+  }
+
+  #submit(log: PartitionLog, descriptor: number, lane: number, isInline: boolean): boolean {
+    const isJoined = lane !== NO_ROUND
+    const { files, writer, syncs, holds, tick, pageCache } = this.#options
     const tail = log.tail!
     const { segment, position } = tail.at(0)
-    const file = files.fileOf(segment)
-    if (file === null) {
-      this.#inBackground(files.open(segment).then(() => this.#ready.push(log)))
-      return
-    }
     const write = this.#pool.take()
     const count = tail.gather(this.#slices, Number.POSITIVE_INFINITY)
     const last = tail.at(count - 1)
     const holder = files.holderOf(segment)
-    const { durable } = log.config
-    const isJoined = durable && log.wantsDirect && segment.isNameDurable && streamSyncs.canJoin(log)
-    const queue = isJoined ? syncs.beginWrite(holder) : writer
-    // A durable log's file is nearly always being fsynced, which could block a write on the shard's thread.
-    const isInline = !durable && this.#beganCount++ < INLINE_WRITES_MAX
+    const queue = isJoined ? syncs.beginWrite(holder, lane) : writer
     const bytes = last.endPosition - position
-    const flags = (isJoined ? DISK_SYNC : 0) | (isInline ? DISK_INLINE : pageCache.flagsOf(log, bytes))
-    if (!queue.submit(file.descriptor, position, this.#slices, count, flags, write)) {
+    const flags = (isJoined ? DISK_SYNC : 0) | (isInline ? DISK_INLINE : pageCache.flagsOf(log, bytes, isJoined))
+    if (!queue.submit(descriptor, position, this.#slices, count, flags, write)) {
       if (isJoined) syncs.endWrite(holder)
       // The queue is full. The next tick retries, with whatever was appended meanwhile.
       this.#pool.give(write)
       this.#ready.push(log)
-      return
+      return false
     }
-    pageCache.onWrite(log, bytes, flags)
+    pageCache.onWrite(bytes, flags)
     write.log = log
     write.segment = segment
     write.count = count
     write.bytes = bytes
     write.nextOffset = last.nextOffset
     write.startedAt = tick.micros
-    write.isJoined = isJoined
+    write.lane = lane
     write.holder = holder
     holds.hold(holder)
+    return true
   }
 
   #finish(write: DirectWrite, isSynced: boolean): void {
@@ -335,6 +348,8 @@ export class DirectWrites {
     const { journaledOffset } = log
     await log.durable(journaledOffset)
     await this.#options.drainer.drainTo(log, journaledOffset)
+    // A joined write fsyncs only its own segment, and recovery drops everything after a torn one.
+    await this.#options.syncs.syncTo(log, journaledOffset)
   }
 
   #leave(log: PartitionLog): void {
@@ -402,13 +417,17 @@ class DirectWrite implements DiskTask {
   bytes = 0
   nextOffset = 0
   holder = 0
-  /** Whether one thread does both the write and the fsync. */
-  isJoined = false
+  lane = NO_ROUND
   /** A reading of the shard's TickClock. */
   startedAt = 0
 
   constructor(owner: DirectWrites) {
     this.#owner = owner
+  }
+
+  /** Whether one thread does both the write and the fsync. */
+  get isJoined(): boolean {
+    return this.lane !== NO_ROUND
   }
 
   onDone(): void {

@@ -3,7 +3,7 @@
 // Owner: the shard. Only batches that the journal has fsynced are drained, so a segment never holds what recovery could
 // not account for. A log is drained when
 //
-// - it has `drainBytes` in memory,
+// - it has enough in memory (drain-pace.ts),
 // - a journal file must be cleared, and has more of the log than can be carried forward, or
 // - memory runs short: then all logs are.
 //
@@ -26,9 +26,10 @@ import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import { SLICES_PER_WRITE } from '../../log/tail.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
-import { DISK_BACKGROUND, SLICE_WORDS } from '../../native/contract.ts'
+import { DISK_BACKGROUND, DISK_EVICT, SLICE_WORDS } from '../../native/contract.ts'
 import type { DiskWriter } from '../disk/disk-writer.ts'
 import { DirtyLogs } from './dirty-logs.ts'
+import { DrainPace } from './drain-pace.ts'
 import { IndexStores } from './index-stores.ts'
 import type { PageCacheUse } from './page-cache-use.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
@@ -58,6 +59,7 @@ export interface DrainerOptions {
 }
 
 export class Drainer {
+  readonly pace: DrainPace
   readonly #options: DrainerOptions
   readonly #dirty: DirtyLogs
   readonly #indexStores: IndexStores
@@ -75,6 +77,7 @@ export class Drainer {
 
   constructor(options: DrainerOptions) {
     this.#options = options
+    this.pace = new DrainPace(options.bounds.drainBytes)
     this.#dirty = new DirtyLogs(options.unsyncedSequence)
     this.#indexStores = new IndexStores(options.disk, options.bounds.unindexedBytes)
   }
@@ -138,10 +141,11 @@ export class Drainer {
 
   onDurable(log: PartitionLog): void {
     const { tail } = log
-    const { drainBytes } = this.#options.bounds
-    if (tail === null || tail.byteLength < drainBytes) return
+    if (tail === null || tail.byteLength < this.pace.bytesMin) return
     const keptBytes = this.#followedBytesOf(log)
-    if (tail.byteLength >= drainBytes + keptBytes) this.start(log, tail.startOfNewest(keptBytes, 0))
+    if (!this.pace.isDue(tail.byteLength - keptBytes) || this.#draining.has(log)) return
+    this.pace.onDrain()
+    this.start(log, tail.startOfNewest(keptBytes, 0))
   }
 
   /** The segment's files have, or are about to have, bytes that are not fsynced. */
@@ -279,9 +283,9 @@ export class Drainer {
   }
 
   /** How many of the log's newest bytes stay in memory for its readers. */
-  #followedBytesOf({ writes }: PartitionLog): number {
-    const { readerBytes, followedBytes } = this.#options.bounds
-    return writes.bytesSinceRead < readerBytes ? followedBytes : 0
+  #followedBytesOf(log: PartitionLog): number {
+    const { pageCache, bounds } = this.#options
+    return pageCache.hasReaders(log) ? bounds.followedBytes : 0
   }
 
   async #drain(log: PartitionLog, endOffset: number): Promise<void> {
@@ -309,8 +313,9 @@ export class Drainer {
     const count = tail.gather(this.#slices, Math.min(endOffset, log.durableOffset))
     const end = tail.at(count - 1).endPosition
     const holder = files.holderOf(segment)
-    const flags = pageCache.flagsOf(log, end - position)
-    pageCache.onWrite(log, end - position, flags)
+    const flags = pageCache.flagsOf(log, end - position, false)
+    pageCache.onWrite(end - position, flags)
+    segment.isUnread = !pageCache.hasReaders(log)
     holds.hold(holder)
     try {
       await writer.write(file.descriptor, position, this.#slices, count, flags | DISK_BACKGROUND)
@@ -340,7 +345,11 @@ export class Drainer {
     if (segment.isGone) return
     await this.#indexStores.beforeSync(segment)
     await storeSegmentSnapshot(this.#options.disk, segment, this.#options.crc32c)
-    await this.#options.syncs.sync(segment, DISK_BACKGROUND)
+    // The next write of a log that fsyncs its own would wait behind the fsyncs of other logs.
+    const isSynced = segment.isNameDurable && segment.syncedBytes === segment.drainedBytes
+    const flags = DISK_BACKGROUND | (segment.isUnread ? DISK_EVICT : 0)
+    segment.isUnread = false
+    if (!isSynced) await this.#options.syncs.sync(segment, flags)
     if (segment.isComplete) this.#options.indexes.add(segment)
   }
 }

@@ -7,10 +7,10 @@ import { BypassChoice } from './bypass-choice.ts'
 
 export class JournalBypass {
   readonly choice = new BypassChoice()
-  readonly #onChanged: () => void
+  readonly #onChanged: (log: PartitionLog) => void
 
-  /** `onChanged` is called when a log should switch between journaled and direct, which needs a checkpoint. */
-  constructor(onChanged: () => void) {
+  /** `onChanged` is called when a log should switch between journaled and direct. */
+  constructor(onChanged: (log: PartitionLog) => void) {
     this.#onChanged = onChanged
   }
 
@@ -24,6 +24,6 @@ export class JournalBypass {
     if (isStreaming === writes.isStreaming) return
     log.beforeRowChange()
     writes.stream(isStreaming)
-    this.#onChanged()
+    this.#onChanged(log)
   }
 }

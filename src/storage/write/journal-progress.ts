@@ -29,6 +29,7 @@ export class JournalProgress implements JournalListener {
   /** The logs with batches in the write that was fsynced. A log may appear more than once. */
   readonly #touched = new List<PartitionLog>()
   #writeStartedAt = 0
+  #bytes = 0
 
   constructor(options: JournalProgressOptions) {
     this.#options = options
@@ -52,12 +53,15 @@ export class JournalProgress implements JournalListener {
     histograms.observe(HISTOGRAM.append, batch.acceptedAt, this.#writeStartedAt)
     histograms.observe(HISTOGRAM.sync, this.#writeStartedAt, tick.micros)
     log.advanceDurable(batch.nextOffset)
+    this.#bytes += batch.length
     log.writes.addJournalBytes(batch.length)
     if (this.#touched.count === 0 || this.#touched.at(this.#touched.count - 1) !== log) this.#touched.push(log)
   }
 
   onWriteDurable(): void {
     const { journal, drainer, bypass, counters, histograms, tick, onWriteDurable } = this.#options
+    drainer.pace.onJournalWrite(this.#bytes)
+    this.#bytes = 0
     for (let i = 0; i < this.#touched.count; i++) {
       const log = this.#touched.at(i)
       log.commit()

@@ -1,16 +1,18 @@
-// Decides whether a segment write goes through the page cache or bypasses it.
+// Decides what a segment write leaves in the page cache, and when its bytes go to the disk.
 //
-// Owner: the shard. A durable byte reaches the disk soon anyway, and a fresh page for it costs more CPU than the rest
-// of its path. So it bypasses the page cache, unless a reader of its log lags behind the tail: that reader would have
-// to wait for the disk.
-import type { DrainBounds } from '../../config/limits.ts'
+// Owner: the shard. The records of a log with readers stay in the page cache, so that a consumer or follower that was
+// away catches up from memory. The records of other logs do not: a fresh page costs more CPU than the rest of a byte's
+// path, and would evict one that is read.
+import { type DrainBounds, LIMITS } from '../../config/limits.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { DISK_UNCACHED } from '../../native/contract.ts'
+import { DISK_EVICT, DISK_UNCACHED, DISK_WRITE_BACK } from '../../native/contract.ts'
 
 export interface PageCacheUseOptions {
   bounds: DrainBounds
   /** Whether the file system is in memory, so that its files are nothing but page cache. */
   isOnlyMemory: boolean
+  /** The time of the last tick. */
+  nowMs: () => number
   onUncached: (bytes: number) => void
 }
 
@@ -21,16 +23,25 @@ export class PageCacheUse {
     this.#options = options
   }
 
-  /** The disk queue's flags for a write of `bytes` to the log. */
-  flagsOf({ config, writes }: PartitionLog, bytes: number): number {
+  hasReaders({ writes }: PartitionLog): boolean {
+    return writes.secondsSinceRead((this.#options.nowMs() / 1000) | 0) < LIMITS.readerSeconds
+  }
+
+  /**
+   * The disk queue's flags for a write of `bytes` to the log; `isSynced` if its fsync comes with it. A long write goes to
+   * the disk at once, because acknowledgements would wait behind an fsync that finds much to write.
+   */
+  flagsOf(log: PartitionLog, bytes: number, isSynced: boolean): number {
     const { bounds, isOnlyMemory } = this.#options
-    const hasLaggingReader = writes.bytesSinceFileRead < bounds.readerBytes
-    return config.durable && !isOnlyMemory && !hasLaggingReader && bytes >= bounds.uncachedBytesMin ? DISK_UNCACHED : 0
+    if (!log.config.durable || isOnlyMemory) return 0
+    const isLong = bytes >= bounds.uncachedBytesMin
+    if (this.hasReaders(log)) return isLong && !log.isDirect ? DISK_WRITE_BACK : 0
+    if (isLong) return DISK_UNCACHED
+    return isSynced ? DISK_EVICT : 0
   }
 
   /** Called when a write with these flags has begun. */
-  onWrite({ writes }: PartitionLog, bytes: number, flags: number): void {
-    writes.countWritten(bytes)
+  onWrite(bytes: number, flags: number): void {
     if ((flags & DISK_UNCACHED) !== 0) this.#options.onUncached(bytes)
   }
 }

@@ -1,16 +1,19 @@
 // Fsyncs segment files on dedicated threads. An fsync takes long when the kernel has much to write back, so no write
 // may wait behind it. Concurrent fsyncs share the disk's cache flushes.
 //
-// Owner: the shard.
+// Owner: the shard. The first two threads are the lanes of sync-rounds.ts, and the third has the fsyncs that no client
+// waits for. The others take the rest in turn.
 import type { Disk } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
-import { DISK_SYNC } from '../../native/contract.ts'
+import { DISK_BACKGROUND, DISK_SYNC } from '../../native/contract.ts'
 import type { DiskWriter } from '../disk/disk-writer.ts'
 
 const NOTHING = new Int32Array(0)
+const BACKGROUND_WRITER = 2
+const FIRST_SHARED_WRITER = 3
 
 /** One file's fsyncs that are in flight or queued. */
 interface Syncing {
@@ -49,10 +52,10 @@ export class SegmentSyncs {
     if (file === null) return
     const holder = this.#files.holderOf(segment)
     this.#holds.hold(holder)
-    const syncing = this.#begin(holder)
+    const syncing = this.#begin(holder, (flags & DISK_BACKGROUND) !== 0 ? BACKGROUND_WRITER : this.#nextShared())
     try {
       const drained = segment.drainedBytes
-      await syncing.writer.write(file.descriptor, 0, NOTHING, 0, flags | DISK_SYNC)
+      await syncing.writer.write(file.descriptor, drained, NOTHING, 0, flags | DISK_SYNC)
       if (!segment.isNameDurable) await this.#disk.syncDirectory(segment.identity.directory)
       segment.isNameDurable = true
       segment.syncedBytes = Math.max(segment.syncedBytes, drained)
@@ -65,9 +68,9 @@ export class SegmentSyncs {
    * Returns the queue that fsyncs the holder's file. A write that needs an immediate fsync may go there, so that one
    * thread does both and wakes the shard once. `endWrite` must follow.
    */
-  beginWrite(holder: number): DiskWriter {
+  beginWrite(holder: number, lane: number): DiskWriter {
     this.#holds.hold(holder)
-    return this.#begin(holder).writer
+    return this.#begin(holder, lane).writer
   }
 
   endWrite(holder: number): void {
@@ -78,14 +81,18 @@ export class SegmentSyncs {
    * One file's fsyncs run one after the other, because of two concurrent ones only one would report that the disk has
    * lost bytes.
    */
-  #begin(holder: number): Syncing {
+  #begin(holder: number, writer: number): Syncing {
     let syncing = this.#syncing.get(holder)
     if (syncing === undefined) {
-      syncing = { writer: this.#writers[this.#begun++ % this.#writers.length]!, count: 0 }
+      syncing = { writer: this.#writers[writer]!, count: 0 }
       this.#syncing.set(holder, syncing)
     }
     syncing.count++
     return syncing
+  }
+
+  #nextShared(): number {
+    return FIRST_SHARED_WRITER + (this.#begun++ % (this.#writers.length - FIRST_SHARED_WRITER))
   }
 
   #end(holder: number, syncing: Syncing): void {

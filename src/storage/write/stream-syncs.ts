@@ -80,7 +80,8 @@ export class StreamSyncs {
    * the write alone.
    */
   canJoin(log: PartitionLog): boolean {
-    return log.writes.syncedEnd === null && log.waits.awaitOnlyFsync && this.#streams.get(log)?.syncing == null
+    const isAwaited = log.waits.awaitOnlyFsync || !log.partition.isLeader
+    return isAwaited && log.writes.syncedEnd === null && this.#streams.get(log)?.syncing == null
   }
 
   /** Called when `bytes` were written and fsynced together, and nothing else of the log needs an fsync. */

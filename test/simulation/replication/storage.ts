@@ -46,7 +46,7 @@ export class Storage {
     const nothing = () => undefined
     this.#progress = new JournalProgress({
       journal: () => ({ writesSynced: 0, bytesWritten: 0 }),
-      drainer: { onDurable: nothing },
+      drainer: { onDurable: nothing, pace: { onJournalWrite: nothing } },
       bypass: { onSynced: nothing, choice: { onGroup: nothing } },
       counters: { set: nothing },
       histograms: { observe: nothing },

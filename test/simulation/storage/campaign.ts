@@ -36,7 +36,10 @@ const ROTTEN_DISKS = 5
 const SLOW_EVERY = 3
 /** In histories with a bypass, it is on for the first BYPASS_SYNCS of every CHOICE_SYNCS fsyncs. */
 const CHOICE_SYNCS = 60
-const BYPASS_SYNCS = 45
+const BYPASS_SYNCS = 52
+
+/** In these histories even the smallest logs bypass the journal, and they get their records in bursts. */
+const isCrowded = (seed: number) => seed % 4 === 2
 
 export interface Outcome {
   /** Crashes that a node has recovered from, or had to report. */
@@ -135,7 +138,7 @@ export class Campaign {
     let syncs = 0
     // In half of the histories nothing bypasses the journal, so that it wraps around.
     const isChosen = () => this.#seed % 2 === 0 && syncs++ % CHOICE_SYNCS < BYPASS_SYNCS
-    const undoBypass = forceBypass(this.#journalBytes / 256, isChosen)
+    const undoBypass = forceBypass(isCrowded(this.#seed) ? 0 : this.#journalBytes / 256, isChosen)
     const undoCount = replaceMethod(
       JournalFiles.prototype,
       'shrink',
@@ -162,7 +165,7 @@ export class Campaign {
     let node: SmallNode | null = null
     try {
       node = await this.#start(disk, history, random)
-      await new Workload(node, history, random, this.#valueBytesMax).run(this.#steps)
+      await new Workload(node, history, random, this.#valueBytesMax, isCrowded(this.#seed)).run(this.#steps)
     } catch (error) {
       // A full disk may fail a start, but never a running node.
       const mayEnd = disk.hasFailed || (disk.hasBeenFull && node === null)

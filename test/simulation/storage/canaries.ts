@@ -3,6 +3,7 @@
 import { FileRotation } from '../../../src/journal/file-rotation.ts'
 import { Journal } from '../../../src/journal/journal.ts'
 import { textHash } from '../../../src/lib/text-hash.ts'
+import { CheckpointMarks } from '../../../src/log/checkpoint-marks.ts'
 import { ENTRY_LOG_START } from '../../../src/log/entry-kinds.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { ProducerState } from '../../../src/log/producers/producer-state.ts'
@@ -24,6 +25,7 @@ import { PageCacheUse } from '../../../src/storage/write/page-cache-use.ts'
 import { SegmentSyncs } from '../../../src/storage/write/segment-syncs.ts'
 import { FakeDisk, FakeFile } from '../../raft/fake-disk.ts'
 import type { Canary } from '../canary.ts'
+import { FakeQueue } from '../fake-queue.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { History } from './history.ts'
 
@@ -56,6 +58,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'flush-without-fsync': {
     breaks: LOSES_SYNCED,
+    seed: 19,
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
   'stream-acknowledged-before-fsync': {
@@ -64,7 +67,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'joined-write-not-synced': {
     breaks: LOSES_SYNCED,
-    seed: 2,
+    seed: 4,
     install: () =>
       replaceMethod(
         DiskWriter.prototype,
@@ -85,16 +88,37 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
+  'bypass-before-its-row': {
+    breaks: LOSES_SYNCED,
+    seed: 16,
+    install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
+  },
+  'round-fsyncs-only-its-last-file': {
+    breaks: /is not at \d+, but undefined/,
+    seed: 10,
+    install: () =>
+      replaceMethod(
+        FakeQueue.prototype,
+        'filesToSync',
+        (original: FakeQueue['filesToSync']) =>
+          function (this: FakeQueue, ...[group]: Parameters<FakeQueue['filesToSync']>): number[] {
+            return original.call(this, group[0]!.bytes.length > 0 ? group.slice(-1) : group)
+          },
+      ),
+  },
   'uncached-write-taken-for-synced': {
     breaks: NOT_DURABLE,
     install: () => {
       const uncached = new WeakSet<Segment>()
       const undoWrite = replaceMethod(
         PageCacheUse.prototype,
-        'onWrite',
-        () => (log: PartitionLog, _bytes: number, flags: number) => {
-          if (flags & DISK_UNCACHED) uncached.add(log.tail!.at(0).segment)
-        },
+        'flagsOf',
+        (original: PageCacheUse['flagsOf']) =>
+          function (this: PageCacheUse, log: PartitionLog, bytes: number, isSynced: boolean): number {
+            const flags = original.call(this, log, bytes, isSynced)
+            if (flags & DISK_UNCACHED) uncached.add(log.tail!.at(0).segment)
+            return flags
+          },
       )
       const undoSync = replaceMethod(
         Drainer.prototype,
@@ -112,6 +136,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'batches-left-for-readers-taken-for-new': {
     breaks: LOSES_SYNCED,
+    seed: 21,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -125,6 +150,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'grown-journal-file-without-durable-name': {
     breaks: /but was synced to|but \d+ were fsynced|was fsynced, but is missing/,
+    seed: 4,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -138,13 +164,13 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'journal-shrinks-before-its-checkpoint': {
-    breaks: /write \d+ was fsynced, but is missing/,
+    breaks: /journal write \d+ is missing/,
     seed: 4,
     install: () => replaceMethod(FileRotation.prototype, 'isRetiring', () => () => false),
   },
   'moved-log-left-in-the-old-journal': {
-    breaks: LOSES_SYNCED,
-    seed: 7,
+    breaks: /is not what the leader sent/,
+    seed: 17,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -160,12 +186,13 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'stale-journal-writes-replayed': {
-    breaks: /epoch \d+ at \d+, not \d+/,
+    breaks: LOSES_SYNCED,
+    seed: 8,
     install: () => replaceMethod(History.prototype, 'epochOnDisk', () => () => 1),
   },
   'journal-file-freed-early': {
     breaks: /journal write \d+ is missing/,
-    seed: 2,
+    seed: 4,
     install: () =>
       replaceMethod(
         Journal.prototype,
@@ -178,6 +205,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'changed-row-not-written': {
     breaks: LOSES_SYNCED,
+    seed: 7,
     install: () => replaceMethod(RowChanges.prototype, 'changing', nothing),
   },
   'producers-forgotten': {
@@ -213,7 +241,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: NOT_DURABLE,
-    seed: 4,
+    seed: 21,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
@@ -223,6 +251,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-within-a-batch': {
     breaks: /is truncated to \d+, not \d+/,
+    seed: 2,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -235,6 +264,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-forgets-producers': {
     breaks: FORGETS_PRODUCER,
+    seed: 2,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -268,6 +298,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
+    seed: 14,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -276,6 +307,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'follower-believes-its-end-is-committed': {
     breaks: /committed up to \d+, but the leader said/,
+    seed: 2,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -291,7 +323,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'snapshots-outlive-a-truncation': {
     breaks: FORGETS_PRODUCER,
-    seed: 8,
+    seed: 9,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -304,6 +336,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'gap-written-before-its-row': {
     breaks: /ends at \d+, but was (written|synced) to/,
+    seed: 9,
     install: () =>
       replaceMethod(
         DirectWrites.prototype,
@@ -316,7 +349,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     breaks: /index: another task is writing this file/,
-    seed: 384,
+    seed: 513,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')

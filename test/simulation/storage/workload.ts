@@ -52,12 +52,14 @@ export class Workload {
   readonly #history: History
   readonly #random: () => number
   readonly #valueBytesMax: number
+  readonly #hasBursts: boolean
   #pending: Promise<void>[] = []
   /** The number of batches sent since nothing was pending. */
   readonly #inFlight = new Map<PartitionHistory, number>()
   #hasGivenUp = false
 
-  constructor(node: SmallNode, history: History, random: () => number, valueBytesMax: number) {
+  constructor(node: SmallNode, history: History, random: () => number, valueBytesMax: number, hasBursts = false) {
+    this.#hasBursts = hasBursts
     this.#node = node
     this.#history = history
     this.#random = random
@@ -87,7 +89,7 @@ export class Workload {
     const promised = topic.partitions[this.#random() % 3 === 0 ? this.#random() % topic.partitions.length : 0]!
     const dice = this.#random() % 60
     // A reader changes what a drain leaves in memory, and how it writes.
-    if (dice > 50) this.#node.logOf(topic.name, promised.partition).writes.onRead(dice === 59)
+    if (dice > 57) this.#node.logOf(topic.name, promised.partition).writes.onRead()
     if (dice > 54 && this.#node.isInGrownFile) await this.#node.pass(SHRINK_MS)
     if (dice >= 15 && dice < 25) await this.#changeShard(topic, promised)
     if (dice === 0) await this.#node.pass(CHECKPOINT_MS)
@@ -97,8 +99,20 @@ export class Workload {
     else if (dice < 10 && topic.kind === 'moving') this.#move(topic)
     else if (dice < 10 && topic.kind === 'long') await this.#changeLength(topic)
     else if (dice < 20 && topic.isTruncatedIn(this.#history.runs)) await this.#truncate(topic, promised)
-    else if (!topic.isLedIn(this.#history.runs)) this.#follow(topic, promised)
-    else await this.#append(topic, promised)
+    else if (dice >= 40 && this.#hasBursts) await this.#burst()
+    else await this.#send(topic, promised)
+  }
+
+  /** Every partition gets records in one tick, with acks=all, so that direct logs share their rounds. */
+  async #burst(): Promise<void> {
+    await this.#settle()
+    for (const topic of this.#history.topics)
+      for (const promised of topic.partitions) await this.#send(topic, promised, true)
+  }
+
+  async #send(topic: TopicHistory, promised: PartitionHistory, awaitsAll = false): Promise<void> {
+    if (topic.isLedIn(this.#history.runs)) await this.#append(topic, promised, awaitsAll)
+    else this.#follow(topic, promised)
   }
 
   async #settle(): Promise<void> {
@@ -134,7 +148,7 @@ export class Workload {
     }
   }
 
-  async #append(topic: TopicHistory, promised: PartitionHistory): Promise<void> {
+  async #append(topic: TopicHistory, promised: PartitionHistory, awaitsAll: boolean): Promise<void> {
     const node = this.#node
     if (this.#inFlight.get(promised) === IN_FLIGHT_MAX) await this.#settle()
     this.#inFlight.set(promised, (this.#inFlight.get(promised) ?? 0) + 1)
@@ -145,7 +159,7 @@ export class Workload {
       await node.tick()
     }
     const values = Array.from({ length: 1 + (this.#random() % 2) }, () => this.#newValue(topic, promised))
-    const acks = this.#random() % 2 === 0 ? 1 : -1
+    const acks = this.#random() % 2 === 0 && !awaitsAll ? 1 : -1
     const wasPromised = topic.promises(acks)
     const { producerId } = promised
     const isBusy = promised === topic.partitions[0]
