@@ -2,6 +2,7 @@
 // files and answers against theirs. The jars go to a cache outside git; what is there already is not fetched again.
 //
 //   node scripts/kafka-jars.mjs          prints the class path:  java -cp "$(node scripts/kafka-jars.mjs)" CLASS …
+//   node scripts/kafka-jars.mjs 4.4.0    the same for another version than that of the tests
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
@@ -9,7 +10,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const pom = fileURLToPath(new URL('./kafka-jars/pom.xml', import.meta.url))
-const version = /<kafka\.version>(.*)<\/kafka\.version>/.exec(readFileSync(pom, 'utf8'))[1]
+const version = process.argv[2] ?? /<kafka\.version>(.*)<\/kafka\.version>/.exec(readFileSync(pom, 'utf8'))[1]
 const cache = process.env.XDG_CACHE_HOME || join(homedir(), '.cache')
 const folder = join(cache, 'millrace', `kafka-${version}`)
 
@@ -17,11 +18,10 @@ if (!existsSync(folder)) {
   // Copied aside and renamed when whole, so that a broken download is never taken for the real thing.
   const partial = `${folder}.${process.pid}`
   mkdirSync(partial, { recursive: true })
-  const maven = spawnSync(
-    'mvn',
-    ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${partial}`, '-DincludeScope=runtime'],
-    { stdio: ['ignore', 2, 2] },
-  )
+  const properties = [`-Dkafka.version=${version}`, `-DoutputDirectory=${partial}`, '-DincludeScope=runtime']
+  const maven = spawnSync('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', ...properties], {
+    stdio: ['ignore', 2, 2],
+  })
   if (maven.status !== 0) {
     rmSync(partial, { recursive: true, force: true })
     process.stderr.write(

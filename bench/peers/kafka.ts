@@ -10,12 +10,15 @@
 // The distribution logs at INFO. Here Kafka logs only errors, which favours it.
 import { spawnSync } from 'node:child_process'
 import { Cluster } from '../../test/kit/cluster.ts'
-import { KAFKA_VERSION, kafkaClassPath, kafkaCommand, QUICK_JVM } from '../../test/kit/kafka.ts'
+import { kafkaClassPath, kafkaCommand, QUICK_JVM } from '../../test/kit/kafka.ts'
 import { writeProperties } from '../../test/kit/kafka-process.ts'
+import { runToEnd } from '../../test/kit/run.ts'
+import { CLUSTER_ID, isFormatted } from '../../test/kit/settings.ts'
 import { isReady } from '../compare/admin.ts'
 import type { StartOptions } from '../compare/peer.ts'
 import { ServerProcesses } from '../compare/server.ts'
 
+const VERSION = '4.4.0'
 /** Three nodes can take minutes on a busy machine. */
 const READY_TIMEOUT_MS = 300_000
 
@@ -69,8 +72,8 @@ export const warmUpSeconds = 60
 export const syncedTopic = { 'flush.messages': 1 }
 
 export function install(): string {
-  kafkaClassPath()
-  return `Apache Kafka ${KAFKA_VERSION} on ${spawnSync('java', ['-version'], { encoding: 'utf8' }).stderr?.split('\n')[0]}`
+  kafkaClassPath(VERSION)
+  return `Apache Kafka ${VERSION} on ${spawnSync('java', ['-version'], { encoding: 'utf8' }).stderr?.split('\n')[0]}`
 }
 
 export async function start({ directory, settings: chosen, nodes = 1, isSmall = false }: StartOptions) {
@@ -94,13 +97,17 @@ export async function start({ directory, settings: chosen, nodes = 1, isSmall = 
   // The kit only plans the cluster: its own launcher would add logging and change settings.
   const plan = new Cluster(directory, { ids, settings: common, isKafka: () => true })
   await plan.assignPorts()
-  for (const id of ids) await plan.format(id)
   const files = ids.map((id) => writeProperties({ directory: plan.dataOf(id), settings: plan.settingsOf(id) }))
+  // The kit would format with the Kafka of the tests, and so with its older features.
+  for (const file of isFormatted({ 'log.dirs': plan.dataOf(1) }) ? [] : files)
+    await runToEnd(
+      kafkaCommand('kafka.tools.StorageTool', ['format', '-t', CLUSTER_ID, '-c', file], { version: VERSION }),
+    )
   return new ServerProcesses({
     name: `${title} (${chosen})`,
     directory,
     ports: ids.map(plan.portOf),
     settings: { version, java: jvm.join(' '), nodes, ...properties },
-    commands: files.map((file) => kafkaCommand('kafka.Kafka', [file], { jvm })),
+    commands: files.map((file) => kafkaCommand('kafka.Kafka', [file], { jvm, version: VERSION })),
   }).ready(isReady, READY_TIMEOUT_MS)
 }

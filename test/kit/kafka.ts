@@ -10,7 +10,8 @@ import { hasProgram, run, runToEnd } from './run.ts'
 const pom = readFileSync(new URL('../../scripts/kafka-jars/pom.xml', import.meta.url), 'utf8')
 export const KAFKA_VERSION = /<kafka\.version>(.*)<\/kafka\.version>/.exec(pom)![1]!
 
-const JARS = join(CACHE, `kafka-${KAFKA_VERSION}`)
+const jarsOf = (version: string) => join(CACHE, `kafka-${version}`)
+const JARS = jarsOf(KAFKA_VERSION)
 /** The class data archive of the tools. A JVM that does not find it starts more slowly. */
 const ARCHIVE = join(JARS, 'tools.jsa')
 
@@ -24,10 +25,10 @@ export const QUICK_JVM = [
 export const hasKafka = existsSync(JARS) && hasProgram('java')
 
 /** Downloads the jars if they are missing. */
-export function kafkaClassPath(): string {
+export function kafkaClassPath(version = KAFKA_VERSION): string {
   const script = fileURLToPath(new URL('../../scripts/kafka-jars.mjs', import.meta.url))
-  if (!existsSync(JARS)) install([process.execPath, script])
-  return join(JARS, '*')
+  if (!existsSync(jarsOf(version))) install([process.execPath, script, version])
+  return join(jarsOf(version), '*')
 }
 
 export interface JavaOptions {
@@ -35,14 +36,16 @@ export interface JavaOptions {
   readonly jvm?: readonly string[]
   /** An addition to the class path. */
   readonly classes?: string
+  /** The default is `KAFKA_VERSION`. */
+  readonly version?: string
 }
 
 export function kafkaCommand(
   mainClass: string,
   parameters: readonly string[],
-  { jvm = QUICK_JVM, classes }: JavaOptions = {},
+  { jvm = QUICK_JVM, classes, version }: JavaOptions = {},
 ): string[] {
-  const classPath = classes === undefined ? kafkaClassPath() : `${kafkaClassPath()}:${classes}`
+  const classPath = classes === undefined ? kafkaClassPath(version) : `${kafkaClassPath(version)}:${classes}`
   return ['java', ...jvm, '-cp', classPath, mainClass, ...parameters]
 }
 
