@@ -27,12 +27,11 @@ import { SIDES, takePairs, validOf, type Which } from './compare/pairs.ts'
 import type { Peer, Shape, Side } from './compare/peer.ts'
 import { keepResult, printResult, printSample } from './compare/report.ts'
 import { type Result, readResult, resultName, type VariantResult } from './compare/results.ts'
-import { loadRows, type Row, Run, rowFor, type Sampler } from './compare/run.ts'
+import { loadRows, type Row, Run, rowFor } from './compare/run.ts'
+import { warmUp } from './compare/warm-up.ts'
 import * as millrace from './peers/millrace.ts'
 
 type Sides = Record<Which, Side>
-
-const WARM_UP_BYTES = 1 << 30
 
 const { values: given } = parseArgs({
   options: {
@@ -85,13 +84,13 @@ async function compareWith(peer: Peer, settings: string): Promise<void> {
 }
 
 async function attemptAll(group: Row[], sides: Sides): Promise<void> {
-  const { number, nodes, fill } = group[0]!
+  const { number, nodes } = group[0]!
   try {
     for (const side of Object.values(sides)) {
       const folder = join(directory, `${side.peer.name}-${side.settings}-${number}`)
       side.server = await side.peer.start({ directory: folder, settings: side.settings, nodes, isSmall })
       side.shown = side.server.settings
-      await prepare(side, fill)
+      await prepare(side, group[0]!)
     }
     for (const row of group) await attempt(row, sides)
   } catch (error) {
@@ -102,29 +101,14 @@ async function attemptAll(group: Row[], sides: Sides): Promise<void> {
   }
 }
 
-/** Fills the server once, or else warms it up for the peer's time and for at least one round. */
-async function prepare(side: Side, fill: Sampler | undefined): Promise<void> {
+/** Fills the server once, or else warms it up. */
+async function prepare(side: Side, { fill, nodes = 1 }: Row): Promise<void> {
   const { name, startMs, settings } = side.server!
-  const seconds = isSmall || fill !== undefined ? 0 : side.peer.warmUpSeconds
   console.log(`# ${name} ready after ${(startMs / 1000).toFixed(1)} s: ${JSON.stringify(settings)}`)
   const startedAt = performance.now()
-  do await new Run({ row: { number: 0, sample: fill ?? warmUp }, side, directory, isSmall }).sample()
-  while (performance.now() < startedAt + seconds * 1000)
+  await new Run({ row: { number: 0, nodes, sample: fill ?? warmUp }, side, directory, isSmall }).sample()
   const took = (performance.now() - startedAt) / 1000
   console.log(`# ${name} ${fill === undefined ? 'warmed up' : 'filled'} for ${took.toFixed(0)} s`)
-}
-
-/** Produces and fetches large batches if the peer speaks Kafka's protocol, and then sends many small requests. */
-async function warmUp(run: Run) {
-  const shared = { topic: await run.topic({ partitions: 4 }), partitions: 4, connections: 4 }
-  if (run.options.side.peer.load === undefined) {
-    const bytesMax = run.size(WARM_UP_BYTES, WARM_UP_BYTES / 16)
-    await run.load('produce', { ...shared, inflight: 4, acks: 1, records: 128, recordBytes: 1000, bytesMax })
-    await run.load('fetch', { ...shared, maxBytes: 1 << 20, bytesMax })
-  }
-  const small = { connections: 100, inflight: 1, acks: 1, records: 1, recordBytes: 100, seconds: run.size(5, 0.5) }
-  await run.load('connections', { ...shared, ...small })
-  return { values: {} }
 }
 
 async function attempt(row: Row, sides: Sides): Promise<void> {

@@ -21,7 +21,8 @@ export interface Peer {
   name: string
   title: string
   settings: Record<string, unknown>
-  warmUpSeconds: number
+  /** For each node. A warm-up ends sooner if the pace is flat. */
+  warmUpSecondsMax: number
   /** The rows that it can run. The default is all. */
   rows?: number[]
   /** It drops records, so nothing can be read back. */

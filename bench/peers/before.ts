@@ -9,7 +9,7 @@ import * as millrace from './millrace.ts'
 const release = process.env.MILLRACE_BEFORE
 if (!release) throw new Error('MILLRACE_BEFORE is not set: it names the folder of a built clone to compare with')
 
-export const { settings, warmUpSeconds, syncedTopic } = millrace
+export const { settings, warmUpSecondsMax, syncedTopic } = millrace
 export const name = 'before'
 export const title = 'millrace before'
 export const durability = 'the peer here is an earlier millrace, not Kafka'

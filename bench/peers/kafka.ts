@@ -67,8 +67,7 @@ export function jvmOf(chosen: string, nodes: number): string[] {
 
 export const name = 'kafka'
 export const title = 'Apache Kafka'
-/** The JIT compiler needs this long. */
-export const warmUpSeconds = 60
+export const warmUpSecondsMax = 90
 export const syncedTopic = { 'flush.messages': 1 }
 
 export function install(): string {

@@ -38,7 +38,7 @@ export const settings = {
 export const name = 'millrace'
 export const title = 'millrace'
 /** It gets as long as Kafka, since both have a JIT compiler. */
-export const warmUpSeconds = 60
+export const warmUpSecondsMax = 90
 export const syncedTopic = { 'millrace.durability': 'durable' }
 
 export function install(release = ROOT): string {

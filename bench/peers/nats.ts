@@ -34,7 +34,7 @@ export const name = 'nats'
 export const title = 'NATS JetStream'
 export const rows = [5, 17]
 export const durability = 'NATS: file storage, acknowledged without an fsync'
-export const warmUpSeconds = 3
+export const warmUpSecondsMax = 3
 
 export function install() {
   return spawnSync(program(), ['--version'], { encoding: 'utf8' }).stdout.trim()

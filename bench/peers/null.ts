@@ -9,7 +9,7 @@ export const name = 'null'
 export const title = 'null broker'
 /** Every topic exists from the start, and all share one log that keeps the last 256 MB. */
 export const forgets = true
-export const warmUpSeconds = 1
+export const warmUpSecondsMax = 1
 
 export const install = () => 'the null broker'
 

@@ -38,7 +38,7 @@ export const name = 'rabbitmq'
 export const title = 'RabbitMQ streams'
 export const rows = [5, 17]
 export const durability = 'RabbitMQ: confirmed without an fsync'
-export const warmUpSeconds = 10
+export const warmUpSecondsMax = 10
 
 export function install() {
   return readdirSync(join(folder(), 'usr/lib/rabbitmq/lib'))[0]!.replace('_server-', ' ')

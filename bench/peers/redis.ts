@@ -24,7 +24,7 @@ export const name = 'redis'
 export const title = 'Redis streams'
 export const rows = [5, 9, 10, 17]
 export const durability = 'Redis: append-only file, written before the response; rows 9 and 10 with appendfsync always'
-export const warmUpSeconds = 3
+export const warmUpSecondsMax = 3
 
 export function install() {
   return run('redis-server', ['--version']).split(' malloc')[0]!

@@ -1,6 +1,14 @@
 import { expect, test } from 'vitest'
 import { expectedOf, isTelling, isWithin } from '../../bench/compare/statistics.ts'
+import { isFlat } from '../../bench/compare/warm-up.ts'
 import { seededRandom } from '../kit/random.ts'
+
+test('a pace is flat if it neither rises nor falls for six rounds', () => {
+  expect(isFlat([10, 20, 30, 40, 50, 5])).toBe(false)
+  expect(isFlat([16, 16, 21, 20, 14, 11])).toBe(false)
+  expect(isFlat([50, 50, 50, 50, 50])).toBe(false)
+  expect(isFlat([10, 50, 51, 49, 52, 50])).toBe(true)
+})
 
 test('a single pair predicts nothing', () => {
   expect(expectedOf([2])).toBe(null)
