@@ -1,10 +1,10 @@
-// Compares millrace with its peers. Each row is a workload that both sides run in turn, A B B A.
+// Compares millrace with its peers. Each row is a workload that all sides run in turn, A B C C B A.
 //
 //   npm run bench:compare -- --rows 1,3,5 [--pairs 5] [--peers kafka] [--settings tuned] [--directory=PATH] [--small]
 //
 //   --rows       numbers of bench/rows; by default all
 //   --pairs      how many valid pairs to take
-//   --peers      names of bench/peers
+//   --peers      names of bench/peers; they share millrace's samples
 //   --settings   names of settings, one comparison for each; a side that lacks a name uses `tuned`
 //   --ours       the name of millrace's settings, if it differs from the peer's, such as two-shards
 //   --variants   names of the rows' variants; by default all
@@ -23,7 +23,7 @@ import { temporaryDirectory } from '../test/kit/directories.ts'
 import { durabilityText } from './compare/durability.ts'
 import { describeMachine, hasSourcesOf, type Machine } from './compare/machine.ts'
 import { RESULTS } from './compare/page.ts'
-import { SIDES, takePairs, validOf, type Which } from './compare/pairs.ts'
+import { SIDES, takePairs, type Values, validOf } from './compare/pairs.ts'
 import type { Peer, Shape, Side } from './compare/peer.ts'
 import { keepResult, printResult, printSample } from './compare/report.ts'
 import { type Result, readResult, resultName, type VariantResult } from './compare/results.ts'
@@ -31,7 +31,8 @@ import { loadRows, type Row, Run, rowFor } from './compare/run.ts'
 import { warmUp } from './compare/warm-up.ts'
 import * as millrace from './peers/millrace.ts'
 
-type Sides = Record<Which, Side>
+type Sides = [ours: Side, ...peers: Side[]]
+type Shapes = Map<Side, Shape | undefined>
 
 const { values: given } = parseArgs({
   options: {
@@ -59,35 +60,40 @@ const machine = describeMachine(directory)
 for (const [key, value] of Object.entries(machine)) console.log(`# ${key}: ${value}`)
 // The retries are for servers that still write while they are being killed.
 process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
-for (const peerName of given.peers.split(',')) {
-  const peer: Peer = await import(`./peers/${peerName}.ts`)
-  console.log(`# ${millrace.install()} against ${peer.install()}`)
-  for (const settings of given.settings.split(',')) await compareWith(peer, settings)
-}
+const peers: Peer[] = await Promise.all(given.peers.split(',').map((name) => import(`./peers/${name}.ts`)))
+for (const peer of peers) console.log(`# ${millrace.install()} against ${peer.install()}`)
+for (const settings of given.settings.split(',')) await compareWith(settings)
 process.exit()
 
-async function compareWith(peer: Peer, settings: string): Promise<void> {
+function canRun(peer: Peer, row: Row): boolean {
+  return peer.rows?.includes(row.number) !== false && row.admits?.(peer) !== false
+}
+
+async function compareWith(settings: string): Promise<void> {
   const known = (side: Peer) => (settings in side.settings ? settings : 'tuned')
-  const sidesFor = (row: Row): Sides => ({
-    ours: { peer: millrace, settings: row.settings ?? given.ours ?? known(millrace) },
-    theirs: { peer, settings: row.settings ?? known(peer) },
-  })
+  const sidesFor = (group: Row[]): Sides => [
+    { peer: millrace, settings: group[0]!.settings ?? given.ours ?? known(millrace) },
+    ...peers
+      .filter((peer) => group.some((row) => canRun(peer, row)))
+      .map((peer) => ({ peer, settings: group[0]!.settings ?? known(peer) })),
+  ]
   // Rows with the same nodes and settings share their servers, since a warm-up is long. A row that fills them has its own.
   const groups = new Map<string | Row, Row[]>()
   for (const row of rows) {
     const key = row.fill === undefined ? `${row.nodes ?? 1} ${row.settings}` : row
-    if (peer.rows?.includes(row.number) === false) console.log(`# ${peer.title} cannot run row ${row.number}`)
-    else if (row.keepsServer) groups.set(key, [...(groups.get(key) ?? []), row])
-    else await attempt(row, sidesFor(row))
+    for (const peer of peers) if (!canRun(peer, row)) console.log(`# ${peer.title} cannot run row ${row.number}`)
+    if (!peers.some((peer) => canRun(peer, row))) continue
+    if (row.keepsServer) groups.set(key, [...(groups.get(key) ?? []), row])
+    else await attempt(row, sidesFor([row]))
   }
-  for (const group of groups.values()) await attemptAll(group, sidesFor(group[0]!))
+  for (const group of groups.values()) await attemptAll(group, sidesFor(group))
 }
 
 async function attemptAll(group: Row[], sides: Sides): Promise<void> {
   const { number, nodes } = group[0]!
   try {
-    for (const side of Object.values(sides)) {
-      const folder = join(directory, `${side.peer.name}-${side.settings}-${number}`)
+    for (const [index, side] of sides.entries()) {
+      const folder = join(directory, `${index}-${side.peer.name}-${side.settings}-${number}`)
       side.server = await side.peer.start({ directory: folder, settings: side.settings, nodes, isSmall })
       side.shown = side.server.settings
       await prepare(side, group[0]!)
@@ -97,7 +103,7 @@ async function attemptAll(group: Row[], sides: Sides): Promise<void> {
     process.exitCode = 1
     console.error(`rows ${group.map((row) => row.number)} failed:`, error)
   } finally {
-    for (const { server } of Object.values(sides)) await server?.kill()
+    for (const { server } of sides) await server?.kill()
   }
 }
 
@@ -111,77 +117,103 @@ async function prepare(side: Side, { fill, nodes = 1 }: Row): Promise<void> {
   console.log(`# ${name} ${fill === undefined ? 'warmed up' : 'filled'} for ${took.toFixed(0)} s`)
 }
 
-async function attempt(row: Row, sides: Sides): Promise<void> {
-  const { ours, theirs } = sides
-  const beside = ours.settings === theirs.settings ? '' : `, against millrace ${ours.settings}`
-  console.log(`\n## ${row.number}: ${row.title} — ${theirs.peer.title}, ${theirs.settings}${beside}`)
+/** Results are kept after each variant, so a run that is cut short loses only one. */
+async function attempt(row: Row, [ours, ...others]: Sides): Promise<void> {
+  const theirs = others.filter(({ peer }) => canRun(peer, row))
+  const names = theirs.map(({ peer, settings }) => `${peer.title}, ${settings}`).join('; ')
+  console.log(`\n## ${row.number}: ${row.title} — ${names}; against millrace, ${ours.settings}`)
   try {
-    const result = await measure(row, sides)
-    printResult(result)
-    if (output && result.variants.every((each) => validOf(each.pairs).length > 0)) await keepResult(output, result)
+    const results = theirs.map((side): Result => {
+      const described = describe(row, ours, side)
+      const kept = given.again && readResult(output!, resultName(described))
+      return kept ? { ...kept, machine: joinedMachine(kept.machine) } : { ...described, machine, variants: [] }
+    })
+    // Variants that share the row's shapes use the one that was best for the first of them.
+    const shapes: Shapes = new Map()
+    for (const variant of row.variants.filter((each) => given.variants?.split(',').includes(each) ?? true)) {
+      const before = results.map(({ variants }) => variants.find((each) => each.variant === variant))
+      const own = rowFor(row, variant)
+      const measured = await measure(
+        own,
+        variant,
+        [ours, ...theirs],
+        own.shapes === row.shapes ? shapes : new Map(),
+        before,
+      )
+      for (const [index, side] of theirs.entries())
+        await add(results[index]!, describe(row, ours, side), measured[index]!)
+    }
   } catch (error) {
     process.exitCode = 1
     console.error(`row ${row.number} failed:`, error)
   }
 }
 
-async function measure(whole: Row, sides: Sides): Promise<Result> {
-  const kept = given.again ? readResult(output!, resultName(describe(whole, sides))) : null
-  const described = kept ? joinedMachine(kept.machine) : machine
-  const variants: VariantResult[] = []
-  let shapes: VariantResult['shapes'] = {}
-  for (const variant of whole.variants) {
-    const row = rowFor(whole, variant)
-    const before = kept?.variants.find((each) => each.variant === variant)
-    if (given.variants?.split(',').includes(variant) === false) {
-      if (before) variants.push(before)
-      continue
-    }
-    // Variants that share the row's shapes use the one that was best for the first of them.
-    shapes = { ...(row.shapes === whole.shapes && shapes), ...before?.shapes }
-    const sampleOf = (which: Which, shape?: Shape) => {
-      const bytes = given.bytes === undefined ? undefined : Number(given.bytes)
-      return new Run({ row, side: sides[which], variant, shape, directory, isSmall, bytes }).sample()
-    }
-    const paces: { [which in Which]?: number } = {}
-    for (const which of SIDES) {
-      const candidates = shapes[which] ? [shapes[which]] : (row.shapes ?? [])
-      shapes[which] = candidates[0]
-      if (!row.keepsServer || isSmall) continue
-      // Calibration also warms the side up. Its first load finds the broker cold, so that shape runs twice.
-      for (const shape of candidates.length > 1 ? [candidates.at(-1), ...candidates] : candidates) {
-        const pace = (await sampleOf(which, shape)).values[row.pace!]!
-        if (paces[which] === undefined || pace > paces[which]) [shapes[which], paces[which]] = [shape, pace]
-      }
-    }
-    const measures = row.measures!
-    const taken = await takePairs({
-      ...{ run: (before?.pairs.at(-1)?.run ?? 0) + 1, pairs, pace: row.pace, best: paces.theirs },
-      async sample(which) {
-        const sample = await sampleOf(which, shapes[which])
-        printSample(`${variant} ${sides[which].peer.name}`, measures, sample)
-        return sample
-      },
-    })
-    if (validOf(taken.pairs).length < pairs) process.exitCode = 1
-    for (const which of SIDES) {
-      if (kept && before && JSON.stringify(kept[which].settings) !== JSON.stringify(sides[which].shown))
-        throw new Error(`the kept result has other settings for ${kept[which].title}`)
-    }
-    const targets = (sides.theirs.peer.name === 'kafka' && row.targets) || {}
-    variants.push({
-      variant,
-      shapes,
-      measures,
-      targets,
-      best: taken.best,
-      pairs: [...(before?.pairs ?? []), ...taken.pairs],
-    })
+async function add(result: Result, described: ReturnType<typeof describe>, measured: VariantResult): Promise<void> {
+  for (const which of SIDES) {
+    if (given.again && JSON.stringify(result[which].settings) !== JSON.stringify(described[which].settings))
+      throw new Error(`the kept result has other settings for ${result[which].title}`)
   }
-  return { ...describe(whole, sides), machine: described, variants }
+  printResult({ ...result, variants: [measured] })
+  if (validOf(measured.pairs).length === 0) return
+  const byName = new Map([...result.variants, measured].map((each) => [each.variant, each]))
+  Object.assign(result, described, { variants: [...byName.values()] })
+  if (output) await keepResult(output, result)
 }
 
-function describe(row: Row, { ours, theirs }: Sides) {
+/** Returns a result for each peer, which continues its kept one in `before`. */
+async function measure(row: Row, variant: string, sides: Sides, shapes: Shapes, before: (VariantResult | undefined)[]) {
+  const [ours, ...theirs] = sides
+  const bytes = given.bytes === undefined ? undefined : Number(given.bytes)
+  let limits: Values | undefined
+  const sampleOf = (side: Side, shape?: Shape) =>
+    new Run({ row, side, variant, shape, directory, isSmall, bytes, limits }).sample()
+  const paces = new Map<Side, number>()
+  for (const [index, side] of sides.entries()) {
+    const known = (side === ours ? before[0]?.shapes.ours : before[index - 1]?.shapes.theirs) ?? shapes.get(side)
+    const candidates = known ? [known] : (row.shapes ?? [])
+    shapes.set(side, candidates[0])
+    if (!row.keepsServer || row.skipsCalibration || isSmall) continue
+    // Calibration also warms the side up. Its first load finds the broker cold, so that shape runs twice.
+    for (const shape of candidates.length > 1 ? [candidates.at(-1), ...candidates] : candidates) {
+      const pace = (await sampleOf(side, shape)).values[row.pace!]!
+      if (pace <= (paces.get(side) ?? 0)) continue
+      shapes.set(side, shape)
+      paces.set(side, pace)
+    }
+  }
+  const measures = row.measures!
+  const sampler = (side: Side) => async () => {
+    const startedAt = performance.now()
+    const sample = await sampleOf(side, shapes.get(side))
+    printSample(
+      `${variant} ${side.peer.name}, in ${((performance.now() - startedAt) / 1000).toFixed(0)} s`,
+      measures,
+      sample,
+    )
+    return sample
+  }
+  const earlier = before.map((each) => each?.pairs ?? [])
+  const all = await takePairs({
+    ...{ pairs, pace: row.pace, ours: sampler(ours) },
+    peers: theirs.map((side, index) => ({
+      run: (earlier[index]!.at(-1)?.run ?? 0) + 1,
+      best: paces.get(side),
+      sample: sampler(side),
+    })),
+    async beforeRound() {
+      limits = await row.limits?.(directory, isSmall)
+    },
+  })
+  if (all.some((taken) => validOf(taken.pairs).length < pairs)) process.exitCode = 1
+  return theirs.map((side, index) => ({
+    ...{ variant, measures, best: all[index]!.best, pairs: [...earlier[index]!, ...all[index]!.pairs] },
+    shapes: { ours: shapes.get(ours), theirs: shapes.get(side) },
+    targets: (side.peer.name === 'kafka' && row.targets) || {},
+  }))
+}
+
+function describe(row: Row, ours: Side, theirs: Side) {
   const { number, name, title, floor, floors, ceiling } = row
   const side = ({ peer, settings, shown = {} }: Side) => ({
     name: peer.name,

@@ -80,8 +80,9 @@ try {
   for (const server of Object.values(sides)) await sampleOf(warmUp, server)
   say('', tableHead('program', 'load', 'measure', 'millrace', 'Apache Kafka', 'ratio', 'ahead'))
   for (const each of RUNS) {
-    const taken = await takePairs({ run: 1, pairs, sample: (which) => sampleOf(each, sides[which]) })
-    for (const { label, ours, theirs, ratio } of compare(each.measures, taken.pairs)) {
+    const peers = [{ run: 1, sample: () => sampleOf(each, sides.theirs) }]
+    const [taken] = await takePairs({ pairs, ours: () => sampleOf(each, sides.ours), peers })
+    for (const { label, ours, theirs, ratio } of compare(each.measures, taken!.pairs)) {
       const ahead = ratio.median === 1 ? 'neither' : ratio.median > 1 ? 'millrace' : 'Apache Kafka'
       say(tableRow(each.program, each.title, label, ...[ours, theirs, ratio].map(spreadText), ahead))
     }

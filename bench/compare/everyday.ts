@@ -41,7 +41,8 @@ function variant(
   load: Traffic,
 ) {
   const sample = async (run: Run) => valuesOf(await send(run, load))
-  return { ...kind, shapes: [{ connections, inflight }], load, sample } satisfies Workload & { load: Traffic }
+  const shapes = [{ connections, inflight }]
+  return { ...kind, shapes, skipsCalibration: true, load, sample } satisfies Workload & { load: Traffic }
 }
 
 /** The loads by name, for a row's `byVariant`. */

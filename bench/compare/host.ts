@@ -12,7 +12,7 @@ const probe = { mode: 'produce', connections: 4, inflight: 4, records: 128, reco
 
 let nullBroker: NullBroker | undefined
 /** Patience that a sample does not use is left for later ones. A host that is never quiet is measured as it is. */
-const PATIENCE_MS_PER_SAMPLE = 5000
+const PATIENCE_MS_PER_SAMPLE = 1000
 let patienceMs = 60_000
 
 /** The probe touches neither the disk nor new memory, so any steal time comes from neighbours. */

@@ -1,4 +1,4 @@
-// Samples two sides in turn, A B B A, until there are enough valid pairs, and compares them.
+// Samples millrace and its peers in turn, A B C C B A, until there are enough valid pairs, and compares them.
 import type { Latency } from '../load/generator.ts'
 import { expectedOf, isTelling, isWithin, median, spreadOf } from './statistics.ts'
 
@@ -27,34 +27,48 @@ export interface Sample {
 /** The pairs of one `run` share their brokers. */
 export type Pair = Record<Which, Sample> & { run: number; isVoid: boolean }
 
-interface Pairing {
+interface Rival {
   run: number
+  /** The peer's pace during calibration. */
+  best?: number | undefined
+  sample(): Promise<Sample>
+}
+
+interface Pairing {
   pairs: number
   /** The key of the value by which pairs become void. */
   pace?: string | undefined
-  /** The peer's pace during calibration. */
-  best?: number | undefined
-  sample(which: Which): Promise<Sample>
+  beforeRound?(): Promise<void>
+  ours(): Promise<Sample>
+  peers: Rival[]
 }
 
 export const validOf = (pairs: Pair[]) => pairs.filter((pair) => !pair.isVoid)
 
-/** The peer's best pace is its second highest, since the highest may be luck. */
-export async function takePairs({ run, pairs, pace, best, sample }: Pairing) {
-  const taken: Pair[] = []
-  const paces = best === undefined ? [] : [best]
-  for (let attempt = 0; attempt < pairs * ATTEMPTS_PER_PAIR && validOf(taken).length < pairs; attempt++) {
-    const both =
-      attempt % 2 === 0
-        ? { ours: await sample('ours'), theirs: await sample('theirs') }
-        : { theirs: await sample('theirs'), ours: await sample('ours') }
-    taken.push({ run, isVoid: false, ...both })
-    if (pace === undefined) continue
-    paces.push(both.theirs.values[pace]!)
-    best = paces.toSorted((a, b) => b - a)[1] ?? paces[0]!
-    for (const pair of taken) pair.isVoid = pair.theirs.values[pace]! < best * PACE_SHARE_MIN
+/** Returns the pairs of each peer. Those of one round share millrace's sample. */
+export async function takePairs({ pairs, pace, beforeRound, ours, peers }: Pairing) {
+  const all = peers.map((peer) => ({ peer, pairs: [] as Pair[], best: null as number | null }))
+  for (let attempt = 0; attempt < pairs * ATTEMPTS_PER_PAIR; attempt++) {
+    const lacking = all.filter((taken) => validOf(taken.pairs).length < pairs)
+    if (lacking.length === 0) break
+    await beforeRound?.()
+    const turns = [...[ours, ...lacking.map(({ peer }) => peer.sample)].entries()]
+    const samples: Sample[] = []
+    for (const [index, sample] of attempt % 2 === 0 ? turns : turns.reverse()) samples[index] = await sample()
+    for (const [index, taken] of lacking.entries()) {
+      taken.pairs.push({ run: taken.peer.run, isVoid: false, ours: samples[0]!, theirs: samples[index + 1]! })
+      if (pace !== undefined) taken.best = markVoid(taken.pairs, pace, taken.peer.best)
+    }
   }
-  return { pairs: taken, best: pace === undefined ? null : best! }
+  return all
+}
+
+/** Returns the peer's best pace, which is its second highest, since the highest may be luck. */
+function markVoid(pairs: Pair[], pace: string, calibrated: number | undefined): number {
+  const paces = pairs.map(({ theirs }) => theirs.values[pace]!).concat(calibrated ?? [])
+  const best = paces.toSorted((a, b) => b - a)[1] ?? paces[0]!
+  for (const pair of pairs) pair.isVoid = pair.theirs.values[pace]! < best * PACE_SHARE_MIN
+  return best
 }
 
 export type Comparison = ReturnType<typeof compare>[number]

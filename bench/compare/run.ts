@@ -7,7 +7,7 @@ import { untilHostIsQuiet } from './host.ts'
 import { type Load, type LoadSummary, runLoad } from './load.ts'
 import { type Cpu, charge, fillPageCache, probeSync, syncFileSystem, watchHost } from './machine.ts'
 import type { Measures, Targets, Values } from './pairs.ts'
-import type { Shape, Side, SimpleLoad } from './peer.ts'
+import type { Peer, Shape, Side, SimpleLoad } from './peer.ts'
 import type { Server } from './server.ts'
 
 /** Kafka removes deleted segments after a second (peers/kafka.ts), which must not fall into the next sample. */
@@ -26,6 +26,10 @@ export interface Workload {
   shapes?: Shape[]
   /** The page cache is not filled before a sample. */
   writesLittle?: boolean
+  /** It has one shape, and the warm-up covers its load. */
+  skipsCalibration?: boolean
+  /** Measures the machine once in each round, for the samples of all sides. */
+  limits?(directory: string, isSmall: boolean): Promise<Values>
   sample: Sampler
 }
 
@@ -51,6 +55,8 @@ export interface Row extends Workload {
   keepsServer?: boolean
   /** It runs once, in place of the warm-up. */
   fill?: Sampler
+  /** By default a row admits every peer. */
+  admits?(peer: Peer): boolean
 }
 
 export async function loadRows(): Promise<Row[]> {
@@ -71,6 +77,7 @@ interface RunOptions {
   directory: string
   isSmall: boolean
   bytes?: number | undefined
+  limits?: Values | undefined
 }
 
 type Written = Pick<LoadSummary, 'records' | 'checksum'>

@@ -57,7 +57,7 @@ export async function start({ directory, settings: chosen, nodes = 1 }: StartOpt
   const members = nodes === 1 ? [single] : ids.map((id) => plan.settingsOf(id))
   if (nodes > 1) for (const member of members) await formatMillrace(member, { release })
   const server = await new ServerProcesses({
-    name: `${title} (${chosen})`,
+    name: `${title}${release === ROOT ? '' : ' before'} (${chosen})`,
     directory,
     ports: ids.map(plan.portOf),
     settings: { version: install(release), nodes, ...all },
