@@ -1,2 +1,2 @@
 // Declares what tests use of build-load.mjs.
-export function buildLoad(): Readonly<Record<'load' | 'nullBroker' | 'syncLoop' | 'writeTwice', string>>
+export function buildLoad(): Readonly<Record<'load' | 'nullBroker' | 'syncLoop' | 'writeLoop', string>>

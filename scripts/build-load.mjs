@@ -24,7 +24,7 @@ function build() {
     load: join(out, 'load'),
     nullBroker: join(out, 'null-broker'),
     syncLoop: join(out, 'sync-loop'),
-    writeTwice: join(out, 'write-twice'),
+    writeLoop: join(out, 'write-loop'),
   }
 }
 

@@ -6,14 +6,18 @@ import { compressedBatch } from '../../src/compression/record-batches.ts'
 import { crc32c } from '../../src/native/stand-in/crc32c.ts'
 import { batchOf } from '../../test/kit/batches.ts'
 import { seededFractions } from '../../test/kit/random.ts'
+import type { Shape } from './peer.ts'
 import type { Run, Workload } from './run.ts'
 import {
   BYTE_MEASURES,
   byteValues,
   chargedCpu,
+  DEVICE_MEASURES,
   latencyValues,
+  less,
   p50,
   p99,
+  p999,
   REQUEST_MEASURES,
   requestValues,
 } from './values.ts'
@@ -25,13 +29,22 @@ const EVENT_BYTES = 200
 
 const { throughput, cpuPerGb } = BYTE_MEASURES
 const { requests, cpuPerRequest } = REQUEST_MEASURES
-const BYTES = { pace: 'throughput', measures: { throughput, cpuPerGb, p99 }, valuesOf: byteValues }
-const REQUESTS = { pace: 'requests', measures: { requests, cpuPerRequest, p99 }, valuesOf: requestValues }
+const SHARED = { p99, p999, max: less('maximum', 'ms'), ...DEVICE_MEASURES }
+const BYTES = { pace: 'throughput', measures: { throughput, cpuPerGb, ...SHARED }, valuesOf: byteValues }
+const REQUESTS = { pace: 'requests', measures: { requests, cpuPerRequest, ...SHARED }, valuesOf: requestValues }
 /** An open loop has no pace: a broker that falls behind shows it in its latencies. */
-const LATENCY = { measures: { p50, p99, cores: chargedCpu('cores') }, valuesOf: latencyValues, writesLittle: true }
+const LATENCY = { measures: { cores: chargedCpu('cores'), p50, ...SHARED }, valuesOf: latencyValues }
 
 type Traffic = { partitions: number; compression?: string } & {
-  [key in 'records' | 'recordBytes' | 'batchesPerRequest' | 'rate' | 'verify']?: number
+  [key in
+    | 'records'
+    | 'recordBytes'
+    | 'batchesPerRequest'
+    | 'rate'
+    | 'verify'
+    | 'threads'
+    | 'seconds'
+    | 'warmUpSeconds']?: number
 }
 
 function variant(
@@ -40,7 +53,10 @@ function variant(
   inflight: number,
   load: Traffic,
 ) {
-  const sample = async (run: Run) => valuesOf(await send(run, load))
+  const sample = async (run: Run, changes: Partial<Traffic> = {}) => {
+    const sent = await send(run, { ...load, ...changes })
+    return { ...sent, values: { ...valuesOf(sent).values, ...sent.load.latencyMs, ...sent.device } }
+  }
   const shapes = [{ connections, inflight }]
   return { ...kind, shapes, skipsCalibration: true, load, sample } satisfies Workload & { load: Traffic }
 }
@@ -51,13 +67,29 @@ export const EVERYDAY = {
   'java-48': variant(BYTES, 48, 5, { partitions: 48, records: 16, recordBytes: 1000 }),
   wide: variant(BYTES, 12, 2, { partitions: 600, records: 4, recordBytes: 500, batchesPerRequest: 20 }),
   large: variant(BYTES, 6, 4, { partitions: 6, records: 128, recordBytes: 1000 }),
+  'large-young': variant(BYTES, 6, 4, { partitions: 6, records: 128, recordBytes: 1000, warmUpSeconds: 0, seconds: 3 }),
   lz4: variant(BYTES, 12, 5, { partitions: 12, compression: 'lz4' }),
   zstd: variant(BYTES, 12, 5, { partitions: 12, compression: 'zstd' }),
   single: variant(REQUESTS, 100, 1, { partitions: 12, records: 1, recordBytes: 200 }),
-  light: variant(LATENCY, 6, 5, { partitions: 6, records: 1, recordBytes: 200, rate: 1000, verify: 1 }),
+  light: {
+    ...variant(LATENCY, 6, 5, { partitions: 6, records: 1, recordBytes: 200, rate: 1000, verify: 1 }),
+    writesLittle: true,
+  },
+  steady: variant(LATENCY, 12, 5, {
+    partitions: 12,
+    records: 16,
+    recordBytes: 1000,
+    rate: 32_000,
+    verify: 1,
+    seconds: 60,
+  }),
 }
 
-async function send(run: Run, load: Traffic) {
+export function bytesInFlight({ records = 1, recordBytes = 0, batchesPerRequest = 1 }: Traffic, shape: Shape): number {
+  return shape.connections * shape.inflight * batchesPerRequest * records * recordBytes
+}
+
+async function send(run: Run, { seconds = 6, warmUpSeconds = 3, ...load }: Traffic) {
   const { nodes = 1 } = run.options.row
   const configs = nodes > 1 ? { 'min.insync.replicas': 2 } : {}
   return run.charged(load.rate === undefined ? 'produce' : 'end-to-end', {
@@ -66,8 +98,8 @@ async function send(run: Run, load: Traffic) {
     ...run.shape,
     acks: -1,
     batch: load.compression && writeEvents(run.options.directory, load.compression),
-    seconds: run.size(6, 0.5),
-    ...(load.rate === undefined && { warmUpSeconds: run.size(3, 0.1) }),
+    seconds: run.size(seconds, 0.5),
+    ...(load.rate === undefined && { warmUpSeconds: run.size(warmUpSeconds, warmUpSeconds / 30) }),
   })
 }
 

@@ -4,7 +4,6 @@ import { closeSync, fdatasyncSync, ftruncateSync, openSync, readFileSync, readSy
 import { cpus, release, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildLoad } from '../../scripts/build-load.mjs'
 import { cpuSeconds, kernelThreadsCpu, processes, sum } from './processes.ts'
 import { median } from './statistics.ts'
 
@@ -99,15 +98,6 @@ export function probeSync(directory: string, count: number): number {
   closeSync(file)
   rmSync(path)
   return median(times)
-}
-
-/** Returns the throughput of a bare loop that writes every byte twice: see load/write_twice.cc. */
-export function writeTwiceMbPerSecond(directory: string, ms: number): number {
-  const { bytes, seconds } = JSON.parse(
-    execFileSync(buildLoad().writeTwice, [directory, `${ms}`], { encoding: 'utf8' }),
-  )
-  syncFileSystem(directory)
-  return bytes / 1e6 / seconds
 }
 
 /** Returns a function that gives the share of steal time from now on, 0 to 1. It is sampled by ticks, and 0 on bare metal. */

@@ -78,9 +78,11 @@ export function compare(measures: Measures, pairs: Pair[]) {
   const valid = validOf(pairs)
   if (valid.length === 0) return []
   return Object.entries(measures).map(([key, { title, unit, better }]) => {
-    const spread = (which: Which) => spreadOf(valid.map((pair) => pair[which].values[key]!))
+    // JSON keeps an unknown value as null.
+    const valueIn = ({ values }: Sample) => values[key] ?? Number.NaN
+    const spread = (which: Which) => spreadOf(valid.map((pair) => valueIn(pair[which])))
     const ratioOf = (pair: Pair) => {
-      const [ours, theirs] = [pair.ours.values[key]!, pair.theirs.values[key]!]
+      const [ours, theirs] = [valueIn(pair.ours), valueIn(pair.theirs)]
       return ours === theirs ? 1 : better === 'more' ? ours / theirs : theirs / ours
     }
     return {

@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createTopic, deleteTopic, type Topic } from './admin.ts'
+import { deviceBytes } from './disk.ts'
 import { untilHostIsQuiet } from './host.ts'
 import { type Load, type LoadSummary, runLoad } from './load.ts'
 import { type Cpu, charge, fillPageCache, probeSync, syncFileSystem, watchHost } from './machine.ts'
@@ -75,6 +76,8 @@ interface RunOptions {
   shape?: Shape | undefined
   /** All samples share this directory. */
   directory: string
+  /** The server's data is in these too. */
+  otherDirectories?: string[]
   isSmall: boolean
   bytes?: number | undefined
   limits?: Values | undefined
@@ -147,11 +150,16 @@ export class Run {
     const verified = isProduced && !options.batch ? { ...options, verify: 1 } : options
     const warmUp = warmUpSeconds ? await this.load(mode, { ...verified, seconds: warmUpSeconds }) : null
     if (warmUp) this.settle()
+    const { directory, otherDirectories = [] } = this.options
+    const before = deviceBytes([directory, ...otherDirectories])
     const endCharge = this.charge()
     const load = await this.load(mode, verified)
+    for (const other of otherDirectories) syncFileSystem(other)
     const cpu = endCharge()
+    const after = deviceBytes([directory, ...otherDirectories])
+    const perByte = (key: keyof typeof after) => Number(((after[key] - before[key]) / load.bytes).toFixed(3))
     if (isProduced) await this.readBack(options, warmUp ? sumOf(warmUp, load) : load)
-    return { load, cpu }
+    return { load, cpu, device: { written: perByte('written'), read: perByte('read') } }
   }
 
   /** Rejects unless every acknowledged record is in the topic, once and in order. Copies of a `batch` file are only counted. */
@@ -164,7 +172,7 @@ export class Run {
   }
 
   settle(): void {
-    syncFileSystem(this.options.directory)
+    for (const each of [this.options.directory, ...(this.options.otherDirectories ?? [])]) syncFileSystem(each)
   }
 
   idle(seconds: number): Promise<void> {

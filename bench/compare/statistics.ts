@@ -64,5 +64,6 @@ export function rangeText({ least, greatest }: Range) {
 }
 
 export function spreadText({ median: middle, least, greatest, count }: ReturnType<typeof spreadOf>) {
+  if (Number.isNaN(middle)) return 'unknown'
   return count === 1 ? digits(middle) : `${digits(middle)} [${rangeText({ least, greatest })}]`
 }

@@ -11,6 +11,11 @@ export const processCpu = (unit: string) => less('CPU of the brokers alone', uni
 
 export const p50 = less('p50', 'ms')
 export const p99 = less('p99', 'ms')
+export const p999 = less('p99.9', 'ms')
+export const DEVICE_MEASURES = {
+  written: less('device writes', 'B per B'),
+  read: less('device reads', 'B per B'),
+}
 export const BYTE_MEASURES = {
   throughput: more('throughput', 'MB/s'),
   cpuPerGb: chargedCpu('s/GB'),

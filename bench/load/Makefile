@@ -13,7 +13,7 @@ LOAD = load client cluster consumer histogram options producer report socket tal
 NULL_BROKER = null_broker null_responses null_server memory_log page_cache_log sink
 SYNC_LOOP = sync_loop histogram
 
-all: $(OUT)/load $(OUT)/null-broker $(OUT)/sync-loop $(OUT)/write-twice
+all: $(OUT)/load $(OUT)/null-broker $(OUT)/sync-loop $(OUT)/write-loop
 
 $(OUT)/load: $(SHARED:%=$(OUT)/%.o) $(LOAD:%=$(OUT)/%.o)
 	$(CXX) $(CXXFLAGS) -pthread -o $@ $^
@@ -24,7 +24,7 @@ $(OUT)/null-broker: $(SHARED:%=$(OUT)/%.o) $(NULL_BROKER:%=$(OUT)/%.o)
 $(OUT)/sync-loop: $(SYNC_LOOP:%=$(OUT)/%.o)
 	$(CXX) $(CXXFLAGS) -pthread -o $@ $^
 
-$(OUT)/write-twice: $(OUT)/write_twice.o
+$(OUT)/write-loop: $(OUT)/write_loop.o
 	$(CXX) $(CXXFLAGS) -o $@ $^
 
 $(OUT)/%.o: %.cc Makefile

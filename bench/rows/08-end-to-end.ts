@@ -6,7 +6,7 @@
 import { ACKS_1_CONSUMED } from '../compare/durability.ts'
 import type { Values } from '../compare/pairs.ts'
 import type { Row } from '../compare/run.ts'
-import { chargedCpu, latencyValues, less, more, p50, p99 } from '../compare/values.ts'
+import { chargedCpu, latencyValues, more, p50, p99, p999 } from '../compare/values.ts'
 
 const RATES: Values = { '10,000 a second': 10_000, '1,000 a second': 1000 }
 
@@ -21,7 +21,7 @@ export default {
   measures: {
     p50,
     p99,
-    p999: less('p99.9', 'ms'),
+    p999,
     cores: chargedCpu('cores'),
     rate: more('records', '/s'),
   },

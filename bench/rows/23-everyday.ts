@@ -1,9 +1,9 @@
 // Measures one node with untuned clients.
 
+import { bareLoops, LOOPS } from '../compare/disk.ts'
 import { ACKS_ALL } from '../compare/durability.ts'
-import { EVERYDAY } from '../compare/everyday.ts'
-import { writeTwiceMbPerSecond } from '../compare/machine.ts'
-import type { Targets } from '../compare/pairs.ts'
+import { bytesInFlight, EVERYDAY } from '../compare/everyday.ts'
+import type { Targets, Values } from '../compare/pairs.ts'
 import type { Row, Workload } from '../compare/run.ts'
 import { more } from '../compare/values.ts'
 
@@ -15,24 +15,26 @@ const TARGETS: Record<string, Targets> = {
   lz4: { throughput: { ratio: 1.2 }, cpuPerGb: { ratio: 2.2 } },
   zstd: { throughput: { ratio: 1.5 }, cpuPerGb: { ratio: 2.2 } },
   single: { requests: { ratio: 2.2 }, cpuPerRequest: { ratio: 4 } },
-  light: {},
 }
 
 /** With these loads the disk may be the limit of a broker that syncs. */
-const DISK_BOUND = ['java', 'java-48', 'wide', 'large']
+const DISK_BOUND = ['java', 'java-48', 'wide', 'large', 'large-young']
 
-function variantOf(name: string, workload: Workload): Workload {
-  const variant = { ...workload, targets: TARGETS[name]! }
+function variantOf(name: string, workload: (typeof EVERYDAY)['java']): Workload {
+  const variant = { ...workload, targets: TARGETS[name] ?? {} }
   if (!DISK_BOUND.includes(name)) return variant
-  const ofDisk = more('throughput relative to a bare loop that writes twice', '×')
+  const ofDisk = more('throughput relative to the better bare loop that writes once', '×')
+  const { load, shapes } = workload
   return {
     ...variant,
-    measures: { ...variant.measures, ofDisk },
+    measures: { ...variant.measures, ...LOOPS, ofDisk },
     targets: name === 'wide' ? variant.targets : { ...variant.targets, ofDisk: { least: 0.8 } },
+    limits: (directory, isSmall) => bareLoops([directory], load.partitions, bytesInFlight(load, shapes[0]!), isSmall),
     async sample(run) {
-      const disk = writeTwiceMbPerSecond(run.options.directory, run.size(3000, 100))
       const sample = await workload.sample(run)
-      return { ...sample, values: { ...sample.values, disk, ofDisk: sample.values.throughput! / disk } }
+      const values: Values = { ...sample.values, ...run.options.limits }
+      const once = Math.max(values.appended!, values.preallocated!)
+      return { ...sample, values: { ...values, ofDisk: values.throughput! / once } }
     },
   }
 }
@@ -42,7 +44,7 @@ export default {
   name: 'everyday',
   title: 'Everyday traffic, acks=all',
   durability: ACKS_ALL,
-  floor: 'a bare loop that writes every byte twice past the page cache, to a journal and to a segment',
+  floor: 'a bare loop that writes and fsyncs every byte once past the page cache, with the same bytes in flight',
   variants: Object.keys(EVERYDAY),
   byVariant: Object.fromEntries(Object.entries(EVERYDAY).map(([name, workload]) => [name, variantOf(name, workload)])),
   keepsServer: true,
