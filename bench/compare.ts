@@ -214,7 +214,7 @@ async function measure(row: Row, variant: string, sides: Sides, shapes: Shapes, 
 }
 
 function describe(row: Row, ours: Side, theirs: Side) {
-  const { number, name, title, floor, floors, ceiling } = row
+  const { number, name, title, floor, floors, ceiling, axis } = row
   const side = ({ peer, settings, shown = {} }: Side) => ({
     name: peer.name,
     title: peer.title,
@@ -222,7 +222,11 @@ function describe(row: Row, ours: Side, theirs: Side) {
     settings: shown,
   })
   const durability = durabilityText(row, ours, theirs)
-  return { row: { number, name, title, durability, floor, floors, ceiling }, ours: side(ours), theirs: side(theirs) }
+  return {
+    row: { number, name, title, durability, floor, floors, ceiling, axis },
+    ours: side(ours),
+    theirs: side(theirs),
+  }
 }
 
 /** Describes both runs. Throws unless they have the same machine and the same sources. */

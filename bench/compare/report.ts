@@ -35,7 +35,7 @@ export function printResult(result: Result): void {
   }
 }
 
-/** Writes the row's page and compact JSON, and RESULTS.md again. Raw samples and the plot go outside git. */
+/** Writes the row's page and compact JSON, and RESULTS.md again. Raw samples and most plots go outside git. */
 export async function keepResult(folder: string, result: Result): Promise<void> {
   const name = resultName(result)
   const raw = folder === RESULTS ? RAW : join(folder, 'raw')
@@ -44,7 +44,7 @@ export async function keepResult(folder: string, result: Result): Promise<void> 
   writeFileSync(join(folder, `${name}.md`), pageOf(result, folder))
   if (folder === RESULTS) writeFileSync(join(RESULTS, '../RESULTS.md'), summaryOf(readResults(folder)))
   writeFileSync(join(raw, `${name}.json`), JSON.stringify(result))
-  writeFileSync(join(raw, `${name}.svg`), await plot(result))
+  writeFileSync(join(result.row.axis ? folder : raw, `${name}.svg`), await plot(result))
 }
 
 export function pageOf(result: Result, folder: string): string {

@@ -19,7 +19,7 @@ export interface VariantResult {
 
 /** `chosen` is the name of a side's settings. */
 export interface Result extends Record<Which, { name: string; title: string; chosen: string; settings: NodeSettings }> {
-  row: Pick<Row, 'number' | 'name' | 'title' | 'floor' | 'floors' | 'ceiling'> & { durability: string }
+  row: Pick<Row, 'number' | 'name' | 'title' | 'floor' | 'floors' | 'ceiling' | 'axis'> & { durability: string }
   machine: Machine
   variants: VariantResult[]
 }

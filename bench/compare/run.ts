@@ -48,6 +48,8 @@ export interface Row extends Workload {
   /** The run of load/ceiling.ts that measures the load generator alone. */
   ceiling?: string | undefined
   variants: string[]
+  /** The variants' names begin with numbers on this axis. The plot then shows latency along it, and is kept. */
+  axis?: string | undefined
   byVariant?: Record<string, Partial<Workload>>
   nodes?: number
   /** Both sides use these settings, whatever the command line says. */
