@@ -14,6 +14,8 @@ export interface StartOptions {
   settings: string
   nodes?: number | undefined
   isSmall?: boolean
+  /** Only millrace takes these further settings. */
+  overrides?: NodeSettings
 }
 
 /** A module of bench/peers. A peer that does not speak Kafka's protocol has `load`, `createTopic` and `deleteTopic`. */

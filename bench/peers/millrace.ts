@@ -46,8 +46,12 @@ export function install(release = ROOT): string {
 }
 
 /** `release` is the folder of the built millrace that runs. */
-export async function start({ directory, settings: chosen, nodes = 1 }: StartOptions, release = ROOT) {
-  const all = { ...settings[chosen as keyof typeof settings], ...(nodes > 1 && chosen !== 'default' && TUNED_SESSIONS) }
+export async function start({ directory, settings: chosen, nodes = 1, overrides }: StartOptions, release = ROOT) {
+  const all = {
+    ...settings[chosen as keyof typeof settings],
+    ...(nodes > 1 && chosen !== 'default' && TUNED_SESSIONS),
+    ...overrides,
+  }
   const ids = Array.from({ length: nodes }, (_, index) => index + 1)
   // The kit only plans the cluster: its own launcher would change settings.
   const plan = new Cluster(directory, { ids, settings: all })
