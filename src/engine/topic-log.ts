@@ -2,6 +2,7 @@
 //
 // Owner: the calling thread. What it needs of the engine is in `LogContext`.
 
+import { isUint8Array } from 'node:util/types'
 import { checkOptions } from '../config/options.ts'
 import { realClock } from '../lib/real-env.ts'
 import type { Native } from '../native/contract.ts'
@@ -282,7 +283,7 @@ function checkedBytes({ bytesMax = READ_BYTES }: ReadOptions): number {
 
 /** The caller may reuse its buffers while the record waits for room. */
 function copyOf({ key, value, headers, timestamp }: RecordInput): RecordInput {
-  const own = <Field>(field: Field) => (field instanceof Uint8Array ? Buffer.from(field) : field)
+  const own = <Field>(field: Field) => (isUint8Array(field) ? Buffer.from(field) : field)
   return {
     key: own(key),
     value: own(value),
