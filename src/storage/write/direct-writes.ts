@@ -381,6 +381,8 @@ export class DirectWrites {
     this.#vacate(log)
     this.#options.drainer.onJournaled(log)
     for (let i = 0; log.tail !== null && i < log.tail.count; i++) this.#options.toJournal(log.tail.at(i))
+    // The journal has had its turn in this tick.
+    this.#options.wake()
   }
 
   // --- checkpoints --------------------------------------------------------------------------------------------------

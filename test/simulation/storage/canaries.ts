@@ -357,6 +357,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'topic-recreated-elsewhere': {
     breaks: /partition\.metadata: another task is writing this file/,
+    seed: 112,
     install: () =>
       replaceMethod(
         Routes.prototype,
