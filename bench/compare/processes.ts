@@ -1,5 +1,5 @@
 // Reads what the kernel counts for processes, from /proc. A function that takes several pids returns their sum.
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 const TICKS_PER_SECOND = 100
 const KTHREADD = 2
@@ -56,4 +56,16 @@ function statOf(pid: number) {
   const seconds = (index: number) => (Number(fields[index]) + Number(fields[index + 1])) / TICKS_PER_SECOND
   const isKernelThread = pid === KTHREADD || Number(fields[1]) === KTHREADD
   return { pid, isKernelThread, cpuSeconds: seconds(11), exitedChildrenCpuSeconds: seconds(13) }
+}
+
+/** Whether a process still has a removed segment open, as millrace does while it frees the space in steps. */
+export function holdsRemovedSegment(pid: number): boolean {
+  return readdirSync(`/proc/${pid}/fd`).some((name) => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${name}`).endsWith('.log (deleted)')
+    } catch {
+      // The file was closed meanwhile.
+      return false
+    }
+  })
 }

@@ -9,10 +9,12 @@ import { type Load, type LoadSummary, runLoad } from './load.ts'
 import { type Cpu, charge, fillPageCache, probeSync, syncFileSystem, watchHost } from './machine.ts'
 import type { Measures, Targets, Values } from './pairs.ts'
 import type { Peer, Shape, Side, SimpleLoad } from './peer.ts'
+import { holdsRemovedSegment } from './processes.ts'
 import type { Server } from './server.ts'
 
 /** Kafka removes deleted segments after a second (peers/kafka.ts), which must not fall into the next sample. */
 const REMOVAL_SECONDS = 2
+const REMOVAL_SECONDS_MAX = 30
 /** A sample is noisy if other processes take more of a core than this. */
 const OTHERS_CORES_MAX = 0.15
 
@@ -209,6 +211,7 @@ export class Run {
     } else {
       for (const topic of this.#topics) await (peer.deleteTopic ?? deleteTopic)(server, topic)
       if (this.#topics.length > 0) await this.idle(this.size(REMOVAL_SECONDS, 0))
+      for (let left = REMOVAL_SECONDS_MAX; left > 0 && server.pids.some(holdsRemovedSegment); left--) await this.idle(1)
     }
   }
 }
