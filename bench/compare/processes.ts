@@ -1,5 +1,5 @@
 // Reads what the kernel counts for processes, from /proc. A function that takes several pids returns their sum.
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 const TICKS_PER_SECOND = 100
 const KTHREADD = 2
@@ -60,6 +60,7 @@ function statOf(pid: number) {
 
 /** Whether a process still has a removed segment open, as millrace does while it frees the space in steps. */
 export function holdsRemovedSegment(pid: number): boolean {
+  if (!existsSync(`/proc/${pid}/fd`)) return false
   return readdirSync(`/proc/${pid}/fd`).some((name) => {
     try {
       return readlinkSync(`/proc/${pid}/fd/${name}`).endsWith('.log (deleted)')

@@ -350,7 +350,11 @@ void Reactor::receive(int32_t number, Connection& connection) {
       connection.lane.starved.push_back(number);
       return update_interest(number, connection);
     case Received::Waiting:
-      if (!connection.input.needs_assignment()) connection.lane.waiting.push_back(number);
+      if (!connection.input.needs_assignment()) {
+        connection.lane.waiting.push_back(number);
+        // Only a tick brings a spare block, and nothing else may cause one.
+        ring_self();
+      }
       timeouts_.on_short(now_ms_);
       return update_interest(number, connection);
     case Received::End:

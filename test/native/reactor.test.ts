@@ -4,7 +4,7 @@ import { closeSync, ftruncateSync, mkdtempSync, openSync, rmSync, writeSync } fr
 import { connect, type Socket } from 'node:net'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import {
   CLOSED_BAD_FRAME_LENGTH,
   CLOSED_BY_ERROR,
@@ -323,6 +323,17 @@ describe.each([
         expect(shard.holders).toBe(0)
       },
     )
+
+    test('a frame that finds no spare block gets one, although nothing else causes a tick', async () => {
+      const shard = open()
+      const { client } = await connected(shard)
+      const payload = patterned(65_535, 9)
+      client.socket.write(framed(payload).subarray(0, 20_000))
+      await vi.waitUntil(() => shard.counter(COUNTER_RECEIVED_BYTES) === 20_000, 30_000)
+      client.socket.write(framed(payload).subarray(20_000))
+      await shard.until(() => shard.frames.length === 1)
+      expect(shard.frames[0]!.bytes.equals(payload)).toBe(true)
+    })
 
     test('small frames are packed densely', async () => {
       const shard = open()

@@ -281,6 +281,8 @@ export class StandInReactor implements Reactor {
     }
     if (received === 'bad-length') this.#shut(connection, CLOSED_BAD_FRAME_LENGTH, input.rejectedLength)
     if (received === 'waiting' && !input.needsAssignment) this.#waiting.add(connection)
+    // Only a tick brings a spare block, and nothing else may cause one.
+    if (received === 'waiting') this.#isDue = true
   }
 
   // --- The flush.
