@@ -36,14 +36,18 @@ function changed(batch: Uint8Array, change: (batch: Buffer) => void): Buffer {
 
 /** Resolves to the codecs and the values of a partition, from its beginning. */
 async function stored(client: Client, topic: string, partition: number): Promise<[codecs: number[], values: string[]]> {
-  const { bytes } = await fetch(client, topic, partition, 0)
   const codecs: number[] = []
   const values: string[] = []
-  for (let at = 0; at < bytes.length; at += bytes.readInt32BE(at + 8) + 12) {
-    const batch = bytes.subarray(at, at + bytes.readInt32BE(at + 8) + 12)
-    codecs.push(batch.readInt16BE(21) & 7)
-    const plain = compressedBatch(decompressedBatch(batch, DECOMPRESSED_MAX), Codec.None, crc32c)
-    values.push(...recordsIn(Buffer.from(plain)).map(({ value }) => value))
+  // A response ends where the segment file does, and the next one has the batches in memory.
+  for (let end = 1; values.length < end; ) {
+    const { bytes, highWatermark } = await fetch(client, topic, partition, values.length)
+    end = highWatermark
+    for (let at = 0; at < bytes.length; at += bytes.readInt32BE(at + 8) + 12) {
+      const batch = bytes.subarray(at, at + bytes.readInt32BE(at + 8) + 12)
+      codecs.push(batch.readInt16BE(21) & 7)
+      const plain = compressedBatch(decompressedBatch(batch, DECOMPRESSED_MAX), Codec.None, crc32c)
+      values.push(...recordsIn(Buffer.from(plain)).map(({ value }) => value))
+    }
   }
   return [codecs, values]
 }
