@@ -1,6 +1,6 @@
 // Keeps a replay of old records from evicting recent ones from the page cache.
 //
-// What is read from the disk stays cached while memory is free. After that it stays within an allowance, so that a small
+// Pages read from the disk stay cached while memory is free. After that they stay within an allowance, so that a small
 // topic that many consumers replay is still read once. Beyond the allowance, a file's pages are dropped behind its reader.
 //
 // Thread: the read threads of all reactors share one instance.

@@ -57,7 +57,7 @@ export class GradualRemovals {
   }
 
   async #remove(path: string): Promise<void> {
-    // Of a partition directory that is a symbolic link, only the link is removed.
+    // A partition directory may be a symbolic link, and then only the link is removed.
     const isFolder = path.endsWith(DELETE_SUFFIX) && (await lstat(path).catch(() => null))?.isDirectory()
     const names = isFolder ? await readdir(path).catch(() => []) : []
     for (const name of names) if (name.endsWith('.log')) await this.#remove(`${path}/${name}`)
