@@ -113,7 +113,7 @@ export class CleanedSegment {
     }
   }
 
-  /** One fsync of a whole segment would hold up the acknowledgements on its disk for seconds. */
+  /** One fsync of a whole segment would hold up the acknowledgements on its disk. */
   async #append(bytes: Uint8Array): Promise<void> {
     await this.#file!.write(bytes, this.writtenBytes)
     this.writtenBytes += bytes.length
