@@ -1,6 +1,7 @@
 // The commands that keep running lose their only bootstrap broker, and the views describe the outage. The tests are one history of one cluster.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { quorumFrom } from '../../src/client/admin/health/controllers.ts'
+import { Client } from '../../src/client/client.ts'
 import { KnownBrokers } from '../../src/client/routing/known-brokers.ts'
 import { alterPartitionReassignmentsApi } from '../../src/wire/generated/45-alter-partition-reassignments.ts'
 import { createTopics } from '../kit/admin.ts'
@@ -70,6 +71,13 @@ test('`topic hot` says what it could not count', async () => {
 test('`topic hot` counts the records that the new leader got as a follower', async () => {
   await succeeds('topic delete-records orders --before 1')
   expect((await run('topic hot orders'))[1]).toMatch(/^orders: 2 records/)
+})
+
+test('`cluster spread` moves nothing when it refuses for too few brokers', async () => {
+  const request = vi.spyOn(Client.prototype, 'request')
+  expect((await run('cluster spread -r 3')).join('\n')).toContain('needs 3 unfenced brokers')
+  expect(request.mock.calls.map(([api]) => api)).not.toContain(alterPartitionReassignmentsApi)
+  request.mockRestore()
 })
 
 test('`cluster moves --wait` and `cluster spread` outlast their broker and the quorum', async () => {

@@ -68,7 +68,7 @@ export async function runReassignments(options: RunOptions): Promise<RunResult> 
     let beganMs = 0
     const found = await withBroker((client) => {
       beganMs = clock.nowMs()
-      return poll(client, options)
+      return poll(client, options, total === 0)
     })
     if (total === 0 && found.hasTooFewBrokers) return { partitions: 0, hindrances: found.hindrances }
     total = Math.max(total, goal.leaving === null ? found.partitions : found.pending.length)
@@ -87,8 +87,8 @@ export async function runReassignments(options: RunOptions): Promise<RunResult> 
   }
 }
 
-/** Finds what is left to do, and starts as many reassignments as may run at a time. */
-async function poll(client: Client, { goal, atOnce }: RunOptions): Promise<Poll> {
+/** Finds what is left to do, and starts as many reassignments as may run at a time. A run that is refused starts none. */
+async function poll(client: Client, { goal, atOnce }: RunOptions, isFirst: boolean): Promise<Poll> {
   const placement = await findPlacement(client)
   const { brokers, partitions } = placement
   const reassignments = planReassignments(brokers, partitions, goal)
@@ -96,10 +96,10 @@ async function poll(client: Client, { goal, atOnce }: RunOptions): Promise<Poll>
   const pending = partitions.filter((each) => planned.has(nameOf(each)) || !meetsGoal(each, goal))
   const reassigning = pending.filter(isReassigning)
   const offline = new Set(partitions.filter(({ leader }) => leader === null).map(nameOf))
-  const begun = reassignments
+  const shortage = brokerShortage(brokers, pending, goal)
+  const begun = (isFirst && shortage.length > 0 ? [] : reassignments)
     .filter((reassignment) => !offline.has(nameOf(reassignment)))
     .slice(0, Math.max(0, atOnce - reassigning.length))
-  const shortage = brokerShortage(brokers, pending, goal)
   const errors = await begin(client, begun)
   return {
     partitions: partitions.length,
