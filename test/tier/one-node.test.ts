@@ -34,6 +34,8 @@ test.each(['durable', 'os'])(
   '%s: evicted records read back by offset and time, also after crashes',
   async (durability) => {
     const node = await startFilled({}, { 'millrace.durability': durability })
+    // Forecasts divide this size by the records of both tiers.
+    expect(await offsetOf(node.client, -1005)).toBeGreaterThan(4 << 20)
     for (const shards of [1, 3, 2]) {
       for (const client of await node.broker.connectMany(2)) expect(await read(client)).toEqual(numbers(0, 450))
       expect(await read(node.client, 255)).toEqual(numbers(255, 450))

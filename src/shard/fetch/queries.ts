@@ -130,7 +130,7 @@ export class Queries {
         return { offset: log.durableOffset, timestamp: timestampOfLoss(lossMs) }
       }
       case LOG_BYTES:
-        return { offset: log.segments.reduce((sum, { appendedBytes }) => sum + appendedBytes, 0), timestamp: LOG_BYTES }
+        return { offset: log.retained.reduce((sum, { appendedBytes }) => sum + appendedBytes, 0), timestamp: LOG_BYTES }
       case LOG_END_TIMESTAMP:
         return { offset: log.endOffset, timestamp: LOG_END_TIMESTAMP }
       case LATEST_TIERED:
