@@ -42,7 +42,7 @@ const cache = new ChunkCache(
 const tier = new Tier({
   settings,
   env,
-  store: openStore(settings.tier!, native),
+  store: openStore(settings.tier!, native, settings['log.dirs']),
   cache,
   crc32c: native.crc32c,
   scanFile: native.scanFile,

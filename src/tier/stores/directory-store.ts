@@ -2,8 +2,9 @@
 
 import { createHash, randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
+import { LIMITS } from '../../config/limits.ts'
 import type { DiskFile } from '../../lib/env.ts'
-import { mkdir, readdir, statfs } from '../../lib/node-files.ts'
+import { mkdir, readdir, stat, statfs } from '../../lib/node-files.ts'
 import { realDisk as disk } from '../../lib/real-env.ts'
 import type { Native } from '../../native/contract.ts'
 import { OBJECT_BYTES_MAX, type Range, type Store, type StoredObject } from './store.ts'
@@ -16,9 +17,12 @@ const [LOCK_RETRY_MS, LOCK_TRIES_MAX] = [5, 2000]
 export class DirectoryStore implements Store {
   readonly #root: string
   readonly #lockFile: Native['lockFile']
+  readonly #logDirs: readonly string[]
+  #sharesDisk: boolean | undefined
   #isLocal: boolean | undefined
 
-  constructor(root: string, lockFile: Native['lockFile']) {
+  constructor(root: string, lockFile: Native['lockFile'], logDirs: readonly string[] = []) {
+    this.#logDirs = logDirs
     this.#root = root
     this.#lockFile = lockFile
   }
@@ -26,13 +30,14 @@ export class DirectoryStore implements Store {
   async put(key: string, bytes: Uint8Array, expected?: string | null): Promise<string | null> {
     const path = `${this.#root}/${key}`
     await this.#makeFolder(dirname(key))
+    const pieceBytes = await this.#pieceBytes()
     // The name begins as the object's does, so a sweep removes what a crash leaves.
-    if (expected === undefined) return replace(path, `${path}.${randomUUID()}`, bytes).then(() => '')
+    if (expected === undefined) return replace(path, `${path}.${randomUUID()}`, bytes, pieceBytes).then(() => '')
     const lock = await disk.open(`${dirname(path)}/${LOCK_FILE}`, 'write')
     try {
       await this.#lock(lock.descriptor)
       if (expected !== ((await this.get(key))?.etag ?? null)) return null
-      await replace(path, `${dirname(path)}/.next`, bytes)
+      await replace(path, `${dirname(path)}/.next`, bytes, pieceBytes)
       return etagOf(bytes)
     } finally {
       await lock.close()
@@ -76,6 +81,16 @@ export class DirectoryStore implements Store {
 
   close(): void {}
 
+  /** On a log directory's disk, one fsync of a whole object would hold up acknowledgements. */
+  async #pieceBytes(): Promise<number> {
+    if (this.#sharesDisk === undefined) {
+      const { dev } = await stat(this.#root)
+      const logDirs = await Promise.all(this.#logDirs.map((path) => stat(path).catch(() => null)))
+      this.#sharesDisk = logDirs.some((each) => each?.dev === dev)
+    }
+    return this.#sharesDisk ? LIMITS.backgroundPieceBytes : Number.POSITIVE_INFINITY
+  }
+
   async #ifMissing<Value>(error: NodeJS.ErrnoException, value: Value): Promise<Value> {
     if (error.code !== 'ENOENT') throw error
     await this.#makeFolder('.')
@@ -107,12 +122,14 @@ export class DirectoryStore implements Store {
   }
 }
 
-async function replace(path: string, temporary: string, bytes: Uint8Array): Promise<void> {
+async function replace(path: string, temporary: string, bytes: Uint8Array, pieceBytes: number): Promise<void> {
   const file = await disk.open(temporary, 'write')
   try {
     await file.truncate(0)
-    await file.write(bytes, 0)
-    await file.sync()
+    for (let at = 0; at === 0 || at < bytes.length; at += pieceBytes) {
+      await file.write(bytes.subarray(at, at + pieceBytes), at)
+      await file.sync()
+    }
   } catch (error) {
     await disk.remove(temporary)
     throw error

@@ -8,9 +8,13 @@ import { MemoryStore } from './memory-store.ts'
 import { S3Store } from './s3-store.ts'
 import type { Store } from './store.ts'
 
-export function openStore(settings: StoreSettings, native: Pick<Native, 'crc32c' | 'lockFile'>): Store {
+export function openStore(
+  settings: StoreSettings,
+  native: Pick<Native, 'crc32c' | 'lockFile'>,
+  logDirs?: readonly string[],
+): Store {
   if (settings.kind === 's3') return new S3Store(settings, native.crc32c)
-  return settings.kind === 'memory' ? new MemoryStore() : new DirectoryStore(settings.path, native.lockFile)
+  return settings.kind === 'memory' ? new MemoryStore() : new DirectoryStore(settings.path, native.lockFile, logDirs)
 }
 
 /** Only the default directory of an embedded broker is created. */
