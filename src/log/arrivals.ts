@@ -17,25 +17,29 @@ interface Time {
 export interface Arrivals {
   /** Every arrival from this slot on is known. */
   fromSlot: number
+  /** An append compares this slot of the last arrival, or -1, since `marks` would cost it two cache misses. */
+  lastSlot: number
   /** Each mark is two numbers: a slot, and the first offset that was appended in it. */
   marks: number[] | null
 }
 
 export function newArrivals(endOffset: number, time: Time): Arrivals {
-  return { fromSlot: endOffset === 0 ? 0 : slotOf(time) + 1, marks: null }
+  return { fromSlot: endOffset === 0 ? 0 : slotOf(time) + 1, lastSlot: -1, marks: null }
 }
 
 export function forgetArrivals(arrivals: Arrivals, time: Time): void {
   arrivals.fromSlot = slotOf(time) + 1
+  arrivals.lastSlot = -1
   arrivals.marks = null
 }
 
 export function noteArrival(arrivals: Arrivals, batch: { readonly baseOffset: number }, time: Time): void {
   const { marks } = arrivals
   const slot = slotOf(time)
-  if (marks !== null && marks[marks.length - 2] === slot) return
+  if (arrivals.lastSlot === slot) return
   // The clock may have gone back, or the log may have been truncated.
   if (marks !== null && (marks.at(-2)! > slot || marks.at(-1)! > batch.baseOffset)) forgetArrivals(arrivals, time)
+  arrivals.lastSlot = slot
   if (arrivals.marks === null) arrivals.marks = [slot, batch.baseOffset]
   else if (arrivals.marks.push(slot, batch.baseOffset) === 2 * MARKS_MAX) merge(arrivals, slot)
 }

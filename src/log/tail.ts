@@ -27,6 +27,8 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
   #ring: Ring = new Array(FIRST_RING_LENGTH)
   #head = 0
   #count = 0
+  /** This copy of the last batch's end spares an append a cache miss. */
+  #endOffset = 0
   byteLength = 0
   /** How often the oldest batch was carried: written to the journal again, instead of to its segment. */
   timesCarried = 0
@@ -45,11 +47,12 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
   }
 
   push(batch: Batch): void {
-    const isNext = this.#count === 0 || this.at(this.#count - 1).nextOffset === batch.baseOffset - batch.gap
+    const isNext = this.#count === 0 || this.#endOffset === batch.baseOffset - batch.gap
     assert(isNext, 'a batch follows the last one of the tail')
     if (this.#count === this.#ring.length) this.#grow()
     this.#ring[(this.#head + this.#count) & (this.#ring.length - 1)] = batch
     this.#count++
+    this.#endOffset = batch.nextOffset
     this.byteLength += batch.length
   }
 
@@ -70,6 +73,7 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
       const batch = this.#ring[index] as Batch
       this.#ring[index] = undefined
       this.byteLength -= batch.length
+      this.#endOffset = batch.baseOffset - batch.gap
       gone.push(batch)
     }
     return gone
@@ -116,7 +120,7 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
    * beyond its end).
    */
   indexOf(offset: number): number {
-    if (this.#count === 0 || offset < this.startOffset || offset >= this.at(this.#count - 1).nextOffset) return -1
+    if (this.#count === 0 || offset < this.startOffset || offset >= this.#endOffset) return -1
     let low = 0
     let high = this.#count - 1
     while (low < high) {

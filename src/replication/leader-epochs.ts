@@ -12,6 +12,8 @@ export interface EpochEnd {
 export class LeaderEpochs {
   readonly #epochs: number[] = []
   readonly #startOffsets: number[] = []
+  /** Every append asks for the last epoch, and the array would cost it two cache misses. */
+  #latest = -1
   /** The number of entries that are in the file. */
   storedCount = 0
 
@@ -59,7 +61,7 @@ export class LeaderEpochs {
   }
 
   latest(): number {
-    return this.#epochs.at(-1) ?? -1
+    return this.#latest
   }
 
   /** Where the latest epoch began. */
@@ -75,6 +77,7 @@ export class LeaderEpochs {
     if (epoch === this.latest()) return false
     this.truncateFrom(startOffset)
     if (epoch <= this.latest()) return false
+    this.#latest = epoch
     this.#epochs.push(epoch)
     this.#startOffsets.push(startOffset)
     return true
@@ -106,6 +109,7 @@ export class LeaderEpochs {
     if (count === this.count) return
     this.#epochs.length = count
     this.#startOffsets.length = count
+    this.#latest = this.#epochs.at(-1) ?? -1
     // The file must be rewritten, even if no entry is left.
     this.storedCount = -1
   }

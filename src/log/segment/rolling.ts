@@ -30,11 +30,14 @@ export function mustRoll(
 
 /** As in Kafka, age is measured in record timestamps, so old records that arrive late do not roll a segment each. */
 function isOld(
-  { firstTimestamp, openedAtMs, rollChance }: Segment,
+  segment: Segment,
   { maxTimestamp }: BatchMeasures,
   { segmentMs, segmentJitterMs }: TopicSettings,
   time: { readonly wallMs: number },
 ): boolean {
-  const waitedMs = firstTimestamp >= 0 ? maxTimestamp - firstTimestamp : time.wallMs - openedAtMs
-  return waitedMs > segmentMs - rollChance * Math.min(segmentJitterMs, segmentMs)
+  // V8 keeps each of the segment's times in an object of its own, so only those that decide are read.
+  const { firstTimestamp } = segment
+  const waitedMs = firstTimestamp >= 0 ? maxTimestamp - firstTimestamp : time.wallMs - segment.openedAtMs
+  if (waitedMs <= segmentMs - segmentJitterMs) return false
+  return waitedMs > segmentMs - segment.rollChance * Math.min(segmentJitterMs, segmentMs)
 }
