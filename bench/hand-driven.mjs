@@ -245,6 +245,7 @@ function nullQueue(progress) {
       Atomics.store(progress, native.PROGRESS_DONE, tickets)
       return tickets
     },
+    uncork: () => undefined,
     close: () => undefined,
   }
 }

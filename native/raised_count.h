@@ -23,7 +23,14 @@ class RaisedCount {
 
   /** The thread that waited sees all that was written before. */
   void raise() {
-    count_.fetch_add(1);
+    raise_quietly();
+    wake();
+  }
+
+  /** A thread that sleeps notices this only at `wake`. */
+  void raise_quietly() { count_.fetch_add(1); }
+
+  void wake() {
     if (is_asleep_.load()) futex(FUTEX_WAKE_PRIVATE, 1);
   }
 

@@ -84,6 +84,7 @@ function countingNative() {
           if (flags & DISK_SYNC) cost.syncs++
           return queue.submit(descriptor, position, slices, count, flags)
         },
+        uncork: () => queue.uncork(),
         close: () => queue.close(),
       }
     },

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <memory>
+#include <mutex>
 #include <vector>
 
 #include "arena.h"
@@ -54,6 +55,16 @@ struct Task {
   std::vector<iovec> slices;
 };
 
+/**
+ * The rounds of one owner's queues take turns at the disk, and only fill the page cache until then. A flush also waits for the
+ * bytes of a later round. So overlapping rounds would end together, and leave the disk idle while their producers respond.
+ * Shards do not share turns: that is slower than the kernel's own merging of their flushes.
+ */
+static std::shared_ptr<std::mutex> turns_of_owner() {
+  thread_local const auto turns = std::make_shared<std::mutex>();
+  return turns;
+}
+
 // The thread, which the first task starts, and the state that it shares with its owner.
 //
 // Ownership: `tasks_[n % SLOTS]` belongs to the owner until `submitted_` has passed n, then to the thread until
@@ -89,9 +100,12 @@ class DiskThread {
 
   int32_t submit(Task* task) {
     task->ticket = take_ticket();
-    submitted_.raise();
+    submitted_.raise_quietly();
+    if ((task->flags & DISK_CORKED) == 0) uncork();
     return task->ticket;
   }
+
+  void uncork() { submitted_.wake(); }
 
   /**
    * Writes the task in the owner's thread. Returns 0 if it must be submitted after all: others are in flight, the last
@@ -169,6 +183,8 @@ class DiskThread {
   /** Carries out the task `at` and those that join it, and advances `at` past them. Returns false after a failure. */
   bool carry_out_group(uint32_t& at) {
     const uint32_t first = at;
+    const bool takes_turn = (tasks_[first % SLOTS].flags & DISK_CORKED) != 0;
+    uint32_t written_back = first;
     int write_error = 0;
     for (bool has_next = true; has_next;) {
       Task& task = tasks_[at % SLOTS];
@@ -176,9 +192,15 @@ class DiskThread {
       if (write_error != 0) break;
       if ((task.flags & DISK_SYNC) != 0) syncs_.add(task.descriptor);
       has_next = joins(first, ++at);
-      if (has_next) begin_write_back(task.descriptor);
+      if (takes_turn && !turn_.owns_lock()) {
+        if (!has_next) turn_.lock();
+        else if (!turn_.try_lock()) continue;
+      }
+      // The last file's fsync follows at once.
+      while (written_back != (has_next ? at : at - 1)) begin_write_back(tasks_[written_back++ % SLOTS].descriptor);
     }
     const int sync_error = syncs_.sync();
+    if (turn_.owns_lock()) turn_.unlock();
     if (sync_error != 0) return fail(tasks_[first % SLOTS], sync_error);
     for (uint32_t each = first; each != at; each++) {
       const Task& task = tasks_[each % SLOTS];
@@ -214,6 +236,7 @@ class DiskThread {
     const bool is_patient = std::atomic_ref<int32_t>(progress_[PROGRESS_PATIENT]).load() != 0;
     if (!is_patient || is_abandoned_.load(std::memory_order_relaxed)) return false;
     if (!is_waiting_) publish_waiting(true);
+    if (turn_.owns_lock()) turn_.unlock();
     usleep(ROOM_WAIT_MICROS);
     return true;
   }
@@ -250,6 +273,8 @@ class DiskThread {
   bool is_waiting_ = false;
   uint64_t rung_ns_ = 0;
   SyncGroup syncs_;
+  const std::shared_ptr<std::mutex> turns_ = turns_of_owner();
+  std::unique_lock<std::mutex> turn_{*turns_, std::defer_lock};
   AlignedBuffer aligned_;
   std::array<Task, SLOTS> tasks_;
   pthread_t thread_{};
@@ -308,6 +333,7 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
     exports.Set("DiskQueue", DefineClass(env, "DiskQueue",
                                          {
                                              InstanceMethod<&DiskQueue::submit>("submit"),
+                                             InstanceMethod<&DiskQueue::uncork>("uncork"),
                                              InstanceMethod<&DiskQueue::close>("close"),
                                          }));
   }
@@ -327,7 +353,7 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       return env.Undefined();
     }
     constexpr int32_t FLAGS = DISK_ALIGNED | DISK_SYNC | DISK_RING_WRITTEN | DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND |
-                              DISK_WRITE_BACK | DISK_EVICT;
+                              DISK_WRITE_BACK | DISK_EVICT | DISK_CORKED;
     if ((request.flags & ~FLAGS) != 0) return throw_range_error(env, "submit: unknown flags");
     if ((request.flags & DISK_ALIGNED) != 0 && (request.flags & DISK_UNCACHED) != 0) {
       return throw_range_error(env, "submit: an aligned write is not uncached too");
@@ -357,6 +383,11 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       return env.Undefined();
     }
     return Napi::Number::New(env, thread_->submit(task));
+  }
+
+  // uncork(): void
+  void uncork(const Napi::CallbackInfo&) {
+    if (thread_ != nullptr) thread_->uncork();
   }
 
   // close(): void
@@ -393,6 +424,7 @@ void register_disk_queue(Napi::Env env, Napi::Object exports) {
     {"DISK_INLINE", DISK_INLINE},
     {"DISK_BACKGROUND", DISK_BACKGROUND},
     {"DISK_WRITE_BACK", DISK_WRITE_BACK},
+    {"DISK_CORKED", DISK_CORKED},
     {"DISK_EVICT", DISK_EVICT},
     {"DISK_UNCACHED", DISK_UNCACHED},
   });

@@ -24,6 +24,7 @@ inline constexpr int32_t DISK_UNCACHED = 32;
 inline constexpr int32_t DISK_BACKGROUND = 64;
 inline constexpr int32_t DISK_WRITE_BACK = 256;
 inline constexpr int32_t DISK_EVICT = 512;
+inline constexpr int32_t DISK_CORKED = 1024;
 
 void register_disk_queue(Napi::Env env, Napi::Object exports);
 

@@ -307,6 +307,11 @@ export const DISK_WRITE_BACK = 256
  * The stand-in ignores this.
  */
 export const DISK_EVICT = 512
+/**
+ * With DISK_SYNC: the task belongs to a round, and may wait until `uncork`. A thread that woke for the first one could
+ * preempt its owner, and fsync that one alone. The rounds of one owner take turns at the disk. The stand-in ignores this.
+ */
+export const DISK_CORKED = 1024
 
 /**
  * One thread that carries out writes in the order of submission. The first write starts the thread. Consecutive
@@ -325,6 +330,8 @@ export interface DiskQueue {
    * Writes the slices one after the other to `descriptor` at `position`. Returns the ticket, or 0 if 64 are in flight.
    */
   submit(descriptor: number, position: number, slices: Int32Array, sliceCount: number, flags: number): number
+  /** Starts the tickets with DISK_CORKED. */
+  uncork(): void
   /**
    * Waits for the tickets in flight, then ends the thread. The stand-in cannot wait, and completes them afterwards, so
    * leave file descriptors open until PROGRESS_DONE says so. Safe to call twice.

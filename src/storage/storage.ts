@@ -166,6 +166,7 @@ export class Storage {
       wake,
     })
     this.directWrites = new DirectWrites({
+      choice: this.#bypass.choice,
       writer,
       syncs,
       streamSyncs,

@@ -93,6 +93,7 @@ class World {
           this.submitted.push({ file: files.findIndex((file) => file.descriptor === descriptor), position, bytes })
           return ++this.ticket
         },
+        uncork: () => undefined,
         close: () => undefined,
       },
       progress: this.progress,

@@ -17,6 +17,7 @@ import {
   type ArenaBytes,
   DISK_ALIGNED,
   DISK_BACKGROUND,
+  DISK_CORKED,
   DISK_EVICT,
   DISK_INLINE,
   DISK_RING_WRITTEN,
@@ -319,6 +320,27 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     await disk.end(50)
     for (const descriptor of descriptors) closeSync(descriptor)
     for (const [i, path] of paths.entries()) expectSame(readFileSync(path), disk.bytes([[0, i, 750_000]]))
+  })
+
+  test.each(['/dev/null', '/dev/full'])('a round that fails or waits for room at %s stops no other', async (path) => {
+    const [stopped, other] = [open(), open()]
+    const descriptor = openSync(path, 'w')
+    stopped.progress[PROGRESS_PATIENT] = 1
+    stopped.submit(0, [[0, 0, 1 << 20]], DISK_SYNC | DISK_CORKED)
+    stopped.queue.submit(descriptor, 0, Int32Array.of(0, 0, 10), 1, DISK_SYNC | DISK_CORKED)
+    stopped.queue.uncork()
+    if (path === '/dev/full') await stopped.reaches(PROGRESS_WAITING, 1)
+    else await stopped.reaches(PROGRESS_ERRNO, osConstants.errno.EINVAL)
+    for (const at of [0, 10, 20]) {
+      const ticket = other.submit(at, [[0, at, 10]], DISK_SYNC | DISK_CORKED)
+      other.queue.uncork()
+      await other.reaches(PROGRESS_DONE, ticket)
+    }
+    expectSame(await other.end(3), other.bytes([[0, 0, 30]]))
+    Atomics.store(stopped.progress, PROGRESS_PATIENT, 0)
+    await stopped.reaches(PROGRESS_ERRNO, osConstants.errno[path === '/dev/full' ? 'ENOSPC' : 'EINVAL'])
+    stopped.queue.close()
+    for (const each of [descriptor, stopped.descriptor]) closeSync(each)
   })
 
   test('an fsync that fails among others is reported, and its ticket is never done', async () => {

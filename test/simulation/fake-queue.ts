@@ -124,6 +124,8 @@ export class FakeQueue implements DiskQueue {
     Atomics.store(this.#progress, PROGRESS_FAILED, this.#done + 1)
   }
 
+  uncork(): void {}
+
   close(): void {
     while (this.#tasks.length > 0 && !this.#isFailed) this.step()
   }

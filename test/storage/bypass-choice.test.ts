@@ -129,3 +129,36 @@ test('a disk that is suddenly throttled does not wait for the next trial', () =>
   shard.run(THROTTLED, JAVA, 3000)
   expect(shard.isBypassing).toBe(true)
 })
+
+test('on a disk with slow flushes only large batches try the bypass', () => {
+  const admittedAfter = (...flushMicros: number[]) => {
+    const choice = new BypassChoice()
+    for (const micros of flushMicros) choice.onJournalWrite(16_000, micros)
+    return [100_000, 256_000].filter((bytes) => choice.admits(bytes, false))
+  }
+  const slow = new Array(8).fill(5000)
+  expect(admittedAfter(...slow)).toEqual([256_000])
+  expect(admittedAfter(5000)).toEqual([100_000, 256_000])
+  expect(admittedAfter(300, ...slow)).toEqual([100_000, 256_000])
+})
+
+test.each([
+  { bypassMs: 24, journalMs: 8, share: 0 },
+  { bypassMs: 4, journalMs: 2, share: 1 },
+  { bypassMs: 8, journalMs: 24, share: 1 },
+])('at a fixed rate, $bypassMs ms against $journalMs in the journal give the bypass a share of $share', (given) => {
+  const choice = new BypassChoice()
+  let bypassingMs = 0
+  for (let nowMs = 0; nowMs < 60_000; ) {
+    const isBypassing = choice.admits(100_000, true)
+    const ms = isBypassing ? given.bypassMs : given.journalMs
+    const bytes = ms * 32 * MB_A_SECOND
+    choice.onSynced(bytes, 100_000, isBypassing)
+    choice.onWaited(ms * 1000)
+    if (isBypassing) bypassingMs += ms
+    else choice.onDrained(bytes)
+    nowMs += ms
+    choice.run(nowMs, true)
+  }
+  expect(Math.abs(bypassingMs / 60_000 - given.share)).toBeLessThan(0.07)
+})

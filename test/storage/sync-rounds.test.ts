@@ -3,10 +3,12 @@ import { expect, test } from 'vitest'
 import { SyncRounds } from '../../src/storage/write/sync-rounds.ts'
 
 function roundsOf(closed = '') {
+  const corked: string[] = []
   const begun: string[] = []
   const rounds = new SyncRounds<string>({
     waitingBytesOf: () => 10,
-    begin: (log, lane) => !closed.includes(log) && begun.push(`${log}${lane}`) > 0,
+    begin: (log, lane) => !closed.includes(log) && corked.push(`${log}${lane}`) > 0,
+    onBegun: () => begun.push(...corked.splice(0)),
   })
   /** Ends a write in each of `doneLanes`, adds the logs, and returns those that begin, with their lanes. */
   return (logs: string, ...doneLanes: number[]) => {

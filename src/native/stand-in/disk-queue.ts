@@ -10,6 +10,7 @@ import {
   type ArenaBytes,
   DISK_ALIGNED,
   DISK_BACKGROUND,
+  DISK_CORKED,
   DISK_EVICT,
   DISK_INLINE,
   DISK_RING_WRITTEN,
@@ -35,7 +36,7 @@ const alignedBytesLimit = 2 ** 30
 const wasmPageBytes = 65_536
 const roomWaitMs = 20
 /** These flags change only the speed of the add-on. */
-const hints = DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND | DISK_WRITE_BACK | DISK_EVICT
+const hints = DISK_INLINE | DISK_UNCACHED | DISK_BACKGROUND | DISK_WRITE_BACK | DISK_EVICT | DISK_CORKED
 const noRoom = new Set(['ENOSPC', 'EDQUOT'])
 
 // Node has WebAssembly, but only the browser's type library declares it.
@@ -109,6 +110,8 @@ export class StandInDiskQueue implements DiskQueue {
     if (this.#tasks.length === 1) this.#carryOutFirst()
     return ticket
   }
+
+  uncork(): void {}
 
   close(): void {
     this.#isClosed = true

@@ -5,7 +5,7 @@
 // first failure every call rejects: a failed fsync is never retried.
 import { DiskError } from '../../lib/env.ts'
 import { errnoName } from '../../lib/errno.ts'
-import { type DiskQueue, PROGRESS_DONE, PROGRESS_ERRNO, SLICE_WORDS } from '../../native/contract.ts'
+import { DISK_CORKED, type DiskQueue, PROGRESS_DONE, PROGRESS_ERRNO, SLICE_WORDS } from '../../native/contract.ts'
 
 /** Receives the result of a write, during `poll`. */
 export interface DiskTask {
@@ -33,6 +33,7 @@ export class DiskWriter {
   readonly #tasks: DiskTask[] = []
   /** Tasks that the queue has no room for yet, in order. */
   readonly #waiting: PromisedTask[] = []
+  #isCorked = false
 
   /** `operation` names the call in error messages. */
   constructor(queue: DiskQueue, progress: Int32Array, name: string, operation: 'write' | 'sync') {
@@ -69,7 +70,13 @@ export class DiskWriter {
     task.ticket = this.#queue.submit(descriptor, position, slices, sliceCount, flags)
     if (task.ticket === 0) return false
     this.#tasks.push(task)
+    this.#isCorked = (flags & DISK_CORKED) !== 0
     return true
+  }
+
+  uncork(): void {
+    if (this.#isCorked) this.#queue.uncork()
+    this.#isCorked = false
   }
 
   /** Reports completed tasks. */

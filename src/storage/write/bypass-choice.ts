@@ -3,7 +3,8 @@
 // Pure: bytes and times in, a choice out. The journal shares one fsync among all logs, but writes every byte twice. A
 // bypass writes once, but has an fsync for each log. A shard begins with the bypass. On a disk with slow flushes or few
 // IOPS the journal may be faster, and no fixed rule can tell. So while the disk is the bottleneck, the shard tries the
-// other way for a moment, and keeps the faster one. Each trial that changes nothing makes the next one rarer.
+// other way for a moment, and keeps the faster one. Producers with a pace of their own get the same rate either way, and
+// then the wait for an fsync decides. Each trial that changes nothing makes the next one rarer.
 
 /** Rates are measured over windows of this length. */
 const WINDOW_MS = 100
@@ -28,16 +29,45 @@ const BUSY_SHARE = 0.8
  */
 const BYTES_PER_SYNC_BUSY = 36 << 10
 const BYTES_PER_SYNC_SPARE = 96 << 10
+/**
+ * A segment's fsync takes several flushes where the journal's takes one. So a log also needs this many bytes for each
+ * millisecond of a flush. That time is the quickest of the journal's small writes, once there were a few.
+ */
+const BYTES_PER_FLUSH_MS = 24 << 10
+const SMALL_WRITE_BYTES = 256 << 10
+const SMALL_WRITES_MIN = 8
 /** A log keeps bypassing until it falls below this. */
 const BYTES_PER_SYNC_STAYING = 30 << 10
 /** The journal must be faster by this factor, since it doubles the wear of the disk. */
 const JOURNAL_GAIN_MIN = 1.05
+/** A way that keeps this share of the rate wins if its batches wait less, both by this factor and by this time. */
+const SAME_RATE_SHARE = 0.8
+const SOONER_FACTOR = 1.5
+const SOONER_MS = 5
 /** A result for the journal holds until the logs have this many times the bytes per fsync. */
 const OUTGROWN_FACTOR = 2.5
+
+interface Pace {
+  readonly bytesPerMs: number
+  /** The mean time from a batch's append to its fsync. */
+  readonly waitMs: number
+}
+
+function isJournalBetter(journal: Pace, bypass: Pace): boolean {
+  if (isSooner(bypass, journal)) return false
+  return isSooner(journal, bypass) || journal.bytesPerMs > bypass.bytesPerMs * JOURNAL_GAIN_MIN
+}
+
+function isSooner({ bytesPerMs, waitMs }: Pace, other: Pace): boolean {
+  const keepsRate = bytesPerMs >= other.bytesPerMs * SAME_RATE_SHARE
+  return keepsRate && other.waitMs > Math.max(waitMs * SOONER_FACTOR, waitMs + SOONER_MS)
+}
 
 export class BypassChoice {
   #isBypass = true
   #isDiskBusy = false
+  #smallWrites = 0
+  #flushMicros = Number.POSITIVE_INFINITY
   /** The window that is being measured. */
   #beganMs = Number.NEGATIVE_INFINITY
   #bytes = 0
@@ -47,23 +77,28 @@ export class BypassChoice {
   #bypassedBytes = 0
   #drainedBytes = 0
   #busyMs = 0
+  #batches = 0
+  #waitedMicros = 0
   /** The last tick, if the shard was busy after it. */
   #busySinceMs = Number.POSITIVE_INFINITY
   /** The windows that have counted since the last change, and sums over them, in which older ones weigh less. */
   #windows = 0
   #meanBytes = 0
   #meanMs = 0
+  #meanBatches = 0
+  #meanWaitedMicros = 0
   #pauseWindows = PAUSE_WINDOWS_MIN
   /** The latest end of the trial; Infinity if there is none. */
   #trialEndMs = Number.POSITIVE_INFINITY
-  /** The bytes per millisecond before the trial. */
-  #rateBefore = 0
+  #beforeTrial: Pace = { bytesPerMs: 0, waitMs: 0 }
   #judgedBytesPerSync = 0
 
   /** Whether a log should bypass the journal, given its average bytes per fsync. */
   admits(bytesPerSync: number, isBypassing: boolean): boolean {
     if (!this.#isBypass) return false
     if (isBypassing) return bytesPerSync >= BYTES_PER_SYNC_STAYING
+    if (this.#smallWrites === SMALL_WRITES_MIN && bytesPerSync < (this.#flushMicros / 1000) * BYTES_PER_FLUSH_MS)
+      return false
     return bytesPerSync >= (this.#isDiskBusy ? BYTES_PER_SYNC_BUSY : BYTES_PER_SYNC_SPARE)
   }
 
@@ -73,6 +108,19 @@ export class BypassChoice {
     this.#weighedBytes += bytes * bytesPerSync
     if (isBypassed || bytesPerSync >= BYTES_PER_SYNC_STAYING) this.#heavyBytes += bytes
     if (isBypassed) this.#bypassedBytes += bytes
+  }
+
+  onJournalWrite(bytes: number, micros: number): void {
+    // A write that began and ended at one reading of the clock tells nothing.
+    if (bytes > SMALL_WRITE_BYTES || micros <= 0) return
+    this.#smallWrites = Math.min(this.#smallWrites + 1, SMALL_WRITES_MIN)
+    this.#flushMicros = Math.min(this.#flushMicros, micros)
+  }
+
+  /** Counts a batch that has waited this long for its fsync. */
+  onWaited(micros: number): void {
+    this.#batches++
+    this.#waitedMicros += micros
   }
 
   /** Counts bytes of the journal that were written for the second time. */
@@ -93,6 +141,7 @@ export class BypassChoice {
     else if (this.#isTelling()) this.#count(nowMs, ms)
     this.#beganMs = nowMs
     this.#bytes = this.#heavyBytes = this.#weighedBytes = this.#bypassedBytes = this.#drainedBytes = this.#busyMs = 0
+    this.#batches = this.#waitedMicros = 0
   }
 
   /** Whether the window shows what the present way can do. A journal shows that only once its drains have begun. */
@@ -110,26 +159,31 @@ export class BypassChoice {
     // A journaled byte is half done until it is drained.
     this.#meanBytes = this.#meanBytes * kept + (this.#bytes + this.#bypassedBytes + this.#drainedBytes) / 2
     this.#meanMs = this.#meanMs * kept + ms
+    this.#meanBatches = this.#meanBatches * kept + this.#batches
+    this.#meanWaitedMicros = this.#meanWaitedMicros * kept + this.#waitedMicros
     const rate = this.#meanBytes / this.#meanMs
+    // Without a batch that waited for its fsync, the wait is NaN, and only the rate decides.
+    const pace = { bytesPerMs: rate, waitMs: this.#meanWaitedMicros / this.#meanBatches / 1000 }
+    const before = this.#beforeTrial
     if (this.#trialEndMs === Number.POSITIVE_INFINITY) {
-      if (this.#isTrialDue(rate)) this.#beginTrial(nowMs, rate)
-    } else if (this.#windows >= HOPELESS_WINDOWS && rate < this.#rateBefore * HOPELESS_SHARE) {
+      if (this.#isTrialDue(rate)) this.#beginTrial(nowMs, pace)
+    } else if (this.#windows >= HOPELESS_WINDOWS && rate < before.bytesPerMs * HOPELESS_SHARE) {
       this.#pauseWindows *= PAUSE_GROWTH
       this.#endTrial(false)
     } else if (this.#windows >= TRIAL_WINDOWS) {
-      this.#endTrial(rate > this.#rateBefore * (this.#isBypass ? 1 / JOURNAL_GAIN_MIN : JOURNAL_GAIN_MIN))
+      this.#endTrial(this.#isBypass ? !isJournalBetter(before, pace) : isJournalBetter(pace, before))
     }
   }
 
   #isTrialDue(rate: number): boolean {
     // A cloud volume gets much slower when its burst credits end, and then the last result says nothing.
-    const isSlower = !this.#isBypass && rate < this.#rateBefore * HOPELESS_SHARE
+    const isSlower = !this.#isBypass && rate < this.#beforeTrial.bytesPerMs * HOPELESS_SHARE
     if (this.#windows >= (isSlower ? PAUSE_WINDOWS_MIN : this.#pauseWindows)) return true
     return !this.#isBypass && this.#weighedBytes > this.#bytes * this.#judgedBytesPerSync * OUTGROWN_FACTOR
   }
 
-  #beginTrial(nowMs: number, rate: number): void {
-    this.#rateBefore = rate
+  #beginTrial(nowMs: number, pace: Pace): void {
+    this.#beforeTrial = pace
     this.#judgedBytesPerSync = this.#weighedBytes / this.#bytes
     this.#trialEndMs = nowMs + TRIAL_MS_MAX
     this.#isBypass = !this.#isBypass

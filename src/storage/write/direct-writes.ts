@@ -24,9 +24,10 @@ import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import { SLICES_PER_WRITE } from '../../log/tail.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
-import { DISK_INLINE, DISK_SYNC, SLICE_WORDS } from '../../native/contract.ts'
+import { DISK_CORKED, DISK_INLINE, DISK_SYNC, SLICE_WORDS } from '../../native/contract.ts'
 import { HISTOGRAM, type Histograms, type TickClock } from '../../observe/histograms.ts'
 import type { DiskTask, DiskWriter } from '../disk/disk-writer.ts'
+import type { BypassChoice } from './bypass-choice.ts'
 import type { Drainer } from './drainer.ts'
 import type { PageCacheUse } from './page-cache-use.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
@@ -46,6 +47,7 @@ export interface DirectWritesOptions {
   files: SegmentFiles
   holds: DescriptorHolds
   drainer: Drainer
+  choice: BypassChoice
   pageCache: PageCacheUse
   histograms: Histograms
   tick: TickClock
@@ -76,6 +78,7 @@ export class DirectWrites {
   readonly #rounds = new SyncRounds<PartitionLog>({
     waitingBytesOf: ({ tail }) => tail?.byteLength ?? 0,
     begin: (log, lane) => this.#begin(log, lane),
+    onBegun: () => this.#options.syncs.uncork(),
   })
   readonly #pool: Pool<DirectWrite> = new Pool(() => new DirectWrite(this))
   readonly #slices = new Int32Array(SLICES_PER_WRITE * SLICE_WORDS)
@@ -250,7 +253,8 @@ export class DirectWrites {
     const holder = files.holderOf(segment)
     const queue = isJoined ? syncs.beginWrite(holder, lane) : writer
     const bytes = last.endPosition - position
-    const flags = (isJoined ? DISK_SYNC : 0) | (isInline ? DISK_INLINE : pageCache.flagsOf(log, bytes, isJoined))
+    const flags =
+      (isJoined ? DISK_SYNC | DISK_CORKED : 0) | (isInline ? DISK_INLINE : pageCache.flagsOf(log, bytes, isJoined))
     if (!queue.submit(descriptor, position, this.#slices, count, flags, write)) {
       if (isJoined) syncs.endWrite(holder)
       // The queue is full. The next tick retries, with whatever was appended meanwhile.
@@ -301,12 +305,13 @@ export class DirectWrites {
   }
 
   #recycle(write: DirectWrite): void {
-    const { drainer, histograms, tick } = this.#options
+    const { choice, drainer, histograms, tick } = this.#options
     const tail = write.log.tail!
     for (let i = 0; i < write.count; i++) {
       const batch = tail.shift()
       histograms.observe(HISTOGRAM.append, batch.acceptedAt, write.startedAt)
       histograms.observe(HISTOGRAM.sync, write.startedAt, tick.micros)
+      if (write.isJoined) choice.onWaited((tick.micros - batch.acceptedAt) | 0)
       drainer.recycle(batch)
     }
     this.#pool.give(write)

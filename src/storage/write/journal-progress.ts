@@ -48,10 +48,11 @@ export class JournalProgress implements JournalListener {
   }
 
   onDurable(batch: Batch): void {
-    const { histograms, tick } = this.#options
+    const { bypass, histograms, tick } = this.#options
     const { log } = batch
     histograms.observe(HISTOGRAM.append, batch.acceptedAt, this.#writeStartedAt)
     histograms.observe(HISTOGRAM.sync, this.#writeStartedAt, tick.micros)
+    bypass.choice.onWaited((tick.micros - batch.acceptedAt) | 0)
     log.advanceDurable(batch.nextOffset)
     this.#bytes += batch.length
     log.writes.addJournalBytes(batch.length)
@@ -61,6 +62,7 @@ export class JournalProgress implements JournalListener {
   onWriteDurable(): void {
     const { journal, drainer, bypass, counters, histograms, tick, onWriteDurable } = this.#options
     drainer.pace.onJournalWrite(this.#bytes)
+    bypass.choice.onJournalWrite(this.#bytes, (tick.micros - this.#writeStartedAt) | 0)
     this.#bytes = 0
     for (let i = 0; i < this.#touched.count; i++) {
       const log = this.#touched.at(i)

@@ -73,6 +73,11 @@ export class SegmentSyncs {
     return this.#begin(holder, lane).writer
   }
 
+  /** Starts the corked writes. One may be on any queue, behind an earlier fsync of its file. */
+  uncork(): void {
+    for (let i = 0; i < this.#writers.length; i++) this.#writers[i]!.uncork()
+  }
+
   endWrite(holder: number): void {
     this.#end(holder, this.#syncing.get(holder)!)
   }

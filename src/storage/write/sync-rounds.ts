@@ -2,8 +2,8 @@
 //
 // Pure. A round costs as much for a log with one batch as for a log with many, so two rules keep rounds full:
 //
-// - While a round is in flight, a second one begins only when it is nearly as large. Its writes then overlap the
-//   fsyncs of the first.
+// - While a round is in flight, a second one begins only when it is nearly as large. It then fills the page cache
+//   during the fsyncs of the first: see native/disk/disk_queue.cc.
 // - A log of the last round sits the next one out if that would have more than half of all logs. Its producer has just
 //   been acknowledged, and is about to send more.
 import { List } from '../../lib/list.ts'
@@ -15,6 +15,8 @@ export interface RoundMembers<Log> {
   waitingBytesOf(log: Log): number
   /** Returns whether it has submitted the log's write. Rounds in flight differ in their `lane`, which is 0 or 1. */
   begin(log: Log, lane: number): boolean
+  /** Called after the last write of a round is submitted. */
+  onBegun(): void
 }
 
 export class SyncRounds<Log> {
@@ -76,5 +78,6 @@ export class SyncRounds<Log> {
       }
     }
     waiting.clear()
+    this.#members.onBegun()
   }
 }
