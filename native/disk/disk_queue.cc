@@ -196,8 +196,9 @@ class DiskThread {
         if (!has_next) turn_.lock();
         else if (!turn_.try_lock()) continue;
       }
-      // The last file's fsync follows at once.
-      while (written_back != (has_next ? at : at - 1)) begin_write_back(tasks_[written_back++ % SLOTS].descriptor);
+      // A lone task leaves the write-back to its fsync.
+      if (!has_next && at - first == 1) break;
+      while (written_back != at) begin_write_back(tasks_[written_back++ % SLOTS].descriptor);
     }
     const int sync_error = syncs_.sync();
     if (turn_.owns_lock()) turn_.unlock();

@@ -38,8 +38,8 @@ class SyncGroup {
 
   /** Fsyncs the files and empties the group. Returns the errno of a failure, or 0. */
   int sync() {
-    // This thread takes the last file, and those that the kernel does not accept.
-    const uint32_t submitted = count_ > 1 && has_context() ? submit(count_ - 1) : 0;
+    // This thread takes a lone file, and those that the kernel does not accept.
+    const uint32_t submitted = count_ > 1 && has_context() ? submit(count_) : 0;
     int error = 0;
     for (uint32_t index = submitted; index < count_ && error == 0; index++) error = sync_data(descriptors_[index]);
     const int submitted_error = wait_for(submitted);

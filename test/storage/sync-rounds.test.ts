@@ -21,13 +21,13 @@ function roundsOf(closed = '') {
 
 test('a second round waits until it is nearly as large as the first, and a third for a lane', () => {
   const tick = roundsOf()
-  expect([tick('abc'), tick('d'), tick('e'), tick('fgh'), tick('', 0, 0), tick('', 0)]).toEqual([
+  expect([tick('abc'), tick('de'), tick('f'), tick('ghi'), tick('', 0, 0), tick('', 0)]).toEqual([
     'a0 b0 c0',
     '',
-    'd1 e1',
+    'd1 e1 f1',
     '',
     '',
-    'f0 g0 h0',
+    'g0 h0 i0',
   ])
 })
 

@@ -9,7 +9,7 @@
 import { List } from '../../lib/list.ts'
 
 /** A second round needs this share of the bytes of the one in flight. */
-const SECOND_ROUND_SHARE = 2 / 3
+const SECOND_ROUND_SHARE = 0.95
 
 export interface RoundMembers<Log> {
   waitingBytesOf(log: Log): number
