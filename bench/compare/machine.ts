@@ -12,6 +12,8 @@ const FILL_STEP_BYTES = 256 << 20
 /** Changes to these paths are noted with the commit. */
 const MEASURED = ['.', ':!bench/results', ':!bench/RESULTS.md']
 const root = fileURLToPath(new URL('../..', import.meta.url))
+/** See "Page cache" in bench/README.md. */
+export const IS_UNFILLED = process.env.MILLRACE_UNFILLED === '1'
 /** `fillPageCache` continues at this position of its file, since earlier pages may still be cached. */
 let filledTo = 0
 
@@ -27,6 +29,7 @@ export function describeMachine(directory: string) {
     node: process.version,
     fileSystem: disk?.trim().replace(/\s+/, ' ') ?? 'unknown',
     congestionControl: readFileSync('/proc/sys/net/ipv4/tcp_congestion_control', 'latin1').trim(),
+    ...(IS_UNFILLED && { pageCache: 'not filled' }),
     commit:
       git('rev-parse', '--short', 'HEAD') +
       (git('status', '--porcelain', '--', ...MEASURED) === '' ? '' : ' and changes'),
@@ -121,6 +124,7 @@ function cpuTicks() {
  * host, and touching such a page costs many times more than reusing a cached one.
  */
 export function fillPageCache(directory: string): void {
+  if (IS_UNFILLED) return
   const path = join(directory, 'memory')
   const bytes = 2 * totalmem()
   const file = openSync(path, 'a+')

@@ -6,7 +6,7 @@ import { createTopic, deleteTopic, type Topic } from './admin.ts'
 import { deviceBytes } from './disk.ts'
 import { untilHostIsQuiet } from './host.ts'
 import { type Load, type LoadSummary, runLoad } from './load.ts'
-import { type Cpu, charge, fillPageCache, probeSync, syncFileSystem, watchHost } from './machine.ts'
+import { type Cpu, charge, fillPageCache, IS_UNFILLED, probeSync, syncFileSystem, watchHost } from './machine.ts'
 import type { Measures, Targets, Values } from './pairs.ts'
 import type { Peer, Shape, Side, SimpleLoad } from './peer.ts'
 import { holdsRemovedSegment } from './processes.ts'
@@ -88,6 +88,9 @@ interface RunOptions {
 }
 
 type Written = Pick<LoadSummary, 'records' | 'checksum'>
+
+/** In this time a virtual machine returns the memory of the last sample's topic to its host. */
+const RETURN_SECONDS = 3
 
 let topicCount = 0
 
@@ -186,7 +189,10 @@ export class Run {
   /** Takes the sample, and records the state of the disk and the machine with it. */
   async sample() {
     const { row, directory, isSmall } = this.options
-    if (!isSmall && !row.writesLittle) fillPageCache(directory)
+    if (!isSmall && !row.writesLittle) {
+      if (IS_UNFILLED) await this.idle(RETURN_SECONDS)
+      else fillPageCache(directory)
+    }
     this.settle()
     if (!isSmall) await untilHostIsQuiet()
     const syncUs = probeSync(directory, this.size(64, 8))
