@@ -162,3 +162,10 @@ test.each([
   }
   expect(Math.abs(bypassingMs / 60_000 - given.share)).toBeLessThan(0.07)
 })
+
+test('a much smaller load does not wait for the next trial', () => {
+  const shard = new Shard()
+  shard.run(FAST, { logs: 2, bytes: 2_000_000 }, 60_000)
+  shard.run(FAST, JAVA, 2500)
+  expect(shard.isBypassing).toBe(false)
+})

@@ -44,7 +44,7 @@ const JOURNAL_GAIN_MIN = 1.05
 const SAME_RATE_SHARE = 0.8
 const SOONER_FACTOR = 1.5
 const SOONER_MS = 5
-/** A result for the journal holds until the logs have this many times the bytes per fsync. */
+/** A result holds until the logs' bytes per fsync have moved towards the other way by this factor. */
 const OUTGROWN_FACTOR = 2.5
 
 interface Pace {
@@ -167,6 +167,8 @@ export class BypassChoice {
     const before = this.#beforeTrial
     if (this.#trialEndMs === Number.POSITIVE_INFINITY) {
       if (this.#isTrialDue(rate)) this.#beginTrial(nowMs, pace)
+      else if (this.#isBypass && this.#weighedBytes * OUTGROWN_FACTOR < this.#bytes * this.#judgedBytesPerSync)
+        this.#forget()
     } else if (this.#windows >= HOPELESS_WINDOWS && rate < before.bytesPerMs * HOPELESS_SHARE) {
       this.#pauseWindows *= PAUSE_GROWTH
       this.#endTrial(false)
@@ -188,6 +190,12 @@ export class BypassChoice {
     this.#trialEndMs = nowMs + TRIAL_MS_MAX
     this.#isBypass = !this.#isBypass
     this.#windows = 0
+  }
+
+  /** The last result was about another load. */
+  #forget(): void {
+    this.#pauseWindows = PAUSE_WINDOWS_MIN
+    this.#windows = this.#judgedBytesPerSync = 0
   }
 
   #endTrial(hasWon: boolean): void {
