@@ -47,7 +47,7 @@ export class Storage {
     this.#progress = new JournalProgress({
       journal: () => ({ writesSynced: 0, bytesWritten: 0 }),
       drainer: { onDurable: nothing, pace: { onJournalWrite: nothing } },
-      bypass: { onSynced: nothing, choice: { onGroup: nothing } },
+      bypass: { onSynced: nothing, choice: { onWaited: nothing, onJournalWrite: nothing } },
       counters: { set: nothing },
       histograms: { observe: nothing },
       tick: { micros: 0 },
