@@ -169,3 +169,23 @@ test('a much smaller load does not wait for the next trial', () => {
   shard.run(FAST, JAVA, 2500)
   expect(shard.isBypassing).toBe(false)
 })
+
+test('two ways that are nearly equal do not take turns', () => {
+  const shard = new Shard()
+  const even = { bytesAMs: 400 * MB_A_SECOND, syncMs: 0, segmentSyncMs: 0.1 }
+  let changedAtMs = 0
+  while (shard.nowMs < 60_000) {
+    const { changes } = shard
+    // Either way looks a seventh faster in its first second.
+    const speed = shard.nowMs < changedAtMs + 1000 ? 1.15 : 1
+    shard.run({ ...even, bytesAMs: even.bytesAMs * speed, segmentSyncMs: even.segmentSyncMs / speed }, JAVA, 1)
+    if (shard.changes > changes) changedAtMs = shard.nowMs
+  }
+  expect(shard.changes).toBeLessThan(8)
+})
+
+test('a short burst of large batches pays for no trial', () => {
+  const shard = new Shard()
+  shard.run(THROTTLED, { logs: 6, bytes: 512_000 }, 8000)
+  expect(shard.changes).toBe(1)
+})

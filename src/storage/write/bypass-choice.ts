@@ -4,7 +4,8 @@
 // bypass writes once, but has an fsync for each log. A shard begins with the bypass. On a disk with slow flushes or few
 // IOPS the journal may be faster, and no fixed rule can tell. So while the disk is the bottleneck, the shard tries the
 // other way for a moment, and keeps the faster one. Producers with a pace of their own get the same rate either way, and
-// then the wait for an fsync decides. Each trial that changes nothing makes the next one rarer.
+// then the wait for an fsync decides. Each trial without a clear win makes the next one rarer, because a switch costs
+// more than a narrow win gains.
 
 /** Rates are measured over windows of this length. */
 const WINDOW_MS = 100
@@ -19,6 +20,11 @@ const TRIAL_MS_MAX = 3000
 const PAUSE_WINDOWS_MIN = 15
 const PAUSE_WINDOWS_MAX = 1000
 const PAUSE_GROWTH = 4
+/** A win by this factor means that the disk has changed or stalled, so it is checked again soon. */
+const CLEAR_WIN_FACTOR = 1.3
+/** The journal rarely beats writes of this size, so a short burst of them does not pay for a trial. */
+const BYTES_PER_SYNC_LARGE = 256 << 10
+const PAUSE_WINDOWS_LARGE = 100
 /** A rate is the mean of about this many windows, since a single one may or may not include a checkpoint. */
 const WINDOWS_AVERAGED = 8
 /** The disk is the bottleneck if batches wait for an fsync for this share of the time. */
@@ -174,10 +180,13 @@ export class BypassChoice {
       this.#endTrial(false)
     } else if (this.#windows >= TRIAL_WINDOWS) {
       this.#endTrial(this.#isBypass ? !isJournalBetter(before, pace) : isJournalBetter(pace, before))
+      if (rate > before.bytesPerMs * CLEAR_WIN_FACTOR || isSooner(pace, before)) this.#pauseWindows = PAUSE_WINDOWS_MIN
     }
   }
 
   #isTrialDue(rate: number): boolean {
+    const isLarge = this.#isBypass && this.#weighedBytes >= this.#bytes * BYTES_PER_SYNC_LARGE
+    if (isLarge && this.#windows < PAUSE_WINDOWS_LARGE) return false
     // A cloud volume gets much slower when its burst credits end, and then the last result says nothing.
     const isSlower = !this.#isBypass && rate < this.#beforeTrial.bytesPerMs * HOPELESS_SHARE
     if (this.#windows >= (isSlower ? PAUSE_WINDOWS_MIN : this.#pauseWindows)) return true
@@ -199,7 +208,7 @@ export class BypassChoice {
   }
 
   #endTrial(hasWon: boolean): void {
-    this.#pauseWindows = hasWon ? PAUSE_WINDOWS_MIN : Math.min(this.#pauseWindows * PAUSE_GROWTH, PAUSE_WINDOWS_MAX)
+    this.#pauseWindows = Math.min(this.#pauseWindows * PAUSE_GROWTH, PAUSE_WINDOWS_MAX)
     this.#trialEndMs = Number.POSITIVE_INFINITY
     if (!hasWon) this.#isBypass = !this.#isBypass
     this.#windows = 0
