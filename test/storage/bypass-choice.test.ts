@@ -144,7 +144,7 @@ test('on a disk with slow flushes only large batches try the bypass', () => {
 
 test.each([
   { bypassMs: 24, journalMs: 8, share: 0 },
-  { bypassMs: 4, journalMs: 2, share: 1 },
+  { bypassMs: 4, journalMs: 2, share: 0 },
   { bypassMs: 8, journalMs: 24, share: 1 },
 ])('at a fixed rate, $bypassMs ms against $journalMs in the journal give the bypass a share of $share', (given) => {
   const choice = new BypassChoice()
@@ -172,7 +172,7 @@ test('a much smaller load does not wait for the next trial', () => {
 
 test('two ways that are nearly equal do not take turns', () => {
   const shard = new Shard()
-  const even = { bytesAMs: 400 * MB_A_SECOND, syncMs: 0, segmentSyncMs: 0.1 }
+  const even = { bytesAMs: 400 * MB_A_SECOND, syncMs: 0, segmentSyncMs: 0.074 }
   let changedAtMs = 0
   while (shard.nowMs < 60_000) {
     const { changes } = shard

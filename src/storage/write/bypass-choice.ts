@@ -3,7 +3,8 @@
 // Pure: bytes and times in, a choice out. The journal shares one fsync among all logs, but writes every byte twice. A
 // bypass writes once, but has an fsync for each log. A shard begins with the bypass. On a disk with slow flushes or few
 // IOPS the journal may be faster, and no fixed rule can tell. So while the disk is the bottleneck, the shard tries the
-// other way for a moment, and keeps the faster one. Producers with a pace of their own get the same rate either way, and
+// other way for a moment, and keeps the bypass only if that is clearly faster.
+// Producers with a pace of their own get the same rate either way, and
 // then the wait for an fsync decides. Each trial without a clear win makes the next one rarer, because a switch costs
 // more than a narrow win gains.
 
@@ -21,7 +22,9 @@ const PAUSE_WINDOWS_MIN = 15
 const PAUSE_WINDOWS_MAX = 1000
 const PAUSE_GROWTH = 4
 /** A win by this factor means that the disk has changed or stalled, so it is checked again soon. */
-const CLEAR_WIN_FACTOR = 1.3
+const CLEAR_WIN_FACTOR = 1.4
+/** Any other win may be noise too, and holds for this long at most. */
+const PAUSE_WINDOWS_WON = 150
 /** The journal rarely beats writes of this size, so a short burst of them does not pay for a trial. */
 const BYTES_PER_SYNC_LARGE = 256 << 10
 const PAUSE_WINDOWS_LARGE = 100
@@ -44,8 +47,8 @@ const SMALL_WRITE_BYTES = 256 << 10
 const SMALL_WRITES_MIN = 8
 /** A log keeps bypassing until it falls below this. */
 const BYTES_PER_SYNC_STAYING = 30 << 10
-/** The journal must be faster by this factor, since it doubles the wear of the disk. */
-const JOURNAL_GAIN_MIN = 1.05
+/** The bypass must be faster by this factor, since an fsync for each log takes about half as much CPU again. */
+const BYPASS_GAIN_MIN = 1.15
 /** A way that keeps this share of the rate wins if its batches wait less, both by this factor and by this time. */
 const SAME_RATE_SHARE = 0.8
 const SOONER_FACTOR = 1.5
@@ -61,7 +64,7 @@ interface Pace {
 
 function isJournalBetter(journal: Pace, bypass: Pace): boolean {
   if (isSooner(bypass, journal)) return false
-  return isSooner(journal, bypass) || journal.bytesPerMs > bypass.bytesPerMs * JOURNAL_GAIN_MIN
+  return isSooner(journal, bypass) || bypass.bytesPerMs < journal.bytesPerMs * BYPASS_GAIN_MIN
 }
 
 function isSooner({ bytesPerMs, waitMs }: Pace, other: Pace): boolean {
@@ -208,7 +211,7 @@ export class BypassChoice {
   }
 
   #endTrial(hasWon: boolean): void {
-    this.#pauseWindows = Math.min(this.#pauseWindows * PAUSE_GROWTH, PAUSE_WINDOWS_MAX)
+    this.#pauseWindows = Math.min(this.#pauseWindows * PAUSE_GROWTH, hasWon ? PAUSE_WINDOWS_WON : PAUSE_WINDOWS_MAX)
     this.#trialEndMs = Number.POSITIVE_INFINITY
     if (!hasWon) this.#isBypass = !this.#isBypass
     this.#windows = 0
