@@ -35,7 +35,7 @@ const LOADED_APART = [
 ]
 
 /** What the package exports, by its name in dist/esm/ and dist/cjs/. */
-const EXPORTED = { index: 'index', client: 'client/index', pino: 'engine/pino' }
+const EXPORTED = { index: 'index', client: 'node-api/index', pino: 'engine/pino' }
 
 const loadedApart: Plugin = {
   name: 'loaded apart',

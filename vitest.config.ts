@@ -35,6 +35,7 @@ const SLOW = [
   'engine/{hosts,processes}',
   'full-memory',
   'native/{bench,corrupt-streams,deadlines,decompressed-batches,handshaker,load,names,reactor-threads}',
+  'node-api/!(engine)',
   'quota/own-client',
   'registry/{cluster,security,tools}',
   'scenarios/!(admin|data-path|real-client|share-groups|transactions|wire-traps)',

@@ -189,7 +189,7 @@ async function append(route, batch) {
       inFlight--
     },
   }
-  shard.produces.append(call, 0, route, blockOffset, batch.length)
+  shard.produces.append(call, 0, route, blockOffset, batch.length, -1)
   // The last byte stays in this block.
   blockOffset = Math.min(blockOffset + ((batch.length + 7) & -8), blockEnd - 1)
 }

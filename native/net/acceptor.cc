@@ -189,7 +189,21 @@ void Acceptor::count_down() {
   napi_remove_async_cleanup_hook(hook);
 }
 
+// socketPair(): [number, number]
+static Napi::Value socket_pair(const Napi::CallbackInfo& info) {
+  const Napi::Env env = info.Env();
+  int ends[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0) {
+    throw_system_error(env, "socketpair", errno);
+    return Napi::Value();
+  }
+  Napi::Array pair = Napi::Array::New(env, 2);
+  for (uint32_t i = 0; i < 2; i++) pair.Set(i, ends[i]);
+  return pair;
+}
+
 void register_acceptor(Napi::Env env, Napi::Object exports) {
+  exports.Set("socketPair", Napi::Function::New(env, socket_pair, "socketPair"));
   exports.Set("Acceptor", Acceptor::define(env));
 }
 

@@ -13,7 +13,7 @@ interface Export {
 /** The file in src/ behind each name that a program can import. */
 export const ENTRIES = {
   millrace: 'index.ts',
-  'millrace/client': 'client/index.ts',
+  'millrace/client': 'node-api/index.ts',
   'millrace/pino': 'engine/pino.ts',
 }
 

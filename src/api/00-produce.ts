@@ -54,7 +54,14 @@ export interface ProduceContext {
    * Appends the records at `[offset, offset + length)` of this shard's arena to the partition, on whichever shard owns
    * it. Then calls `call.onAppended(rowIndex, …)` once, possibly before this returns.
    */
-  append(call: ProduceCall, rowIndex: number, route: PartitionRoute, offset: number, length: number): void
+  append(
+    call: ProduceCall,
+    rowIndex: number,
+    route: PartitionRoute,
+    offset: number,
+    length: number,
+    expectedOffset: number,
+  ): void
 }
 
 export class ProduceCall extends Call {
@@ -114,7 +121,7 @@ export class ProduceCall extends Call {
       this.#addRecordErrors(rowIndex, error, appendTimeMs)
     if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM)
       this.#setCurrentLeader(rowIndex)
-    row.baseOffset = error === ErrorCode.None ? baseOffset : -1
+    row.baseOffset = error === ErrorCode.None || error === ErrorCode.OffsetOutOfRange ? baseOffset : -1
     row.logAppendTimeMs = error === ErrorCode.None ? appendTimeMs : -1
     row.logStartOffset = error === ErrorCode.None ? logStartOffset : -1
     if (this.isSilent && error !== ErrorCode.None) this.mustClose = true
@@ -142,7 +149,7 @@ export class ProduceCall extends Call {
       ? this.#authorize(data.name, topic)
       : ErrorCode.TransactionalIdAuthorizationFailed
     for (let i = 0; i < data.partitionData.count; i++) {
-      const { index, recordsOffset, recordsLength } = data.partitionData.at(i)
+      const { index, recordsOffset, recordsLength, expectedOffset } = data.partitionData.at(i)
       const partition = row.partitionResponses.add()
       partition.index = index
       const rowIndex = this.#rows.count
@@ -155,7 +162,7 @@ export class ProduceCall extends Call {
       if (error === ErrorCode.None) {
         const route = topic!.partitions[index]!
         this.visits(route.shard)
-        context.append(this, rowIndex, route, recordsOffset, recordsLength)
+        context.append(this, rowIndex, route, recordsOffset, recordsLength, expectedOffset)
       } else this.onAppended(rowIndex, error, -1, -1, -1)
     }
   }

@@ -25,7 +25,7 @@ export type Features = Pick<ApiVersionsResponse, 'supportedFeatures' | 'finalize
 export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) => {
   const { apiVersion, advertisedApis, supportedFeatures, image } = context
   if (apiVersion >= SOFTWARE_VERSION && !isClientSoftware(request)) return emptyResponse(ErrorCode.InvalidRequest)
-  return apiVersionsResponse(apiVersion, advertisedApis, {
+  const response = apiVersionsResponse(apiVersion, advertisedApis, {
     supportedFeatures: [...supportedFeatures],
     finalizedFeaturesEpoch: image.offset,
     finalizedFeatures: servedFeatures(image.features).map(([name, level]) => ({
@@ -34,6 +34,7 @@ export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) =
       minVersionLevel: level,
     })),
   })
+  return { ...response, conditionalAppend: request.clientSoftwareName === 'millrace' }
 })
 
 export function apiVersionsResponse(
@@ -82,5 +83,6 @@ export function emptyResponse(errorCode: ErrorCode): Unthrottled<ApiVersionsResp
     finalizedFeaturesEpoch: -1,
     finalizedFeatures: [],
     zkMigrationReady: false,
+    conditionalAppend: false,
   }
 }

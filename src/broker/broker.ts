@@ -5,6 +5,7 @@
 //           journals), listeners, unfencing, services.
 // Shutdown: leadership moves to other brokers, listeners and services, shards (appends in flight become durable), metadata log.
 
+import type { Duplex } from 'node:stream'
 import { segmentFilesWithin } from '../config/limits.ts'
 import { brokerListeners, type Settings } from '../config/settings.ts'
 import { nextRunEpoch } from '../journal/run-epoch.ts'
@@ -15,6 +16,7 @@ import { isWithoutRoom, PatientDisk } from '../lib/patient-disk.ts'
 import { ProcessHold } from '../lib/process-hold.ts'
 import { realClock, realEnvInTurns } from '../lib/real-env.ts'
 import type { ImageCopy, MetadataBatch, MetadataImage } from '../metadata/image.ts'
+import { ENGINE_LISTENER } from '../model/caller.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { randomUuid } from '../model/uuid.ts'
 import type { Native } from '../native/contract.ts'
@@ -59,9 +61,11 @@ import { tierReport } from './tier/node-tier.ts'
 
 type WantedTopic = ReturnType<typeof newTopics>[number]
 
-/** The engine, which uses the shards from the calling thread through rings, in place of clients. The broker has no listener then. */
+/** The engine, which uses the shards from the calling thread through rings. */
 export interface CallingThread {
   readonly arenaBytes: number
+  /** Whether the broker binds the listeners of its settings. */
+  readonly hasListeners: boolean
   /** Receives the metadata image that the shards start with. */
   onImage(copy: ImageCopy): void
   /** Receives each later batch of metadata, when the shards do. */
@@ -73,6 +77,8 @@ export interface EngineBroker extends RunningNode {
   readonly shared: SharedMemory
   /** Submits a command to the controller. The metadata of every thread follows. */
   readonly submit: ControlPlane['submit']
+  /** Opens a connection that needs no listener and no login. */
+  connect(): Duplex
 }
 
 /** With `where` = `here` the broker has one shard, whatever the settings say. Only such a broker takes `faults`. */
@@ -96,7 +102,7 @@ export function startLoneBroker(
   return start(new LocalBroker(settings, log, where, null), topics)
 }
 
-/** Starts a broker without listeners, for the engine on the calling thread. */
+/** Starts a broker for the engine on the calling thread. */
 export function startForEngine(
   settings: Settings,
   log: Log,
@@ -174,9 +180,11 @@ class LocalBroker implements EngineBroker {
     const { budgets } = this.shared
     const counters = this.#counters.at(-1)!
     this.#security = new NodeSecurity({ settings, env: this.#env, log, clientLog: this.#clientLog, counters, budgets })
-    const configured = engine === null ? brokerListeners(settings) : []
+    const configured = this.#hasListeners ? brokerListeners(settings) : []
+    const ofEngine = engine === null ? [] : [ENGINE_LISTENER]
     this.#listeners = new Listeners({
       configured,
+      give: engine && ((shard, ...socket) => void this.#shards.all[shard]!.call.accept(...socket)),
       settings,
       security: this.#security,
       native: this.#native,
@@ -189,7 +197,7 @@ class LocalBroker implements EngineBroker {
     this.#shards = new BrokerShards({
       env: this.#env,
       settings,
-      listenerNames: configured.map(({ name }) => name),
+      listenerNames: [...configured, ...ofEngine].map(({ name }) => name),
       shared: this.shared,
       where,
       faults,
@@ -206,7 +214,7 @@ class LocalBroker implements EngineBroker {
     this.#services = servicesOf(this.#security, this.shared.descriptorHolds, this.#fail)
     this.#allServices = Object.values(this.#services).filter((service) => service !== null)
     const registration = () =>
-      registrationOf(this.#settings, this.listeners, {
+      registrationOf(this.#settings, [...this.listeners, ...ofEngine], {
         clusterId: this.#directories!.metadata.clusterId,
         incarnationId: this.#run!.incarnationId,
         logDirs: this.#directories!.onlineIds,
@@ -222,6 +230,14 @@ class LocalBroker implements EngineBroker {
 
   get listeners(): readonly BoundListener[] {
     return this.#listeners.bound
+  }
+
+  get #hasListeners(): boolean {
+    return this.#engine?.hasListeners ?? true
+  }
+
+  connect(): Duplex {
+    return this.#listeners.connectEngine()
   }
 
   get httpPort(): number | null {
@@ -242,7 +258,7 @@ class LocalBroker implements EngineBroker {
     this.#hold.take()
     this.#shards.load()
     const { registry, tier } = this.#services
-    if (registry !== null && this.#engine !== null)
+    if (registry !== null && !this.#hasListeners)
       throw new Error('millrace.schema.registry.listener needs a broker: the engine has no listeners')
     for (const service of this.#allServices) service.load?.()
     const directories = await this.#openDirectories()
@@ -282,7 +298,7 @@ class LocalBroker implements EngineBroker {
     await run.recovered(image)
     await strays.keep()
     plane.forgetDeletions()
-    if (this.#engine === null) await this.#listeners.open(this.#shards.all[0]!)
+    if (this.#hasListeners) await this.#listeners.open(this.#shards.all[0]!)
     await this.#unlessFailed(this.#membership.serve())
     await this.#openServices(plane, directories)
     this.#env.disk.isPatient = true
@@ -498,7 +514,7 @@ class LocalBroker implements EngineBroker {
       plane,
       directories,
       listeners: this.listeners,
-      ownRoute: this.#engine === null ? route : null,
+      ownRoute: this.#hasListeners ? route : null,
       shards: this.#shards.all,
       shared: this.shared,
       counters: this.#counters,

@@ -3,6 +3,7 @@
 //
 // Thread: control.
 import { lookup } from 'node:dns/promises'
+import type { Duplex } from 'node:stream'
 import { isWildcard, type Listener } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import { descriptorLimit } from '../lib/descriptor-limit.ts'
@@ -16,13 +17,13 @@ import type { Log } from '../observe/log.ts'
 import { SleepFlags } from '../ring/sleep.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
 import type { NodeSecurity } from './security/node-security.ts'
-import { Acceptors } from './threads/acceptors.ts'
+import { Acceptors, type AcceptorsOptions } from './threads/acceptors.ts'
 import type { ShardHandle } from './threads/shard-handle.ts'
 
 const BACKLOG = 1024
 const EVERY_ADDRESS = '::'
 
-export interface ListenersOptions {
+export interface ListenersOptions extends Pick<AcceptorsOptions, 'give'> {
   configured: readonly Listener[]
   settings: Settings
   security: NodeSecurity
@@ -94,6 +95,15 @@ export class Listeners {
     }
   }
 
+  /** Opens a connection of the engine, whose listener's number follows the configured ones. */
+  connectEngine(): Duplex {
+    const { configured, native, give } = this.#options
+    const { client, descriptor } = native.socketPair()
+    if (this.#acceptors === null) give!(0, descriptor, configured.length, -1)
+    else this.#acceptors.adopt(descriptor, configured.length)
+    return client
+  }
+
   /** Sends new connections to these shards from now on: see `Acceptors.directTo`. */
   directTo(shards: readonly number[]): void {
     this.#acceptors?.directTo(shards)
@@ -114,6 +124,7 @@ export class Listeners {
     return new Acceptors({
       native,
       security,
+      give: this.#options.give,
       listenerNames: configured.map(({ name }) => name),
       rings: shared.rings[shared.shards]!.slice(0, shared.shards) as SharedArrayBuffer[],
       sleep: new SleepFlags(shared.sleep),

@@ -47,7 +47,7 @@ export function registeredListeners(
 ): Registration['listeners'] {
   return advertisedOf(settings, listeners).map((listener) => ({
     ...listener,
-    securityProtocol: PROTOCOLS.indexOf(settings['listener.security.protocol.map'][listener.name]!),
+    securityProtocol: PROTOCOLS.indexOf(settings['listener.security.protocol.map'][listener.name] ?? 'PLAINTEXT'),
   }))
 }
 

@@ -56,6 +56,11 @@ export function isRequestFailure(error: unknown): error is ConnectionError | Ref
   return error instanceof ConnectionError || error instanceof RefusedError
 }
 
+/** @internal */
+export function hasCode(error: unknown, ...codes: number[]): boolean {
+  return error instanceof RefusedError && codes.includes(error.code)
+}
+
 export function throwIfError(code: number, message?: string | null): void {
   if (code !== ErrorCode.None) throw new RefusedError(code, message)
 }
@@ -99,6 +104,8 @@ export interface ClientOptions {
 export class Client {
   /** @internal The address that the client connected to. */
   readonly address: Address
+  /** @internal */
+  readonly servesConditionalAppend: boolean
   readonly #connection: Connection
   readonly #security: ClientSecurity
   /** It is null without SASL. */
@@ -134,9 +141,10 @@ export class Client {
     address: Address,
     connection: Connection,
     security: ClientSecurity,
-    { apiKeys, supportedFeatures }: ApiVersionsResponse,
+    { apiKeys, supportedFeatures, conditionalAppend }: ApiVersionsResponse,
   ) {
     this.address = address
+    this.servesConditionalAppend = conditionalAppend
     this.#connection = connection
     this.#security = security
     this.#session = security.login && new Session(security.login, formatAddress(address))

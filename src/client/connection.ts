@@ -3,9 +3,10 @@
 // Nothing is retried. A request that times out closes the connection, because later responses could no longer be matched with their
 // requests. A broker's responses are bounded and validated like a client's requests.
 import { connect, type Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { realClock } from '../lib/real-env.ts'
 import type { Reader } from '../wire/reader.ts'
-import { Frames, requestFrame, responseReader, type WriteBody } from './frames.ts'
+import { Frames, requestPieces, responseReader, type WriteBody } from './frames.ts'
 import { type ClientSecurity, PLAINTEXT } from './security.ts'
 import { startTimeout, Throttle } from './throttle.ts'
 import { rejectionOf, startTls } from './tls-socket.ts'
@@ -61,13 +62,13 @@ export class Connection {
   /** Resolves when the connection has ended, for whatever reason. */
   readonly ended: Promise<void>
   readonly throttle = new Throttle()
-  readonly #socket: Socket
+  readonly #socket: Duplex
   readonly #clientId: string
   readonly #timeoutMs: number
   readonly #security: ClientSecurity
   readonly #inFlight: InFlight[] = []
   /** The requests that wait for the end of `exclusively`. It is null at other times. */
-  #held: { readonly request: InFlight; readonly frame: Buffer }[] | null = null
+  #held: { readonly request: InFlight; readonly frame: Uint8Array[] }[] | null = null
   readonly #responses = new Frames()
   #responseCount = 0
   #correlationId = 0
@@ -125,7 +126,8 @@ export class Connection {
     })
   }
 
-  private constructor(socket: Socket, clientId: string, timeoutMs: number, security: ClientSecurity) {
+  /** The socket is connected. */
+  constructor(socket: Duplex, clientId: string, timeoutMs: number, security = PLAINTEXT) {
     this.#socket = socket
     this.#clientId = clientId
     this.#timeoutMs = timeoutMs
@@ -161,7 +163,7 @@ export class Connection {
     const correlationId = this.#correlationId++ | 0
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) return reject(this.#failure)
-      const frame = requestFrame(apiKey, apiVersion, correlationId, this.#clientId, writeBody)
+      const frame = requestPieces(apiKey, apiVersion, correlationId, this.#clientId, writeBody)
       const giveUp = () => this.#end(new ConnectionError(`the broker did not respond in ${this.#timeoutMs} ms`))
       const cancelTimeout = startTimeout(this.#timeoutMs, () => this.throttle, giveUp)
       const request = { apiKey, apiVersion, correlationId, sentMs: realClock.nowMs(), cancelTimeout, resolve, reject }
@@ -170,9 +172,11 @@ export class Connection {
     })
   }
 
-  #write(request: InFlight, frame: Buffer): void {
+  #write(request: InFlight, frame: readonly Uint8Array[]): void {
     this.#inFlight.push(request)
-    this.#socket.write(frame)
+    this.#socket.cork()
+    for (const piece of frame) this.#socket.write(piece)
+    this.#socket.uncork()
   }
 
   /** In TLS 1.3 the client's handshake is over before the broker has judged its certificate, so a rejection arrives here. */

@@ -2,7 +2,6 @@
 //
 // A broker sends aborted records too, with a list of their transactions: dropping them is the consumer's job (KIP-98).
 
-import { crc32c } from '../native/stand-in/crc32c.ts'
 import {
   batchIsControl,
   batchIsTransactional,
@@ -10,9 +9,10 @@ import {
   batchLeaderEpoch,
   batchProducerId,
   ControlType,
-  isBatchIntact,
+  isBatchIntactAt,
 } from '../wire/record-batch.ts'
 import { RecordCursor } from '../wire/record-cursor.ts'
+import { crc32c } from './checksum.ts'
 import { addRecords, batchesIn, type FetchedRecord } from './records.ts'
 
 export interface AbortedTransaction {
@@ -20,33 +20,51 @@ export interface AbortedTransaction {
   readonly firstOffset: number
 }
 
-export interface FetchedBatches {
-  readonly records: readonly FetchedRecord[]
+export interface BatchesEnd {
   /** The offset after the last batch, which may be a marker or aborted. */
   readonly nextOffset: number
   /** The leader epoch of the last batch. */
   readonly leaderEpoch: number
 }
 
-/** Returns null if no batch is complete. It stops before a corrupt batch, and throws if that is the first. */
-export function readBatches(bytes: Uint8Array, aborted: readonly AbortedTransaction[]): FetchedBatches | null {
+export interface FetchedBatches extends BatchesEnd {
+  readonly records: readonly FetchedRecord[]
+}
+
+/**
+ * Passes each batch with a consumer's records to `take`. Returns null if no batch is complete. It stops before a batch that is
+ * corrupt or for which `take` throws, and throws if that is the first.
+ */
+export function scanBatches(
+  bytes: Uint8Array,
+  aborted: readonly AbortedTransaction[],
+  take: (batch: Uint8Array, view: DataView) => void,
+): BatchesEnd | null {
   const aborts = new Aborts(aborted)
-  const records: FetchedRecord[] = []
-  let wholeCount = 0
   let last: DataView | null = null
   try {
     for (const { batch, view } of batchesIn(bytes)) {
-      if (!isBatchIntact(batch, crc32c))
+      if (!isBatchIntactAt(batch, view, 0, batch.length, crc32c))
         throw new Error('its checksum is wrong, or its format is older than Kafka 0.11')
-      if (!aborts.isAborted(batch, view) && !batchIsControl(view, 0)) addRecords(records, batch)
-      wholeCount = records.length
+      if (!aborts.isAborted(batch, view) && !batchIsControl(view, 0)) take(batch, view)
       last = view
     }
   } catch (error) {
     if (last === null) throw error
-    records.length = wholeCount
   }
-  return last && { records, nextOffset: batchLastOffset(last, 0) + 1, leaderEpoch: batchLeaderEpoch(last, 0) }
+  return last && { nextOffset: batchLastOffset(last, 0) + 1, leaderEpoch: batchLeaderEpoch(last, 0) }
+}
+
+/** Works like `scanBatches`, and decodes the records. */
+export function readBatches(bytes: Uint8Array, aborted: readonly AbortedTransaction[]): FetchedBatches | null {
+  const records: FetchedRecord[] = []
+  let wholeCount = 0
+  const end = scanBatches(bytes, aborted, (batch) => {
+    addRecords(records, batch)
+    wholeCount = records.length
+  })
+  records.length = wholeCount
+  return end && { records, ...end }
 }
 
 /** Follows the aborted transactions of a fetch response through its batches. */

@@ -3,7 +3,7 @@ import { joinAndFree } from '../lib/free-now.ts'
 import { requestHeaderVersion, responseHeaderVersion } from '../wire/generated/apis.ts'
 import { Reader } from '../wire/reader.ts'
 import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../wire/request-header.ts'
-import { Writer } from '../wire/writer.ts'
+import { type RecordsSource, Writer } from '../wire/writer.ts'
 
 export const SIZE_BYTES = 4
 /** The limit for a response frame, and for its decoded size. */
@@ -11,15 +11,43 @@ const RESPONSE_BYTES_MAX = 256 << 20
 
 export type WriteBody = (writer: Writer) => void
 
+/** Shorter records are copied, since that costs less than another piece. */
+const LENT_BYTES_MIN = 4096
+
+/** Records that stay unchanged until their response, so that a request need not copy them. */
+export class LentRecords implements RecordsSource {
+  readonly bytes: Uint8Array
+  readonly byteLength: number
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes
+    this.byteLength = bytes.length
+  }
+}
+
+class RequestWriter extends Writer {
+  readonly lent: { readonly mark: number; readonly bytes: Uint8Array }[] = []
+
+  protected override appendRecords(source: RecordsSource): void {
+    if (!(source instanceof LentRecords)) super.appendRecords(source)
+    else if (source.byteLength < LENT_BYTES_MIN) this.writeRaw(source.bytes)
+    else this.lent.push({ mark: this.mark, bytes: source.bytes })
+  }
+}
+
 /** Encodes a complete request, including its length prefix. */
-export function requestFrame(
+export function requestFrame(...request: Parameters<typeof requestPieces>): Buffer {
+  return Buffer.concat(requestPieces(...request))
+}
+
+export function requestPieces(
   apiKey: number,
   apiVersion: number,
   correlationId: number,
   clientId: string,
   writeBody: WriteBody,
-): Buffer {
-  const writer = new Writer()
+): Uint8Array[] {
+  const writer = new RequestWriter(Buffer.allocUnsafe(512))
   const header = new RequestHeader()
   header.requestApiKey = apiKey
   header.requestApiVersion = apiVersion
@@ -28,9 +56,16 @@ export function requestFrame(
   writer.writeInt32(0)
   writeRequestHeader(writer, requestHeaderVersion(apiKey, apiVersion), header)
   writeBody(writer)
-  writer.patchInt32(0, writer.mark - SIZE_BYTES)
-  const { buffer, byteOffset, length } = writer.written()
-  return Buffer.from(buffer, byteOffset, length)
+  const pieces: Uint8Array[] = []
+  let [from, length] = [0, writer.mark - SIZE_BYTES]
+  for (const { mark, bytes } of writer.lent) {
+    pieces.push(writer.bytes.subarray(from, mark), bytes)
+    from = mark
+    length += bytes.length
+  }
+  writer.patchInt32(0, length)
+  pieces.push(writer.bytes.subarray(from, writer.mark))
+  return pieces
 }
 
 /** Splits a byte stream that arrives in chunks into frames. */

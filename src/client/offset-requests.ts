@@ -1,7 +1,8 @@
+import { ErrorCode } from '../model/error-codes.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import { listOffsets, offsetCommit, offsetFetch } from './apis.ts'
-import type { Client } from './client.ts'
-import { type TopicPartition, topicRows } from './partitions.ts'
+import { type Client, throwIfError } from './client.ts'
+import { byTopic, type TopicPartition, topicRows } from './partitions.ts'
 
 /** The replica ids in ListOffsets: a consumer gets the leader's offsets, and a debugging tool those of any replica. */
 const CONSUMER = -1
@@ -38,15 +39,41 @@ export async function fetchOffsets(coordinator: Client, groupIds: readonly strin
   }))
 }
 
+/** Resolves to committed offsets by partition name, with -1 for none. One that an open transaction may replace is left out (KIP-447). */
+export async function stableOffsetsOf(coordinator: Client, groupId: string, wanted: readonly TopicPartition[]) {
+  const topics = byTopic(wanted).map(({ topic, partitions }) => ({
+    name: topic,
+    topicId: ZERO_UUID,
+    partitionIndexes: partitions,
+  }))
+  const groups = [{ groupId, memberId: null, memberEpoch: -1, topics }]
+  const [group] = (await coordinator.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: true }))
+    .groups
+  throwIfError(group!.errorCode)
+  const found = new Map<string, { offset: number; epoch: number }>()
+  for (const { name, partitions } of group!.topics) {
+    for (const { errorCode, partitionIndex, committedOffset: offset, committedLeaderEpoch: epoch } of partitions) {
+      if (errorCode === ErrorCode.UnstableOffsetCommit) continue
+      throwIfError(errorCode)
+      found.set(`${name}-${partitionIndex}`, { offset, epoch })
+    }
+  }
+  return found
+}
+
 /** Without a member, the coordinator takes the offsets only while the group is empty. */
 export async function commitOffsets(
   coordinator: Client,
   groupId: string,
-  offsets: readonly (TopicPartition & { readonly newOffset: number; readonly metadata?: string })[],
+  offsets: readonly (TopicPartition & {
+    readonly newOffset: number
+    readonly epoch?: number
+    readonly metadata?: string
+  })[],
   member = { memberId: '', generationIdOrMemberEpoch: -1 },
 ) {
-  const topics = topicRows(offsets, ({ newOffset, metadata = '' }) => {
-    return { committedOffset: newOffset, committedLeaderEpoch: -1, committedMetadata: metadata }
+  const topics = topicRows(offsets, ({ newOffset, epoch = -1, metadata = '' }) => {
+    return { committedOffset: newOffset, committedLeaderEpoch: epoch, committedMetadata: metadata }
   }).map((topic) => ({ ...topic, topicId: ZERO_UUID }))
   const request = { groupId, ...member, groupInstanceId: null, retentionTimeMs: -1, topics }
   return (await coordinator.request(offsetCommit, request)).topics

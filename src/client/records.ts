@@ -4,7 +4,6 @@ import { isUint8Array } from 'node:util/types'
 import { decompressedBatch } from '../compression/record-batches.ts'
 import { checkValueless } from '../config/options.ts'
 import { realClock } from '../lib/real-env.ts'
-import { crc32c } from '../native/stand-in/crc32c.ts'
 import {
   BATCH_HEADER_BYTES,
   batchAttributes,
@@ -21,6 +20,7 @@ import { type BatchOptions, RecordBatchBuilder } from '../wire/record-batch-buil
 import { RecordCursor } from '../wire/record-cursor.ts'
 import { encodeText } from '../wire/text.ts'
 import { produce } from './apis.ts'
+import { crc32c } from './checksum.ts'
 import { type Client, throwIfError } from './client.ts'
 import { FETCH_BYTES_MAX, type FetchBounds, fetchRequest, produceRequest } from './record-requests.ts'
 import { fetchWithinQuota } from './within-quota.ts'
@@ -168,9 +168,14 @@ export function* batchesIn(bytes: Uint8Array): Generator<{ batch: Uint8Array; vi
   }
 }
 
+/** @internal Returns the batch itself if it is not compressed. */
+export function plainBatch(batch: Uint8Array): Uint8Array {
+  return batchCompression(viewOf(batch), 0) === 0 ? batch : decompressedBatch(batch, DECOMPRESSED_BYTES_MAX)
+}
+
 /** @internal */
 export function addRecords(records: FetchedRecord[], batch: Uint8Array): void {
-  const bytes = batchCompression(viewOf(batch), 0) === 0 ? batch : decompressedBatch(batch, DECOMPRESSED_BYTES_MAX)
+  const bytes = plainBatch(batch)
   const view = viewOf(bytes)
   const cursor = new RecordCursor()
   cursor.reset(bytes, view, 0, bytes.length)
@@ -206,7 +211,8 @@ function headersAt(bytes: Uint8Array, cursor: RecordCursor): readonly RecordHead
   return headers
 }
 
-function viewOf(bytes: Uint8Array): DataView {
+/** @internal */
+export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 

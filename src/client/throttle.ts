@@ -2,8 +2,7 @@
 //
 // Requests are not held back. The broker reads none during a pause, and so it can end the pause early when its quota is raised.
 import { realClock } from '../lib/real-env.ts'
-
-const TIMER_MS_MAX = 2 ** 31 - 1
+import { TIMER_MS_MAX } from '../lib/timers.ts'
 
 export class Throttle {
   /** The end of the last pause, by the monotonic clock. */

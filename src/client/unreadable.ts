@@ -2,3 +2,7 @@
 export class UnreadableError extends Error {
   override name = 'UnreadableError'
 }
+
+export function unreadable(partition: string, offset: number, cause: unknown): UnreadableError {
+  return new UnreadableError(`${partition}: the batch at offset ${offset} cannot be read: ${(cause as Error).message}`)
+}

@@ -3,13 +3,12 @@ import type { Crc32c } from '../lib/crc32c.ts'
 import { freeNow } from '../lib/free-now.ts'
 import { Codec } from '../model/codec.ts'
 import {
-  BATCH_CRC_FROM,
   BATCH_HEADER_BYTES,
   batchAttributes,
   batchCompression,
   COMPRESSION_MASK,
+  sealBatch,
   setBatchAttributes,
-  setBatchCrc,
   setBatchLength,
 } from '../wire/record-batch.ts'
 import { compress, decompress } from './codecs.ts'
@@ -39,7 +38,7 @@ export function compressedBatch(
 ): Uint8Array<ArrayBuffer> {
   const records = batch.subarray(BATCH_HEADER_BYTES)
   const result = withRecords(batch, codec === Codec.None ? records : compress(codec, records, level), codec)
-  setBatchCrc(new DataView(result.buffer), 0, crc32c(result, BATCH_CRC_FROM, result.length - BATCH_CRC_FROM, 0))
+  sealBatch(result, crc32c)
   return result
 }
 

@@ -2,7 +2,7 @@
 // misspelled `value` would lose its data. So both throw an error that says what is expected.
 import { KnownNames } from './names.ts'
 
-export type OptionKind = 'string' | 'number' | 'boolean' | 'object'
+export type OptionKind = 'string' | 'number' | 'boolean' | 'object' | 'function'
 
 /** The options of a call by name, each with its allowed types; null if the call checks that itself. */
 export type OptionKinds = Readonly<Record<string, readonly OptionKind[] | null>>
@@ -59,4 +59,14 @@ function described(value: unknown): string {
 
 function article(word: string): string {
   return `${/^[aeio]/i.test(word) ? 'an' : 'a'} ${word}`
+}
+
+/** Throws a RangeError that names the option. */
+export function checkWholeNumber(name: string, value: number, least: number, most: number): void {
+  if (Number.isInteger(value) && value >= least && value <= most) return
+  throw new RangeError(`${name} is ${value}: a whole number from ${least} to ${most} is wanted`)
+}
+
+export function checkChoice(name: string, value: string, choices: readonly string[]): void {
+  if (!choices.includes(value)) throw new TypeError(`${name} is ${value}, not one of ${choices.join(', ')}`)
 }

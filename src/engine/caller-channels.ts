@@ -5,7 +5,6 @@
 // Owner: the calling thread. Nothing here blocks. Responses are handled when the doorbell rings, and whenever something
 // is sent. No user code runs inside: only promises are settled.
 
-import { setImmediate } from '../lib/timers.ts'
 import { Arena, ArenaView } from '../memory/arena.ts'
 import { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { Pieces } from '../memory/pieces.ts'
@@ -61,7 +60,6 @@ export class CallerChannels {
   /** The reject functions of the requests in flight. */
   readonly #waiting = new Set<(reason: Error) => void>()
   #gatheredBytes = 0
-  #isPublishing = false
   #failure: Error | null = null
 
   constructor(options: CallerChannelsOptions) {
@@ -102,25 +100,15 @@ export class CallerChannels {
   }
 
   /**
-   * Queues a request, and handles pending responses. The request leaves at `publish`, or once GATHERED_BYTES are lent.
+   * Handles pending responses, and queues a request. The request leaves at `publish`, or once GATHERED_BYTES are lent.
    */
   send(shard: number, request: Message): void {
-    this.channels.request(shard, request)
     this.channels.poll()
+    this.channels.request(shard, request)
     if (this.#gatheredBytes >= GATHERED_BYTES) this.publish()
   }
 
-  /** Publishes the queued requests at the end of this turn of the event loop. */
-  publishSoon(): void {
-    if (this.#isPublishing || this.#gatheredBytes === 0) return
-    this.#isPublishing = true
-    setImmediate(() => {
-      this.#isPublishing = false
-      if (this.#failure === null) this.publish()
-    })
-  }
-
-  /** Publishes the queued requests now. */
+  /** Publishes the queued requests. */
   publish(): void {
     this.#gatheredBytes = 0
     this.channels.publish()

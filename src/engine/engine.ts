@@ -1,32 +1,14 @@
-// The engine is the log without sockets, embedded in another program.
+// The engine is the log, embedded in another program.
 //
 // The caller's thread is the control thread, and exchanges messages with the shards (caller-channels.ts). Shards are
 // worker threads, as a broker's are, unless everything runs on the caller's thread. The engine never ends its host
 // process.
 
 import { EventEmitter } from 'node:events'
-import { resolve } from 'node:path'
+import type { Duplex } from 'node:stream'
 import { type EngineBroker, startForEngine } from '../broker/broker.ts'
-import { withDefaultTier } from '../broker/embedded-settings.ts'
-import { LIMITS } from '../config/limits.ts'
-import { checkOptions, type OptionKind } from '../config/options.ts'
-import { loadSettings, requireLoneNode, type Settings } from '../config/settings.ts'
-import { effectiveTopicConfig, topicConfigs, topicSettings } from '../config/topic-configs.ts'
-import { isInternalTopic } from '../controller/topic-names.ts'
-import { asyncDispose } from '../lib/async-dispose.ts'
-import { DirectoryInUseError as LockedError } from '../lib/directory-lock.ts'
-import { requireLinux } from '../lib/platform.ts'
-import { realEnv } from '../lib/real-env.ts'
-import { setImmediate } from '../lib/timers.ts'
-import { type ImageCopy, type MetadataBatch, MetadataImage } from '../metadata/image.ts'
-import { ErrorCode } from '../model/error-codes.ts'
-import { randomUuid } from '../model/uuid.ts'
-import type { Native } from '../native/contract.ts'
-import { loadNative } from '../native/load.ts'
-import { createLog } from '../observe/log.ts'
-import { Routes, type TopicRoute } from '../storage/routes.ts'
-import { Appends } from './appends.ts'
-import { CallerChannels } from './caller-channels.ts'
+import { ScratchDirectory } from '../broker/directories/scratch-directory.ts'
+import { advertisedOf } from '../broker/listeners.ts'
 import {
   DirectoryInUseError,
   EngineClosedError,
@@ -34,72 +16,47 @@ import {
   InvalidTopicError,
   LogDirectoryError,
   TopicNotFoundError,
-} from './errors.ts'
+} from '../client/log/errors.ts'
+import { TopicTargets } from '../client/producer/topic-targets.ts'
+import { PLAINTEXT } from '../client/security.ts'
+import { formatAddress } from '../config/listeners.ts'
+import type { Settings } from '../config/settings.ts'
+import { effectiveTopicConfig, topicConfigs, topicSettings } from '../config/topic-configs.ts'
+import { isInternalTopic } from '../controller/topic-names.ts'
+import { asyncDispose } from '../lib/async-dispose.ts'
+import { DirectoryInUseError as LockedError } from '../lib/directory-lock.ts'
+import { realEnv } from '../lib/real-env.ts'
+import { setImmediate } from '../lib/timers.ts'
+import { type ImageCopy, type MetadataBatch, MetadataImage } from '../metadata/image.ts'
+import { ErrorCode } from '../model/error-codes.ts'
+import { randomUuid } from '../model/uuid.ts'
+import type { Native } from '../native/contract.ts'
+import { loadNative } from '../native/load.ts'
+import { type ConnectOptions, SEND_TIMEOUT_MS } from '../node-api/connect.ts'
+import type { Consumer, Handler } from '../node-api/consumer.ts'
+import type { BatchOptions, ConsumedBatch, ConsumedRecord, ConsumeOptions } from '../node-api/consuming.ts'
+import type { Log } from '../node-api/log.ts'
+import { checkTopic, type RemoteLog } from '../node-api/remote-log.ts'
+import { Schemas } from '../node-api/schemas.ts'
+import type { TopicParts } from '../node-api/topic.ts'
+import type { Transaction, TransactionOptions } from '../node-api/transaction.ts'
+import type { Job, WorkOptions } from '../node-api/working.ts'
+import { createLog } from '../observe/log.ts'
+import { Routes, type TopicRoute } from '../storage/routes.ts'
+import { Appends } from './appends.ts'
+import { CallerChannels } from './caller-channels.ts'
+import { type ForwardOptions, forward } from './forward.ts'
+import { localLog } from './local-log.ts'
+import {
+  ENGINE_TOPIC_OPTIONS,
+  type EngineOptions,
+  type EngineSetup,
+  settingsOf,
+  setupOf,
+  type TopicOptions,
+} from './options.ts'
 import { Reads } from './reads.ts'
-import { type Durability, type LogContext, TopicLog } from './topic-log.ts'
-import { checkWholeNumber } from './whole-number.ts'
-
-const MEMORY_BYTES = 64 << 20
-const MEMORY_BYTES_MIN = 8 << 20
-const BATCH_BYTES = 64 << 10
-const BATCH_BYTES_MIN = 1 << 10
-const SHARDS_MAX = 1024
-const PARTITIONS_MAX = 100_000
-/** An arena and its header must stay below 2^31 bytes. */
-const MEMORY_BYTES_LIMIT = 2_146_435_072
-
-const ENGINE_OPTIONS: Record<keyof EngineOptions, readonly OptionKind[] | null> = {
-  dir: null,
-  shards: null,
-  memoryBytes: null,
-  batchBytes: null,
-  lingerMs: null,
-  settings: ['object'],
-}
-const TOPIC_OPTIONS: Record<keyof TopicOptions, readonly OptionKind[] | null> = {
-  partitions: null,
-  durability: ['string'],
-  config: ['object'],
-}
-
-/** The options of `Engine.open`. Only `dir` is required. */
-export interface EngineOptions {
-  /**
-   * The data directory, which is created if needed. It has the layout of a broker's `log.dirs`, so either may open what
-   * the other closed. Besides the records it has a preallocated journal of 64 MiB for each shard
-   * (`millrace.journal.bytes`).
-   */
-  readonly dir: string
-  /**
-   * The number of worker threads that share the partitions; 1 by default. With 0 everything runs on the caller's
-   * thread, for tests and small tools. The number may change from one opening to the next.
-   */
-  readonly shards?: number
-  /**
-   * The memory for records that are appended but not yet written; 64 MiB by default. When it is used up, `append`
-   * returns false.
-   */
-  readonly memoryBytes?: number
-  /** The size at which a partition's batch is sent; 64 KiB by default. */
-  readonly batchBytes?: number
-  /**
-   * The longest time that a batch waits for more records; 1 by default. With 0 it waits for the end of this turn of the
-   * event loop.
-   */
-  readonly lingerMs?: number
-  /** Broker settings by Kafka's names, as in server.properties. `millrace.log.level` is `error` by default. */
-  readonly settings?: Readonly<Record<string, string | number | boolean>>
-}
-
-/** The options that a new topic is created with, or that an existing topic must match. */
-export interface TopicOptions {
-  /** The number of partitions; 1 for a new topic by default. An existing topic must have as many. */
-  readonly partitions?: number
-  /** The durability; `durable` for a new topic by default. An existing topic must have the same. */
-  readonly durability?: Durability
-  /** Other configs of a new topic, by Kafka's names: `retention.ms`, `cleanup.policy` … */
-  readonly config?: Readonly<Record<string, string | number | boolean>>
-}
+import { type Durability, TopicLog } from './topic-log.ts'
 
 /** The events of an engine, with their arguments. */
 export interface EngineEvents {
@@ -124,25 +81,32 @@ export interface EngineEvents {
  * It emits one `error` event, a `LogDirectoryError`, when its directory fails (if someone listens; the host is never ended);
  * every call rejects with it from then on, and what was pending does. It keeps the process alive until it is closed.
  */
-export class Engine extends EventEmitter<EngineEvents> {
+export class Engine extends EventEmitter<EngineEvents> implements Log {
+  readonly #setup: EngineSetup
+  readonly #scratch: ScratchDirectory | null
   readonly #settings: Settings
   readonly #env = realEnv()
-  readonly #native: Native
+  readonly #native: Native = loadNative()
   readonly #image = new MetadataImage()
-  readonly #logs = new WeakMap<TopicRoute, TopicLog>()
+  readonly #logs = new WeakMap<TopicRoute, { readonly parts: TopicParts; readonly log: TopicLog }>()
   #routes = new Routes(1)
-  #memoryBytes = 0
   #broker!: EngineBroker
   #caller!: CallerChannels
-  #context!: LogContext
+  #appends!: Appends
+  #reads!: Reads
+  #schemas: Schemas
+  /** It is made for the first group or transaction. */
+  #client: RemoteLog | null = null
   #failure: EngineError | null = null
   #hasFailed = false
   #closed: Promise<void> | null = null
 
-  private constructor(settings: Settings, native: Native) {
+  private constructor(settings: Settings, setup: EngineSetup, scratch: ScratchDirectory | null) {
     super()
     this.#settings = settings
-    this.#native = native
+    this.#setup = setup
+    this.#scratch = scratch
+    this.#schemas = new Schemas(setup.registry, PLAINTEXT)
   }
 
   /**
@@ -150,33 +114,40 @@ export class Engine extends EventEmitter<EngineEvents> {
    * `LogDirectoryError` if it can't be opened, or a `SettingsError` that names every invalid setting.
    */
   static async open(options: EngineOptions): Promise<Engine> {
-    checkOptions('Engine.open', options, ENGINE_OPTIONS)
-    requireLinux('The engine')
-    const { shards = 1, memoryBytes = MEMORY_BYTES, batchBytes = BATCH_BYTES, lingerMs = 1 } = options
-    if (typeof options.dir !== 'string' || options.dir === '') throw new TypeError('dir is the path of a directory')
-    checkWholeNumber('shards', shards, 0, SHARDS_MAX)
-    checkWholeNumber('memoryBytes', memoryBytes, MEMORY_BYTES_MIN, MEMORY_BYTES_LIMIT)
-    checkWholeNumber('batchBytes', batchBytes, BATCH_BYTES_MIN, LIMITS.arenaBlockBytes)
-    checkWholeNumber('lingerMs', lingerMs, 0, 2 ** 31 - 1)
-    const { settings } = loadSettings({ overrides: overrides(options, shards), isSingleNode: true })
-    requireLoneNode(settings, 'Engine.open')
-    const native = loadNative()
-    // The path does not go through the settings' parser, since it may contain a comma.
-    const engine = new Engine(withDefaultTier({ ...settings, 'log.dirs': [resolve(options.dir)] }, false), native)
-    await engine.#start(memoryBytes - (memoryBytes % LIMITS.arenaBlockBytes), batchBytes, lingerMs, shards)
-    return engine
+    const setup = setupOf(options)
+    const scratch = setup.memory ? await ScratchDirectory.make(true) : null
+    try {
+      const settings = settingsOf(options, setup, scratch?.path ?? options.dir!)
+      scratch?.requireRoom(settings, setup.shards || 1)
+      const engine = new Engine(settings, setup, scratch)
+      await engine.#start()
+      return engine
+    } catch (error) {
+      await scratch?.remove()
+      throw error
+    }
+  }
+
+  /** The `host:port` of the first of `listeners`, or null without them. */
+  get bootstrap(): string | null {
+    const [listener] = advertisedOf(this.#settings, this.#broker.listeners)
+    return listener === undefined ? null : formatAddress(listener)
+  }
+
+  /** The URL of the engine's own schema registry, or null. It is the default of `registry`. */
+  get schemaRegistryUrl(): string | null {
+    return this.#broker.schemaRegistryUrl
   }
 
   /**
    * Returns the topic of this name, and creates it if needed. Rejects with an `InvalidTopicError` if it can't be
    * created, or if it exists with other partitions or another durability than the options name.
    */
-  async topic(name: string, options: TopicOptions = {}): Promise<TopicLog> {
+  async topic<Value = Uint8Array | string>(name: string, options: TopicOptions = {}): Promise<TopicLog<Value>> {
     this.#check()
-    if (typeof name !== 'string') throw new TypeError('the name of a topic is a string')
-    checkOptions('engine.topic', options, TOPIC_OPTIONS)
-    if (options.partitions !== undefined) checkWholeNumber('partitions', options.partitions, 1, PARTITIONS_MAX)
+    checkTopic('engine.topic', name, options, ENGINE_TOPIC_OPTIONS)
     if (isInternalTopic(name)) throw new InvalidTopicError(`${name} is an internal topic`)
+    const encode = options.schema ? await this.#schemas.encoderOf(name, options.schema) : null
     if (this.#routes.topicByName(name) === undefined) await this.#create(name, options)
     const route = this.#routes.topicByName(name)
     if (route === undefined) throw new TopicNotFoundError(`${name} was deleted`)
@@ -184,11 +155,49 @@ export class Engine extends EventEmitter<EngineEvents> {
     if (partitions !== route.partitions.length) {
       throw new InvalidTopicError(`${name} has ${route.partitions.length} partitions, not ${partitions}`)
     }
-    const log = this.#logOf(route)
+    const { log, parts } = this.#logs.get(route) ?? this.#open(route)
     if (durability !== undefined && durability !== log.durability) {
       throw new InvalidTopicError(`the durability of ${name} is ${log.durability}, not ${durability}`)
     }
-    return log
+    return encode === null
+      ? (log as unknown as TopicLog<Value>)
+      : new TopicLog({ ...parts, encode }, () => log.durability)
+  }
+
+  consume<Value = Buffer>(options: ConsumeOptions, handler: Handler<ConsumedRecord<Value>>): Consumer {
+    return this.#local.consume(options, handler)
+  }
+
+  consumeBatches<Value = Buffer>(options: BatchOptions, handler: Handler<ConsumedBatch<Value>>): Consumer {
+    return this.#local.consumeBatches(options, handler)
+  }
+
+  work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
+    return this.#local.work(options, handler)
+  }
+
+  async transaction<Result>(
+    id: string,
+    body: (tx: Transaction) => Result | Promise<Result>,
+    options?: TransactionOptions,
+  ): Promise<Result> {
+    return this.#local.transaction(id, body, options)
+  }
+
+  /**
+   * Copies a topic's records to a cluster, at least once, and resumes after outages and restarts. Given the options of
+   * `connect`, it also begins while the cluster is down. It ends with an error if the cluster refuses a record.
+   */
+  forward(topic: string, remote: Log | ConnectOptions, options: ForwardOptions = {}): Consumer {
+    if (remote === this && (options?.to ?? topic) === topic)
+      throw new TypeError(`${topic} cannot be forwarded to itself`)
+    return forward(this, topic, remote, options, this.#setup.onNotice)
+  }
+
+  /** @internal */
+  openConnection(): Duplex {
+    this.#check()
+    return this.#broker.connect()
   }
 
   /** Returns the names of all topics but the internal ones. */
@@ -206,13 +215,13 @@ export class Engine extends EventEmitter<EngineEvents> {
   }
 
   /** Resolves when there is room for records again, after `append` has returned false. */
-  ready(): Promise<void> {
-    if (this.#failure !== null) return Promise.reject(this.#failure)
-    return this.#context.appends.room()
+  async ready(): Promise<void> {
+    await this.#appends.accumulator.room()
+    if (this.#client !== null && this.#closed === null) await this.#client.ready()
   }
 
   /**
-   * Writes and fsyncs all appended records, and then releases the directory. Calls in the meantime reject with an
+   * Closes the consumers, writes and fsyncs all appended records, and then releases the directory. Later calls reject with an
    * `EngineClosedError`. It is safe to call this twice, and after a failure. Rejects with a `LogDirectoryError` if the
    * directory fails meanwhile; the next opening then recovers all acknowledged records.
    */
@@ -226,8 +235,20 @@ export class Engine extends EventEmitter<EngineEvents> {
     return this.close()
   }
 
-  async #start(arenaBytes: number, batchBytes: number, lingerMs: number, shards: number): Promise<void> {
-    this.#memoryBytes = arenaBytes
+  get #local(): RemoteLog {
+    this.#check()
+    const { arenaBytes: memoryBytes, onNotice } = this.#setup
+    this.#client ??= localLog(() => this.openConnection(), {
+      schemas: this.#schemas,
+      memoryBytes,
+      sendTimeoutMs: SEND_TIMEOUT_MS,
+      onNotice,
+    })
+    return this.#client
+  }
+
+  async #start(): Promise<void> {
+    const { arenaBytes, shards, hasListeners, registry } = this.#setup
     const log = createLog({ level: this.#settings['millrace.log.level'], thread: 'main' })
     // The stand-in has no doorbell between threads.
     const where = shards === 0 || this.#native.kind === 'stand-in' ? 'here' : 'workers'
@@ -240,7 +261,7 @@ export class Engine extends EventEmitter<EngineEvents> {
     const onImage = (copy: ImageCopy) => this.#image.begin(copy)
     const onMetadata = (batch: MetadataBatch) => this.#image.apply(batch)
     try {
-      this.#broker = await startForEngine(this.#settings, log, where, { arenaBytes, onImage, onMetadata })
+      this.#broker = await startForEngine(this.#settings, log, where, { arenaBytes, hasListeners, onImage, onMetadata })
     } catch (error) {
       throw asOpenError(error as Error)
     }
@@ -249,36 +270,54 @@ export class Engine extends EventEmitter<EngineEvents> {
       native: this.#native,
       shared: this.#broker.shared,
       metadataVersion,
-      onTick: () => appends.onTick(),
+      onTick: () => this.#appends.onTick(),
       onFailure: (error) => this.#fail(error),
     })
-    const appends = new Appends({
-      caller: this.#caller,
-      crc32c: this.#native.crc32c,
-      batchBytes,
-      lingerMs,
-      metadataVersion,
-      wallMs: this.#env.clock.wallMs,
-    })
-    const check = () => this.#check()
-    this.#context = { appends, reads: new Reads(this.#caller), crc32c: this.#native.crc32c, check }
+    const { crc32c } = this.#native
+    this.#appends = new Appends({ ...this.#setup, caller: this.#caller, crc32c, metadataVersion })
+    this.#reads = new Reads(this.#caller, crc32c)
+    if (registry.length === 0 && this.schemaRegistryUrl !== null)
+      this.#schemas = new Schemas([this.schemaRegistryUrl], PLAINTEXT)
     this.#broker.failed.then((error) => this.#fail(error))
   }
 
-  /** Each topic has one `TopicLog`, because its open batches keep the order of its records. */
-  #logOf(route: TopicRoute): TopicLog {
-    const known = this.#logs.get(route)
-    if (known !== undefined) return known
-    const { given } = this.#settings
-    const configs = this.#image.configs.ofTopic(route.image.name)
-    const server = (property: string) => given[property]
-    const { maxMessageBytes } = topicSettings(configs, server)
-    const { value: durability } = effectiveTopicConfig(topicConfigs.get('millrace.durability')!, configs, server)
-    // A batch needs contiguous memory, which a fragmented arena must still have.
-    const batchBytesMax = Math.min(maxMessageBytes, this.#memoryBytes / 2)
-    const log = new TopicLog(this.#context, route, durability === 'os' ? 'os' : 'durable', batchBytesMax)
-    this.#logs.set(route, log)
-    return log
+  /** Each topic has one set of open batches, which keeps the order of its records. */
+  #open(route: TopicRoute) {
+    const { name } = route.image
+    const server = (property: string) => this.#settings.given[property]
+    const configs = () => this.#image.configs.ofTopic(name)
+    // A client of the listeners may change the durability.
+    let known = { version: Number.NaN, isOs: false }
+    const durability = (): Durability => {
+      const { version } = this.#image
+      if (version !== known.version)
+        known = {
+          version,
+          isOs: effectiveTopicConfig(topicConfigs.get('millrace.durability')!, configs(), server).value === 'os',
+        }
+      return known.isOs ? 'os' : 'durable'
+    }
+    const targets = new TopicTargets(this.#appends.accumulator, {
+      name,
+      // A batch needs contiguous memory, which a fragmented arena must still have.
+      batchBytesMax: Math.min(topicSettings(configs(), server).maxMessageBytes, this.#setup.arenaBytes / 2),
+      partitionCount: () => route.partitions.length,
+      hasLeader: () => true,
+      // With acks=all the shard responds after the fsync, and with acks=1 after the write.
+      sinkOf: (partition) => this.#appends.sinkOf(route.partitions[partition]!, () => (durability() === 'os' ? 1 : -1)),
+    })
+    const parts: TopicParts = {
+      targets,
+      encode: null,
+      decode: (record) => this.#schemas.decode(name, record),
+      readsOf: (target, isolation) =>
+        isolation === 'read_uncommitted'
+          ? this.#reads.of(route.partitions[target.partition]!, target)
+          : this.#local.partsOf(name).then(({ readsOf }) => readsOf(target, isolation)),
+    }
+    const opened = { parts, log: new TopicLog(parts, durability) }
+    this.#logs.set(route, opened)
+    return opened
   }
 
   async #create(name: string, { partitions = 1, durability = 'durable', config = {} }: TopicOptions): Promise<void> {
@@ -305,11 +344,21 @@ export class Engine extends EventEmitter<EngineEvents> {
   }
 
   async #close(): Promise<void> {
-    const { appends, reads } = this.#context
+    try {
+      // The last handlers may still append.
+      if (this.#client !== null) await this.#client.close()
+    } finally {
+      await this.#shutDown().finally(() => this.#scratch?.remove())
+    }
+  }
+
+  async #shutDown(): Promise<void> {
+    const [appends, reads] = [this.#appends, this.#reads]
     const closing = new EngineClosedError()
     this.#failure ??= closing
+    appends.accumulator.refuse(closing)
     // The shards respond to all requests in flight. Only readers that wait for new records are rejected.
-    if (!this.#hasFailed) await Promise.race([appends.settle(closing), this.#broker.failed])
+    if (!this.#hasFailed) await Promise.race([appends.accumulator.settled(), this.#broker.failed])
     await reads.settle(closing)
     appends.fail(closing)
     this.#caller.fail(closing)
@@ -332,18 +381,14 @@ export class Engine extends EventEmitter<EngineEvents> {
     this.#hasFailed = true
     const failure = asDirectoryError(error)
     this.#failure ??= failure
-    this.#context.appends.fail(failure)
+    this.#appends.fail(failure)
+    this.#client?.abort(failure)
     this.#caller.fail(failure)
     // The event is emitted outside the tick. Without a listener, an `error` event would end the host process.
     setImmediate(() => {
       if (this.listenerCount('error') > 0) this.emit('error', failure)
     })
   }
-}
-
-function overrides({ settings = {} }: EngineOptions, shards: number): string[] {
-  const all = { 'millrace.log.level': 'error', ...settings, 'millrace.shards': Math.max(1, shards) }
-  return Object.entries(all).map(([name, value]) => `${name}=${value}`)
 }
 
 function asOpenError(error: Error): EngineError {

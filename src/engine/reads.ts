@@ -4,26 +4,33 @@
 // Owner: the calling thread.
 import { read as readDescriptor } from 'node:fs'
 import { promisify } from 'node:util'
+import { type EngineError, LogReadError, readError } from '../client/log/errors.ts'
+import { batchesOf } from '../client/log/log-batch.ts'
+import type { AppendTarget } from '../client/producer/batch.ts'
+import type { Crc32c } from '../lib/crc32c.ts'
 import { fromWords } from '../lib/int64.ts'
+import { realClock } from '../lib/real-env.ts'
 import { HIGH_WATERMARK } from '../log/read/commit-limit.ts'
 import { releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../memory/slices.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { EARLIEST, LATEST } from '../model/offset-marks.ts'
+import { LATEST } from '../model/offset-marks.ts'
+import type { PartitionReads } from '../node-api/partition-reads.ts'
 import { FetchMessage, FetchResponseMessage } from '../shard/cross-shard/messages/fetch.ts'
 import { OwnerCallMessage, OwnerResultMessage } from '../shard/cross-shard/messages/owner-call.ts'
 import type { PartitionRoute } from '../storage/routes.ts'
 import type { CallerChannels } from './caller-channels.ts'
-import { type EngineError, LogReadError, readError } from './errors.ts'
 
 const NO_EPOCH = -1
+/** A fetch is retried after this backoff if the shard had no memory for the response. */
+const MEMORY_RETRY_MS = 5
 
 /** A partition to read from. */
-export interface ReadTarget {
+interface ReadTarget {
   readonly route: PartitionRoute
   readonly name: string
 }
 
-export interface Fetched {
+interface Fetched {
   /**
    * Whole batches, the first of which holds the offset. It is empty at the log's end, or if the shard had no memory for
    * a response.
@@ -34,35 +41,39 @@ export interface Fetched {
 
 export class Reads {
   readonly #caller: CallerChannels
+  readonly #crc32c: Crc32c
   readonly #inFlight = new Set<Promise<unknown>>()
   #failure: EngineError | null = null
 
-  constructor(caller: CallerChannels) {
+  constructor(caller: CallerChannels, crc32c: Crc32c) {
+    this.#crc32c = crc32c
     this.#caller = caller
   }
 
-  /** Fetches about `bytesMax` bytes from the batch that holds `offset` on. A single batch may be longer. */
-  fetch(target: ReadTarget, offset: number, bytesMax: number): Promise<Fetched> {
-    return this.#track(() => this.#fetch(target, offset, bytesMax))
-  }
-
-  startOffset(target: ReadTarget): Promise<number> {
-    return this.#offsetFor(target, EARLIEST)
-  }
-
-  endOffset(target: ReadTarget): Promise<number> {
-    return this.#offsetFor(target, LATEST)
-  }
-
-  /** Returns the offset of the first record with this timestamp or a later one, or -1. */
-  offsetAt(target: ReadTarget, timestampMs: number): Promise<number> {
-    return this.#offsetFor(target, timestampMs)
+  of(route: PartitionRoute, appended: AppendTarget): PartitionReads {
+    const target = { route, name: appended.name }
+    // A reader that has reached the end waits before it fetches again.
+    let endOffset = Number.NaN
+    return {
+      // The end includes acknowledged records that are not yet below the high watermark, for which a read then waits.
+      offsetAt: async (timestamp) =>
+        Math.max(timestamp === LATEST ? appended.acknowledgedOffset : -1, await this.#offsetFor(target, timestamp)),
+      fetch: async (offset, bytesMax, signal) => {
+        if (offset >= endOffset) await this.#grown(target, endOffset, signal)
+        if (signal?.aborted) return { batches: [], nextOffset: offset }
+        const { bytes, highWatermark } = await this.#track(() => this.#fetch(target, offset, bytesMax))
+        endOffset = highWatermark
+        if (bytes.length === 0 && offset < highWatermark) await realClock.sleep(MEMORY_RETRY_MS)
+        return batchesOf(bytes, offset, this.#crc32c, target.name)
+      },
+      close() {},
+    }
   }
 
   /**
    * Resolves when records may be read beyond `highWatermark`, when the partition is gone, or when the signal aborts.
    */
-  async grown({ route }: ReadTarget, highWatermark: number, signal: AbortSignal | undefined): Promise<void> {
+  async #grown({ route }: ReadTarget, highWatermark: number, signal: AbortSignal | undefined): Promise<void> {
     if (signal?.aborted) return
     if (this.#failure !== null) throw this.#failure
     const { changed, cancel } = this.#caller.watch(route.shard, route.handle, highWatermark)

@@ -23,13 +23,13 @@ const NOT_POSSIBLE = ['ENOSYS', 'EINVAL', 'ENOLCK', 'ENOTSUP']
 /** Errors from a directory that this process cannot write to. */
 const NOT_WRITABLE = ['EROFS', 'EACCES']
 
-/** Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. */
-export async function lockDirectory(path: string, lockFile: LockFile): Promise<() => void> {
+/** Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. A `purpose` names an independent lock. */
+export async function lockDirectory(path: string, lockFile: LockFile, purpose = ''): Promise<() => void> {
   // Elsewhere a broker has only directories that it has made for itself.
   if (!isLinux) return () => undefined
-  const server = await lockName(path)
+  const server = await lockName(path, purpose)
   try {
-    const descriptor = lockPath(path, lockFile)
+    const descriptor = lockPath(path, lockFile, purpose)
     return () => {
       if (descriptor !== null) closeSync(descriptor)
       server.close()
@@ -40,7 +40,7 @@ export async function lockDirectory(path: string, lockFile: LockFile): Promise<(
   }
 }
 
-async function lockName(path: string): Promise<Server> {
+async function lockName(path: string, purpose: string): Promise<Server> {
   // As numbers, two inodes above 2^53 may look the same.
   const { dev, ino } = await stat(path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
     throw new DiskError('stat', path, error.code!, error)
@@ -51,7 +51,7 @@ async function lockName(path: string): Promise<Server> {
       reject(error.code === 'EADDRINUSE' ? inUse(path) : error)
     })
     // Without `exclusive`, the workers of a node:cluster would share the socket.
-    server.listen({ path: `\0millrace-directory-${dev}-${ino}`, exclusive: true }, resolve)
+    server.listen({ path: `\0millrace-directory-${dev}-${ino}${purpose}`, exclusive: true }, resolve)
   })
   server.unref()
   return server
@@ -60,8 +60,8 @@ async function lockName(path: string): Promise<Server> {
 /**
  * Returns null if the file cannot be locked here. Node opens the descriptor, so it also closes it when the thread ends.
  */
-function lockPath(path: string, lockFile: LockFile): number | null {
-  const file = `${path}/.lock`
+function lockPath(path: string, lockFile: LockFile, purpose: string): number | null {
+  const file = `${path}/${purpose}.lock`
   let descriptor: number | null = null
   try {
     descriptor = openSync(file, 'a')

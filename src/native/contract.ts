@@ -3,6 +3,7 @@
 //
 // Nothing here is an object per frame, batch or record. The two sides share typed arrays ("tables") that are created
 // once, and one call per tick crosses between them.
+import type { Duplex } from 'node:stream'
 import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
 /** A shard's SharedArrayBuffer, mapped into every isolate. Only that shard allocates its blocks. */
@@ -564,6 +565,8 @@ export interface Native {
    * syscall }`, with EAGAIN if another process has the lock.
    */
   lockFile(descriptor: number): void
+  /** Makes a connection within the process. Throws `{ code, errno, syscall }`. */
+  socketPair(): SocketPair
   /**
    * Whether the file has no name, and is open nowhere else. False if that is unknown, as in the stand-in. Also false with
    * pages above 4 KiB, where a socket may share a folio of more than 2 MiB with the file.
@@ -582,4 +585,10 @@ export interface Native {
   attachNote(descriptor: number, note: string): void
   /** Returns and removes the note of a socket; empty if it has none. */
   takeNote(descriptor: number): string
+}
+
+export interface SocketPair {
+  readonly client: Duplex
+  /** The other end, for `Reactor.add`. */
+  readonly descriptor: number
 }

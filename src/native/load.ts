@@ -2,8 +2,10 @@
 //
 // Each thread calls it once. A missing add-on is an error, never a silent fallback to the slow implementation. An
 // add-on built from other sources than this JavaScript is detected by its constants.
+
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { Socket } from 'node:net'
 import { assert } from '../lib/assert.ts'
 import { isLinux } from '../lib/platform.ts'
 import { addonPath } from './addon-path.ts'
@@ -40,6 +42,7 @@ export interface Addon
     | 'attachNote'
     | 'takeNote'
   > {
+  socketPair(): [number, number]
   readonly constants: Readonly<Record<string, number>>
   readonly Reactor: new (tables: ReactorTables, onTick: OnTick) => Reactor
   readonly Acceptor: new (onAccepted: OnAccepted) => Acceptor
@@ -118,6 +121,10 @@ function fromAddon(addon: Addon): Native {
     pinThread: addon.pinThread,
     nameThread: addon.nameThread,
     lockFile: addon.lockFile,
+    socketPair() {
+      const [fd, descriptor] = addon.socketPair()
+      return { client: new Socket({ fd, readable: true, writable: true }), descriptor }
+    },
     isAbandoned: addon.isAbandoned,
     scanFile: addon.scanFile,
     resolveName: addon.resolveName,

@@ -3,6 +3,7 @@
 //
 // Owner: the shard's loop. A number belongs to one connection until the reactor is told to forget it.
 
+import { ENGINE_LISTENER, ENGINE_PRINCIPAL } from '../model/caller.ts'
 import { ADD_TLS, ADD_TRUSTED, type Native, type Reactor } from '../native/contract.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
@@ -56,6 +57,7 @@ export class Connections {
       const home = new ConnectionHome(shardIndex, isKnown || !mayMove)
       const connection = new Connection(loop, number, listener, listenerName, addressSlot, home)
       if (isSecured) connection.session = sessions.open(listenerName, connection.address, JSON.parse(note))
+      if (listenerName === ENGINE_LISTENER.name) connection.session.principal = ENGINE_PRINCIPAL
       this.#byNumber[number] = connection
       connection.isTrusted = isKnown
       connection.isIntroduced = isKnown

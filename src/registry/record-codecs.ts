@@ -1,6 +1,5 @@
 // Decodes and encodes keys and values by their schemas, for the command and the console. It is a client of any registry.
-import type { FetchedRecord } from '../client/records.ts'
-import { type RecordPart, type SchemaId, schemaIdOf, withSchemaId } from '../wire/schema-id.ts'
+import { type RecordPart, type SchemaId, schemaIdOf, type WithHeaders, withSchemaId } from '../wire/schema-id.ts'
 import { invalid, SchemaError } from './format/schema.ts'
 import { withinSteps } from './format/steps.ts'
 import { Imports, LEAST_WEIGHT, type Parsed } from './imports.ts'
@@ -27,7 +26,7 @@ export class RecordCodecs {
   }
 
   /** Resolves to null if this part of the record has no schema id. The topic tells the registry in which context the id is. */
-  async decode(topic: string, record: FetchedRecord, part: RecordPart, showsLogical = true): Promise<Decoded | null> {
+  async decode(topic: string, record: WithHeaders, part: RecordPart, showsLogical = true): Promise<Decoded | null> {
     const found = schemaIdOf(record, part)
     if (found === null) return null
     const { id, payload } = found

@@ -14,7 +14,7 @@ import {
   type ResourceType,
   WILDCARD,
 } from '../model/acl.ts'
-import type { Caller } from '../model/caller.ts'
+import { type Caller, ENGINE_PRINCIPAL } from '../model/caller.ts'
 import type { Authorizer } from './authorizer.ts'
 
 /** Clients choose the names, so the cache is bounded. No topic has a longer name. */
@@ -48,7 +48,7 @@ export class StandardAuthorizer implements Authorizer {
 
   /** `acls` returns null until the node's metadata is current. Only super users are served until then. */
   constructor({ superUsers, allowsIfNoAcl }: AuthorizerSettings, acls: () => AclsImage | null) {
-    this.#superUsers = new Set(superUsers)
+    this.#superUsers = new Set([...superUsers, ENGINE_PRINCIPAL])
     this.#allowsIfNoAcl = allowsIfNoAcl
     this.#acls = acls
   }

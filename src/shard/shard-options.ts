@@ -38,7 +38,7 @@ export interface CoreOptions extends Pick<UpkeepSetup, 'settings' | 'env' | 'log
 }
 
 export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
-  /** The shard has a thread to itself and no sockets, so work arrives only through the rings. False if omitted. */
+  /** The shard has a thread to itself and no listeners, so nearly all work arrives through the rings. False if omitted. */
   hasOnlyRings?: boolean
   /** Decides which topics a regular expression of a consumer group may match. If omitted, all. */
   authorizer?: Authorizer

@@ -104,6 +104,24 @@ export const setBatchRecordCount = (view: DataView, at: number, count: number): 
 
 export const setBatchCrc = (view: DataView, at: number, crc: number): void => view.setUint32(at + CRC, crc)
 
+export function setBatchProducer(
+  view: DataView,
+  at: number,
+  producer: Pick<BatchHeader, 'producerId' | 'producerEpoch' | 'baseSequence'>,
+  isTransactional: boolean,
+): void {
+  setInt64(view, at + PRODUCER_ID, producer.producerId)
+  view.setInt16(at + PRODUCER_EPOCH, producer.producerEpoch)
+  view.setInt32(at + BASE_SEQUENCE, producer.baseSequence)
+  if (isTransactional) setBatchAttributes(view, at, batchAttributes(view, at) | TRANSACTIONAL)
+}
+
+/** Computes and sets the CRC of a whole batch. */
+export function sealBatch(batch: Uint8Array, crc32c: Crc32c): void {
+  const crc = crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0)
+  for (let i = 0; i < 4; i++) batch[CRC + i] = crc >>> (24 - 8 * i)
+}
+
 export interface BatchHeader {
   baseOffset: number
   leaderEpoch: number

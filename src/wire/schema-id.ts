@@ -16,7 +16,7 @@ export function schemaIdAt(bytes: Buffer, at: number, length: number): SchemaId 
   return bytes[at] === 1 && length >= GUID_BYTES ? guidText(bytes.toString('hex', at + 1, at + GUID_BYTES)) : null
 }
 
-type WithHeaders = Readonly<Record<RecordPart, Uint8Array | null>> & {
+export type WithHeaders = Readonly<Record<RecordPart, Uint8Array | null>> & {
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[]
 }
 

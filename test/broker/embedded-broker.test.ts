@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { apis, Client, fetchRecords, produceRecords } from '../../src/client/index.ts'
+import { apis, Client, fetchRecords, produceRecords } from '../../src/node-api/index.ts'
 
 type Package = typeof import('../../src/index.ts')
 const root = new URL('../../dist/esm/index.js', import.meta.url).href

@@ -64,6 +64,7 @@ function serve(socket: Socket, frame: Buffer, respond: Respond): void {
       finalizedFeaturesEpoch: -1,
       finalizedFeatures: [],
       zkMigrationReady: false,
+      conditionalAppend: false,
     })
   } else if (respond(apiKey, reader, writer, apiVersion) === false) return
   writer.patchInt32(0, writer.mark - 4)

@@ -402,7 +402,7 @@ describe.runIf(isFullTier)('the end', () => {
     await engine!.close()
     const settings = { 'log.dirs': directory, 'millrace.journal.bytes': JOURNAL_BYTES }
     const broker = await millrace.Broker.start({ shards: 0, settings })
-    const { Client, fetchRecords } = await import('../../src/client/index.ts')
+    const { Client, fetchRecords } = await import('../../src/node-api/index.ts')
     const client = await Client.connect({ host: '127.0.0.1', port: broker.port })
     expect((await fetchRecords(client, 'events', 0, 0)).map(({ value }) => `${Buffer.from(value!)}`)).toEqual(names(10))
     client.close()

@@ -9,7 +9,7 @@ import {
   RecordTooLargeError,
   readError,
   TopicNotFoundError,
-} from '../../src/engine/errors.ts'
+} from '../../src/client/log/errors.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 
 test.each([

@@ -150,7 +150,14 @@ export class MockLeader {
         return { apiKey: key, minVersion, maxVersion: key === fetchApi.key ? 18 : 9 }
       })
       const features = { supportedFeatures: [], finalizedFeaturesEpoch: -1, finalizedFeatures: [] }
-      const response = { errorCode: 0, apiKeys, throttleTimeMs: 0, ...features, zkMigrationReady: false }
+      const response = {
+        errorCode: 0,
+        apiKeys,
+        throttleTimeMs: 0,
+        ...features,
+        zkMigrationReady: false,
+        conditionalAppend: false,
+      }
       send((writer) => writeApiVersionsResponse(writer, version, response))
     } else if (apiKey === listOffsetsApi.key) {
       const { topics } = readListOffsetsRequest(reader, version)

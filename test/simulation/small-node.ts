@@ -394,7 +394,7 @@ export class SmallNode {
         bodyOffset,
         onAppended: (_row: number, error: number, baseOffset: number) => resolve({ error, baseOffset }),
       }
-      shard.produces.append(call as unknown as ProduceCall, 0, route, offset, batch.length)
+      shard.produces.append(call as unknown as ProduceCall, 0, route, offset, batch.length, -1)
     })
     arena.release(block)
     return response

@@ -29,6 +29,8 @@ export interface AcceptorsOptions {
   listenerNames: readonly string[]
   /** The rings from this thread to each shard. */
   rings: readonly SharedArrayBuffer[]
+  /** It takes the place of the rings where the engine is their writer. */
+  give: ((shard: number, descriptor: number, listener: number, addressSlot: number) => void) | null
   sleep: SleepFlags
   wake: (shard: number) => void
   /** The total of connections that have closed on the shard or left it, less those that came from other shards. */
@@ -99,6 +101,11 @@ export class Acceptors {
     this.#targetShards = shards
   }
 
+  /** Takes a connection of the engine itself, to which no quota applies. */
+  adopt(descriptor: number, listener: number): void {
+    this.#handOver(descriptor, { listener, address: '', addressSlot: -1 })
+  }
+
   /** Whether a socket is in a ring, where no thread's end would close it. */
   get isHandingOver(): boolean {
     return this.#writers.some((writer) => !writer.isEmpty())
@@ -149,6 +156,11 @@ export class Acceptors {
   /** Returns false if the ring is full: the shard has thousands of sockets that it has not looked at, and would not serve one more. */
   #handOver(descriptor: number, { listener, addressSlot }: AcceptedSocket): boolean {
     const shard = this.#leastLoaded()
+    if (this.#options.give !== null) {
+      this.#options.give(shard, descriptor, listener, addressSlot)
+      this.#givenCounts[shard]!++
+      return true
+    }
     const writer = this.#writers[shard]!
     if (writer.isFull()) return false
     Object.assign(this.#accepted, { descriptor, listener, addressSlot }).write(writer.words, writer.claim())

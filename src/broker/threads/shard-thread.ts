@@ -14,6 +14,7 @@ import { realClock, realEnvInTurns } from '../../lib/real-env.ts'
 import { ThreadCalls } from '../../lib/thread-calls.ts'
 import { kernelThreadId } from '../../lib/thread-time.ts'
 import { Arena, ArenaView } from '../../memory/arena.ts'
+import { ENGINE_LISTENER } from '../../model/caller.ts'
 import type { Native } from '../../native/contract.ts'
 import { loadNative } from '../../native/load.ts'
 import { AddressEnds } from '../../net/address-counts.ts'
@@ -132,7 +133,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     nodeId: data.nodeId,
     hasFollowers: data.hasFollowers,
     beginsTogether: data.beginsTogether,
-    hasOnlyRings: ownsThread && data.listenerNames.length === 0,
+    hasOnlyRings: ownsThread && data.listenerNames.every((name) => name === ENGINE_LISTENER.name),
     links: loop.links,
     authorizer: gate.authorizerOf(consumerGroupHeartbeatApi.key),
     runEpoch: data.runEpoch,
@@ -199,6 +200,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       checkpoint: () => shard.checkpoint(),
       open: () => shard.open().then(kernelThreadId),
       listen: (...where) => acceptor.listen(...where),
+      accept: (...socket) => loop.connections.accept(...socket),
 
       applyMetadata(batch) {
         shard.applyMetadata(unpackMetadata(batch))

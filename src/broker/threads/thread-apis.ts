@@ -67,6 +67,8 @@ export interface ShardApi {
   open(): Promise<number | null>
   /** Only for the stand-in, whose sockets live on the shard. Returns the bound port. Rejects if the address cannot be bound. */
   listen(listener: number, address: string, port: number, backlog: number): number
+  /** Takes a socket where the ring from the control thread belongs to the engine. */
+  accept(descriptor: number, listener: number, addressSlot: number): void
 
   // Events.
   applyMetadata(batch: PackedMetadata): void

@@ -30,7 +30,7 @@ export class StoreDuties {
     return [...this.#problems.values()]
   }
 
-  /** `route` is null for the engine, which has no listener. The default store of an embedded broker gets no state either. */
+  /** `route` is null for an engine without listeners. The default store of an embedded broker gets no state either. */
   open(directoryId: string, route: (() => NodeRoute | null) | null): void {
     const { settings, image, relay, env } = this.#options
     const name = `node-${settings['node.id']}-${directoryId}`

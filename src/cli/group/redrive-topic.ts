@@ -2,13 +2,13 @@
 
 import { throwIfError } from '../../client/client.ts'
 import { type FetchedBatches, readBatches } from '../../client/fetched-batches.ts'
-import { RecordSender } from '../../client/producer/record-sender.ts'
 import { fetchRequest } from '../../client/record-requests.ts'
 import type { FetchedRecord } from '../../client/records.ts'
 import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { fetchWithinQuota } from '../../client/within-quota.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { RecordSender } from '../records/record-sender.ts'
 
 /** An evicted segment takes a while to come from its store. */
 const FETCH_BOUNDS = { maxWaitMs: 5000, maxBytes: 1 << 20 }
@@ -57,7 +57,7 @@ export class RedriveTopic {
   async add(partition: number, { key, value, headers }: FetchedRecord): Promise<void> {
     this.#sender ??= await RecordSender.start(this.leaders, this.#failing, Codec.None)
     this.#sender.add({ key, value, headers, partition })
-    await this.#sender.send()
+    await this.#sender.room()
   }
 
   async flush(): Promise<void> {

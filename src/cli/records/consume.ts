@@ -1,9 +1,6 @@
 // `millrace consume`: prints the records of topics, one per line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { GroupReading } from '../../client/consumer/group-reading.ts'
 import { ISOLATION_LEVELS, type IsolationLevel, type Start } from '../../client/consumer/positions.ts'
-import { type Reading, RecordReader } from '../../client/consumer/record-reader.ts'
-import { ShareReading } from '../../client/consumer/share-reading.ts'
 import type { TopicChoice } from '../../client/partitions.ts'
 import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
@@ -16,6 +13,7 @@ import { type RegistryOptions, withRegistry } from '../schema/registry-client.ts
 import { InputError, type Terminal } from '../terminal.ts'
 import { ENCODINGS } from './encodings.ts'
 import { parseOutputFormat } from './output-format.ts'
+import { printAlone, printInGroup, printShared, readingOf } from './printing.ts'
 import { type OutputOptions, RecordOutput } from './record-output.ts'
 import { FIELDS, type Field } from './record-text.ts'
 
@@ -124,23 +122,19 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
     }
     if ((options.count ?? options.maxMessages) === 0) return
     streams.onInterrupt(interrupt)
+    const printing = { topics: all, output, untilEnd, stopped: stopping.signal }
     if (share !== undefined) {
       const { Accept, Release, Reject } = AcknowledgeType
-      const acknowledgeType = options.release ? Release : options.reject ? Reject : Accept
-      const onUnacknowledged = ({ message }: Error) =>
-        notify(`group ${share}: printed records may be delivered again: ${message}`)
-      const reading = { output, acknowledgeType, untilEnd, onUnacknowledged }
-      await new ShareReading(router, share, all, reading).run(stopping.signal)
+      await printShared(printing, share, options.release ? Release : options.reject ? Reject : Accept)
     } else {
       const start = from ?? (untilEnd || group !== undefined ? 'beginning' : 'end')
-      const reading = { start, until, untilEnd, isolation, take: output.take }
-      const member = group === undefined ? null : new GroupReading(router, group, all, reading)
-      const readers = member === null ? all.map((leaders, i) => readerOf(leaders, reading, choices[i]!.partitions)) : []
+      const reading = readingOf(printing, { start, until, isolation })
+      const chosen = choices.map(({ partitions }) => partitions)
       // On a terminal the records show the progress themselves.
-      await showingProgress<unknown>(
+      await showingProgress(
         streams.isShown ? {} : terminal,
-        () => ({ ...RecordReader.progressOf(member?.readers ?? readers), unit: 'records' }),
-        () => member?.run(stopping.signal) ?? RecordReader.runAll(readers, stopping.signal),
+        () => ({ ...reading.progress, unit: 'records' }),
+        () => (group === undefined ? printAlone(printing, reading, chosen) : printInGroup(printing, reading, group)),
       )
     }
   } catch (error) {
@@ -167,12 +161,6 @@ function collectTopic(text: string, earlier: readonly TopicChoice[] = []): Topic
   const choice = parseTopicChoice(text)
   if (earlier.some(({ topic }) => topic === choice.topic)) throw new InvalidArgumentError('It names a topic again.')
   return [...earlier, choice]
-}
-
-function readerOf(leaders: TopicLeaders, reading: Reading, partitions: readonly number[] | null): RecordReader {
-  const reader = new RecordReader(leaders, reading, partitions === null && !reading.untilEnd)
-  for (const partition of partitions ?? Array(leaders.partitionCount).keys()) reader.add(partition, 'from')
-  return reader
 }
 
 function parseStart(text: string): Start {

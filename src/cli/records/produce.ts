@@ -3,7 +3,6 @@ import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { NamedValue } from '../../client/admin/configs.ts'
-import { RecordSender } from '../../client/producer/record-sender.ts'
 import type { RecordHeader } from '../../client/records.ts'
 import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { Codec, codecNamed } from '../../model/codec.ts'
@@ -19,6 +18,7 @@ import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
 import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
 import { Lines } from './lines.ts'
 import { type GivenRecord, recordFromJson } from './record-json.ts'
+import { RecordSender } from './record-sender.ts'
 
 interface ProduceOptions extends EncodingOptions {
   readonly keySeparator?: string
@@ -141,7 +141,7 @@ async function sendLines(input: Readable, lines: Lines, sender: RecordSender, re
   }
   for await (const bytes of input) {
     for (const line of lines.take(bytes)) add(line)
-    await sender.send()
+    await sender.room()
   }
   for (const line of lines.end()) add(line)
 }

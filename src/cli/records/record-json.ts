@@ -1,12 +1,13 @@
 // A record as a line of JSON: `consume --json` writes it, and `produce --json` reads it. Bytes that are not UTF-8 are {"base64": "…"}.
 // Any other JSON that is given as a key or a value is stored as it was written.
-import type { OutgoingRecord } from '../../client/producer/partition-writer.ts'
+
 import type { RecordHeader } from '../../client/records.ts'
 import { NO_TIMESTAMP } from '../../wire/record-batch.ts'
 import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
 import { JsonReader } from './json-reader.ts'
 import { withoutMark } from './lines.ts'
+import type { OutgoingRecord } from './record-sender.ts'
 
 export interface GivenRecord extends OutgoingRecord {
   /** The line names a topic and an offset, so its partition is one of the topic that it was read from. */

@@ -1,25 +1,20 @@
 // Finds a cluster's schema registry, and sends it requests with the TLS settings and the login that the command has for the brokers.
-import { once } from 'node:events'
-import type { IncomingMessage } from 'node:http'
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { configsOf } from '../../client/admin/configs.ts'
 import { ConnectionError } from '../../client/connection.ts'
+import { callRegistry, mayLogIn } from '../../client/registry-http.ts'
 import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import { connectToAny } from '../../client/routing/connections.ts'
 import { type ClientSecurity, PLAINTEXT } from '../../client/security.ts'
-import { formatAddress, isLoopback } from '../../config/listeners.ts'
-import { boundedBytes } from '../../lib/bounded-bytes.ts'
-import { contextOptionsOf } from '../../native/node-tls-options.ts'
+import { formatAddress } from '../../config/listeners.ts'
 import type { GetSchema } from '../../registry/record-codecs.ts'
-import { bearerTokenOf } from '../../sasl/client/bearer-token.ts'
 import { Profile } from '../profile/profile.ts'
 import { safe } from '../records/record-text.ts'
 import { CLIENT, type RemoteOptions, usingCluster } from '../remote.ts'
 import { InputError } from '../terminal.ts'
 
 const [LISTENER, HTTPS] = ['millrace.schema.registry.listener', 'millrace.http.ssl']
-const TIMEOUT_MS = 40_000
-const RESPONSE_BYTES_MAX = 128 << 20
 
 export interface RegistryOptions extends RemoteOptions {
   readonly registry?: readonly URL[]
@@ -73,36 +68,13 @@ export class RegistryClient {
     )
 
   async #send(url: URL, method: string, path: string, body: object | undefined) {
-    const { tls } = this.#security
-    const { request } =
-      url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')
-    const sent = request(url, {
-      ...{ method, path: url.pathname.replace(/\/$/, '') + path, signal: AbortSignal.timeout(TIMEOUT_MS) },
-      headers: { 'content-type': 'application/vnd.schemaregistry.v1+json', ...(await this.#authorization(url)) },
-      ...(tls && contextOptionsOf(tls)),
-      ...(tls?.checksHostName === false && { checkServerIdentity: () => undefined }),
-    })
-    // An error after the response has begun ends its stream too.
-    sent.on('error', () => undefined).end(body && JSON.stringify(body))
-    const [response] = (await once(sent, 'response')) as [IncomingMessage]
-    const text = (await boundedBytes(response, RESPONSE_BYTES_MAX)).toString()
-    if (!response.headers['content-type']?.includes('json'))
-      throw new Error(`status ${response.statusCode}, and no JSON`)
-    const result = JSON.parse(text)
-    if (response.statusCode === 200) return result
-    throw new RegistryRefusal(Number(result.error_code ?? response.statusCode), String(result.message))
-  }
-
-  /** Node sends the credentials of a URL itself. */
-  async #authorization({ username, protocol, hostname, origin }: URL): Promise<{ authorization?: string }> {
-    const { login } = this.#security
-    if (login === null || username !== '') return {}
-    if (protocol === 'http:' && !isLoopback(hostname.replace(/^\[|\]$/g, '')))
+    if (!mayLogIn(url, this.#security))
       throw new InputError(
-        `${origin} has no TLS, so it does not get the login: set ${HTTPS}, or write user:password@ into --registry`,
+        `${url.origin} has no TLS, so it does not get the login: set ${HTTPS}, or write user:password@ into --registry`,
       )
-    if (login.mechanism === 'OAUTHBEARER') return { authorization: `Bearer ${await bearerTokenOf(login)}` }
-    return { authorization: `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}` }
+    const { status, result } = await callRegistry(url, this.#security, method, path, body)
+    if (status === 200) return result
+    throw new RegistryRefusal(Number(result.error_code ?? status), String(result.message))
   }
 
   async #find(): Promise<readonly URL[]> {

@@ -91,14 +91,14 @@ async function alter(
   configs: { name: string; value: string | null; configOperation: number }[],
   done: object,
   validateOnly: boolean,
-): Promise<Outcome<object>> {
+): Promise<Outcome<object> & { readonly errorCode?: number }> {
   const { resourceType, resourceName } = resourceOf(resource)
   const { responses } = await client.request(incrementalAlterConfigs, {
     resources: [{ resourceType, resourceName, configs }],
     validateOnly,
   })
   const { errorCode, errorMessage } = responses[0]!
-  if (errorCode !== 0) return { value: null, errors: errorLines(resourceName, errorCode, errorMessage) }
+  if (errorCode !== 0) return { value: null, errors: errorLines(resourceName, errorCode, errorMessage), errorCode }
   const kind = { [TOPIC]: 'topic', [BROKER]: 'broker', [GROUP]: 'group' }[resourceType]!
   return { value: { [kind]: resourceName, ...done }, errors: [] }
 }

@@ -1,13 +1,21 @@
 // The position of a reader in one partition. Pure: the reader passes in the leader's responses.
 //
-// Invariant: every record before `offset` was delivered, was not requested, or was reported to the user as gone.
-import type { FetchedBatches } from '../fetched-batches.ts'
-import type { FetchedRecord } from '../records.ts'
+// Invariant: every record before `offset` was fetched, was not requested, or was reported to the user as gone.
+import type { BatchesEnd } from '../fetched-batches.ts'
+import { OffsetOutOfRangeError } from '../log/errors.ts'
 import type { Notify } from '../routing/retries.ts'
 import type { Bounds } from './positions.ts'
 
 /** The reader begins at the start of its range, at the start of a partition that was added since, or at a group's committed offset. */
-export type Origin = 'from' | 'added' | { readonly committed: number }
+export type Origin =
+  | 'from'
+  | 'added'
+  | {
+      readonly committed: number
+      readonly epoch?: number
+      /** The partition's name, if the program has stored the offset. Such an offset is never reset. */
+      readonly storedFor?: string
+    }
 
 const NO_EPOCH = -1
 
@@ -50,15 +58,23 @@ export class PartitionPosition {
   locate(bounds: Bounds): void {
     const { logStart, highWatermark, end, until = end } = bounds
     const isFirst = this.offset === null
-    let offset = this.offset ?? this.#firstOffset(bounds)
+    const { committed = null, epoch = NO_EPOCH } = typeof this.#origin === 'object' ? this.#origin : {}
+    // With its epoch the leader checks a committed offset. Only one that it finds out of range is reset.
+    const isChecked =
+      isFirst && epoch !== NO_EPOCH && committed! >= logStart && (committed! <= highWatermark || !this.#untilEnd)
+    let offset = isChecked
+      ? committed!
+      : isFirst || this.offset === committed
+        ? this.#firstOffset(bounds)
+        : this.offset!
     if (offset < logStart) {
       this.#notify(`offsets ${offset} to ${logStart - 1} are deleted: resuming at ${logStart}`)
       offset = logStart
     }
     this.offset = offset
-    this.lastEpoch = NO_EPOCH
+    this.lastEpoch = isChecked ? epoch : NO_EPOCH
     this.needsBounds = false
-    if (offset > highWatermark) this.truncate(highWatermark, NO_EPOCH)
+    if (offset > highWatermark && !isChecked) this.truncate(highWatermark, NO_EPOCH)
     if (!isFirst) return
     this.#first = offset
     if (!this.#untilEnd) return
@@ -79,14 +95,13 @@ export class PartitionPosition {
   }
 
   /** A batch may begin before the position, and extend past the end. */
-  shownOf({ records }: FetchedBatches): FetchedRecord[] {
-    const from = Math.max(this.offset!, this.#firstShown)
-    return records.filter(({ offset }) => offset >= from && offset < this.#end)
+  get wanted(): { readonly from: number; readonly to: number } {
+    return { from: Math.max(this.offset!, this.#firstShown), to: this.#end }
   }
 
-  /** Advances past the batches, including markers and aborted records, but not past a record that was not delivered. */
-  advance({ nextOffset, leaderEpoch }: FetchedBatches, firstUnwritten: FetchedRecord | undefined): void {
-    this.offset = Math.max(this.offset!, Math.min(firstUnwritten?.offset ?? nextOffset, this.#end))
+  /** Advances past the batches, including markers and aborted records. */
+  advance({ nextOffset, leaderEpoch }: BatchesEnd): void {
+    this.offset = Math.max(this.offset!, Math.min(nextOffset, this.#end))
     this.lastEpoch = this.offset === nextOffset ? leaderEpoch : NO_EPOCH
   }
 
@@ -95,6 +110,10 @@ export class PartitionPosition {
     if (origin === 'added') return logStart
     if (origin !== 'from') {
       if (origin.committed <= highWatermark) return origin.committed
+      if (origin.storedFor !== undefined)
+        throw new OffsetOutOfRangeError(
+          `${origin.storedFor} ends at ${highWatermark}, before its stored offset ${origin.committed}`,
+        )
       // Kafka's consumers apply auto.offset.reset here.
       const reset = Math.min(start, highWatermark)
       this.#notify(`the committed offset ${origin.committed} is past the end, ${highWatermark}: resuming at ${reset}`)

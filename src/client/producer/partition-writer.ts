@@ -1,138 +1,90 @@
-// Writes records to one partition in order, with one batch in flight. The records that come meanwhile gather for the next batch.
-//
-// A batch is retried with the same sequence number, so it is stored once however often its leader changes.
-import { compressedBatch } from '../../compression/record-batches.ts'
-import { Codec } from '../../model/codec.ts'
+// One partition of a producer. It turns the results of its queue into those of the program's records.
+import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { crc32c } from '../../native/stand-in/crc32c.ts'
 import { RefusedError } from '../client.ts'
-import { ConnectionError } from '../connection.ts'
-import { batchOf, produceBatch, type RecordToProduce } from '../records.ts'
+import {
+  AppendRefusedError,
+  type EngineError,
+  inDoubt,
+  OffsetConflictError,
+  RecordTooLargeError,
+} from '../log/errors.ts'
+import type { TopicPartition } from '../partitions.ts'
+import { NO_LEADER } from '../routing/metadata.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'
+import type { OutgoingBatch } from './outgoing-batch.ts'
+import { isTooLarge, PartitionQueue, type QueueResults } from './partition-queue.ts'
 
-/** This is half of the default max.message.bytes. */
-const BATCH_BYTES = 512 << 10
-/** A record takes at most this much besides its key and value, and so does a header. */
-const RECORD_BYTES = 32
-const SEQUENCES = 2 ** 31
-/** A leader may respond with these after it has appended the batch. */
-const AFTER_APPEND: ReadonlySet<number> = new Set([
-  ErrorCode.RequestTimedOut,
-  ErrorCode.NotEnoughReplicasAfterAppend,
-  ErrorCode.NotLeaderOrFollower,
-  ErrorCode.KafkaStorageError,
-  ErrorCode.UnknownServerError,
-])
+type Settle = (batch: OutgoingBatch, result: number | EngineError) => void
 
-export interface OutgoingRecord extends RecordToProduce {
-  readonly key: Uint8Array | null
-  readonly value: Uint8Array | null
-  /** Null leaves the choice to the sender. */
-  readonly partition: number | null
-}
+export class PartitionWriter implements QueueResults<OutgoingBatch>, TopicPartition {
+  readonly leaders: TopicLeaders
+  readonly topic: string
+  readonly partition: number
+  readonly queue: PartitionQueue<OutgoingBatch> = new PartitionQueue(this)
+  /** The broker that has the batches in flight. */
+  sentTo = NO_LEADER
+  /** A timeout counts from here, if the batch is older. */
+  progressMs = 0
+  /** Why the last attempt has failed; null after an acknowledgement. */
+  lastError: Error | null = null
+  isNotified = false
+  readonly #settle: Settle
 
-export interface Producer {
-  readonly producerId: number
-  readonly producerEpoch: number
-  readonly codec: number
-}
-
-export class PartitionWriter {
-  readonly #leaders: TopicLeaders
-  readonly #partition: number
-  readonly #producer: Producer
-  readonly #failing: AbortController
-  readonly #onProgress: () => void
-  #gathered: OutgoingRecord[] = []
-  isBusy = false
-  unwrittenBytes = 0
-  writtenCount = 0
-  /** The records of a batch that the partition may have stored without an acknowledgement. */
-  uncertainCount = 0
-
-  /** `failing` is shared by all writers: the first that fails aborts it with its error, and the others send no further batch. */
-  constructor(
-    leaders: TopicLeaders,
-    partition: number,
-    producer: Producer,
-    failing: AbortController,
-    onProgress: () => void,
-  ) {
-    this.#leaders = leaders
-    this.#partition = partition
-    this.#producer = producer
-    this.#failing = failing
-    this.#onProgress = onProgress
+  constructor(leaders: TopicLeaders, partition: number, settle: Settle) {
+    this.leaders = leaders
+    this.topic = leaders.topic
+    this.partition = partition
+    this.#settle = settle
   }
 
-  add(record: OutgoingRecord): void {
-    this.#gathered.push(record)
-    this.unwrittenBytes += bytesOf(record)
+  get leaderId(): number {
+    return this.leaders.leadershipOf(this.partition).leaderId
   }
 
-  start(): void {
-    if (!this.isBusy && this.#gathered.length > 0) void this.#writeAll()
+  /** Returns how long the oldest batch has waited without progress. */
+  stalledMs(nowMs: number): number {
+    return nowMs - Math.max(this.queue.oldest?.sinceMs ?? nowMs, this.progressMs)
   }
 
-  async #writeAll(): Promise<void> {
-    this.isBusy = true
-    try {
-      while (this.#gathered.length > 0) {
-        const gathered = this.#gathered
-        let count = 1
-        let bytes = bytesOf(gathered[0]!)
-        while (count < gathered.length && bytes + bytesOf(gathered[count]!) <= BATCH_BYTES)
-          bytes += bytesOf(gathered[count++]!)
-        await this.#write(gathered.splice(0, count))
-        this.unwrittenBytes -= bytes
-        this.#onProgress()
-      }
-    } catch (error) {
-      this.#failing.abort(error)
-    }
-    this.isBusy = false
-    this.#onProgress()
+  giveUp(error: EngineError): void {
+    this.#fail(this.queue.giveUp(), error)
   }
 
-  async #write(records: readonly OutgoingRecord[]): Promise<void> {
-    this.#failing.signal.throwIfAborted()
-    const { codec, ...producer } = this.#producer
-    const plain = batchOf(records, { ...producer, baseSequence: this.writtenCount % SEQUENCES })
-    const batch = codec === Codec.None ? plain : compressedBatch(plain, codec, crc32c)
-    try {
-      await this.#send(batch, records.length)
-    } catch (error) {
-      const code = error instanceof RefusedError ? error.code : ErrorCode.None
-      const isTooLarge = code === ErrorCode.MessageTooLarge || code === ErrorCode.RecordListTooLarge
-      if (isTooLarge && records.length > 1) {
-        const half = records.length >> 1
-        await this.#write(records.slice(0, half))
-        return this.#write(records.slice(half))
-      }
-      if (code === ErrorCode.MessageTooLarge) {
-        const message = `${this.#leaders.topic} rejects a record of ${batch.length} bytes: it exceeds max.message.bytes`
-        throw new RefusedError(code, message)
-      }
-      // An earlier attempt has written it.
-      if (code !== ErrorCode.DuplicateSequenceNumber) throw error
-    }
-    this.writtenCount += records.length
-    this.uncertainCount = 0
+  giveUpAll(error: EngineError): void {
+    while (this.queue.oldest !== undefined) this.giveUp(error)
   }
 
-  #send(batch: Uint8Array, recordCount: number): Promise<number> {
-    const leaders = this.#leaders
-    return leaders.retryAtLeader(this.#partition, this.#failing.signal, (leader) =>
-      produceBatch(leader, leaders.topic, this.#partition, batch).catch((error) => {
-        if (error instanceof ConnectionError || AFTER_APPEND.has(error.code)) this.uncertainCount = recordCount
-        throw error
-      }),
-    )
+  onWritten(batch: OutgoingBatch, baseOffset: number): void {
+    this.progressMs = realClock.nowMs()
+    this.lastError = null
+    this.isNotified = false
+    this.#settle(batch, baseOffset)
   }
-}
 
-function bytesOf({ key, value, headers = [] }: OutgoingRecord): number {
-  let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
-  for (const header of headers) bytes += RECORD_BYTES + 3 * header.key.length + (header.value?.length ?? 0)
-  return bytes
+  onFailed(batch: OutgoingBatch, errorCode: number, endOffset: number): void {
+    const { name } = batch.whole.target
+    if (errorCode === ErrorCode.OffsetOutOfRange)
+      this.#fail(batch, new OffsetConflictError(name, batch.expectedOffset, endOffset))
+    else if (isTooLarge(errorCode)) {
+      const limit = errorCode === ErrorCode.MessageTooLarge ? 'max.message.bytes' : 'segment.bytes'
+      const what = `a ${batch.recordCount === 1 ? 'record' : 'batch'} of ${batch.byteLength} bytes`
+      const cause = new RefusedError(errorCode, `${this.topic} rejects ${what}: it exceeds ${limit}`)
+      this.#fail(batch, new RecordTooLargeError(cause.message, { cause }))
+    } else this.#fail(batch, this.refusal(this.lastError ?? new RefusedError(errorCode, null)))
+  }
+
+  refusal(cause: Error): EngineError {
+    return new AppendRefusedError(`${this.topic}-${this.partition}: ${cause.message}`, { cause })
+  }
+
+  split(batch: OutgoingBatch): OutgoingBatch[] {
+    const { log } = batch.whole.target
+    log.batchBytes = Math.min(log.batchBytes, batch.byteLength >> 1)
+    return batch.halves()
+  }
+
+  #fail(batch: OutgoingBatch, error: EngineError): void {
+    this.#settle(batch, batch.isInDoubt ? inDoubt(error) : error)
+  }
 }

@@ -14,6 +14,9 @@ const HEAD_START_MS = 150
 /** TLS and a login take more round trips, and a broker logs each one that is abandoned. */
 const SECURED_HEAD_START_MS = 600
 
+/** Opens a connection, which the options' signal closes. */
+export type Dial = (address: Address, options: ClientOptions) => Promise<Client>
+
 interface Pooled {
   readonly lane: string
   readonly client: Promise<Client>
@@ -22,9 +25,11 @@ interface Pooled {
 
 export class Connections {
   readonly #options: ClientOptions
+  readonly #dial: Dial
   readonly #pooled = new Map<string, Pooled>()
 
-  constructor(options: ClientOptions) {
+  constructor(options: ClientOptions, dial: Dial = connectTo) {
+    this.#dial = dial
     this.#options = options
   }
 
@@ -61,7 +66,7 @@ export class Connections {
     const known = this.#pooled.get(key)
     if (known !== undefined && !known.ending.signal.aborted) return known
     const ending = new AbortController()
-    const pooled = { lane, ending, client: connectTo(address, { ...this.#options, signal: ending.signal }) }
+    const pooled = { lane, ending, client: this.#dial(address, { ...this.#options, signal: ending.signal }) }
     const forget = () => this.#pooled.get(key) === pooled && this.#pooled.delete(key)
     pooled.client.then(({ ended }) => ended).then(forget, forget)
     this.#pooled.set(key, pooled)

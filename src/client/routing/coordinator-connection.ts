@@ -1,4 +1,5 @@
-import type { Client } from '../client.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { type Client, hasCode } from '../client.ts'
 import type { Address } from '../connection.ts'
 import { KeyType, lookUpCoordinator } from './metadata.ts'
 import type { Router } from './router.ts'
@@ -7,21 +8,26 @@ import type { Router } from './router.ts'
 const REQUEST_MS = 6000
 
 export class CoordinatorConnection {
-  readonly #group: string
+  readonly #key: string
+  readonly #keyType: number
+  readonly #lane: string
   readonly #router: Router
   #address: Address | null = null
   #turn = 0
 
-  constructor(group: string, router: Router) {
-    this.#group = group
+  constructor(key: string, router: Router, keyType: number = KeyType.Group) {
+    this.#key = key
+    this.#keyType = keyType
+    this.#lane = router.newLane()
     this.#router = router
   }
 
   async request<Response>(send: (coordinator: Client) => Promise<Response>, timeoutMs = REQUEST_MS): Promise<Response> {
     try {
       this.#address ??= await this.#find()
-      return await this.#router.use(`coordinator ${this.#group}`, this.#address, send, timeoutMs)
+      return await this.#router.use(this.#lane, this.#address, send, timeoutMs)
     } catch (error) {
+      if (hasCode(error, ErrorCode.ConcurrentTransactions, ErrorCode.CoordinatorLoadInProgress)) throw error
       this.#address = null
       this.abandon()
       throw error
@@ -30,12 +36,12 @@ export class CoordinatorConnection {
 
   /** Abandons the request in flight. */
   abandon(): void {
-    this.#router.drop(`coordinator ${this.#group}`, 'the request was abandoned')
+    this.#router.drop(this.#lane, 'the request was abandoned')
   }
 
   #find(): Promise<Address> {
     return this.#router.atAny(this.#turn++, async (broker) => {
-      const { nodeId, address } = await lookUpCoordinator(broker, this.#group, KeyType.Group)
+      const { nodeId, address } = await lookUpCoordinator(broker, this.#key, this.#keyType)
       return this.#router.addressOf(nodeId) ?? address
     })
   }

@@ -8,7 +8,7 @@ import { AuthenticationError, ConnectionError } from '../connection.ts'
 /** A failover takes less time, and so does the start of a broker. */
 export const RETRY_TIMEOUT_MS = 30_000
 /** A failure that lasts this long is reported to the user. */
-const NOTICE_MS = 3000
+export const NOTICE_MS = 3000
 export const BACKOFF_MS = 100
 const BACKOFF_MS_MAX = 1000
 
@@ -22,6 +22,12 @@ export function isTransient(error: unknown): error is Error {
 
 export function ignoreTransient(error: unknown): void {
   if (!isTransient(error)) throw error
+}
+
+/** Also calls the listener if the signal is aborted already. */
+export function onAbort(signal: AbortSignal, listener: () => void): void {
+  if (signal.aborted) listener()
+  else signal.addEventListener('abort', listener)
 }
 
 /** Resolves after `ms`, or as soon as the signal is aborted. */

@@ -8,7 +8,7 @@ import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
 import type { SecuredAddress } from './connect.ts'
-import { Connections, firstToRespond, joinedFailure } from './connections.ts'
+import { Connections, type Dial, firstToRespond, joinedFailure } from './connections.ts'
 import { addressesIn } from './metadata.ts'
 import { isTransient, type Notify } from './retries.ts'
 
@@ -24,10 +24,15 @@ export interface RouterOptions {
   readonly notify: Notify
   /** A request after `close` fails with this message. */
   readonly closedMessage: string
+  readonly dial?: Dial
+  /** A service outlasts any outage, and polls its topics less often than a command. */
+  readonly isService?: boolean
 }
 
 export class Router {
   readonly notify: Notify
+  readonly isService: boolean
+  #laneCount = 0
   readonly #bootstrap: readonly Address[]
   readonly #connections: Connections
   readonly #closedMessage: string
@@ -38,13 +43,20 @@ export class Router {
   /** It is undefined until a broker has responded. */
   #clusterId: string | null | undefined
 
-  constructor(bootstrap: readonly SecuredAddress[], { clientId, notify, closedMessage }: RouterOptions) {
+  constructor(bootstrap: readonly SecuredAddress[], options: RouterOptions) {
+    const { clientId, notify, closedMessage, dial, isService = false } = options
+    this.isService = isService
     this.notify = notify
     this.#bootstrap = bootstrap
-    this.#connections = new Connections({ clientId, security: bootstrap[0]?.security })
+    this.#connections = new Connections({ clientId, security: bootstrap[0]?.security }, dial)
     this.#closedMessage = closedMessage
     // Every topic waits for its next refresh at once.
     setMaxListeners(0, this.closed)
+  }
+
+  /** Names connections that nobody else uses. */
+  newLane(): string {
+    return `${++this.#laneCount}`
   }
 
   addressOf(nodeId: number): Address | undefined {

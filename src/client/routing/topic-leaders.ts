@@ -1,13 +1,17 @@
+import { Alarm } from '../../lib/alarm.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
-import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { type Client, hasCode, RefusedError, throwIfError } from '../client.ts'
 import { UnreadableError } from '../unreadable.ts'
 import { type Leadership, metadataOf, NO_LEADER } from './metadata.ts'
 import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 import type { Router } from './router.ts'
 
 const REFRESH_MS = 2000
+const SERVICE_REFRESH_MS = 10_000
+/** A leader that has not responded for this long may have been replaced. */
+export const OVERDUE_MS = 1500
 /** Apache Kafka reports a topic as unknown while it creates it. */
 const CREATION_MS = 3000
 
@@ -22,6 +26,8 @@ export class TopicLeaders {
   #turn = 0
   /** A request has failed since the last refresh began, or there was none yet. */
   #isStale = true
+  #isClosed = false
+  readonly #alarm = new Alarm()
 
   /**
    * A producer allows automatic topic creation, and outlasts any outage while it has nothing to write.
@@ -50,7 +56,7 @@ export class TopicLeaders {
         await pause(BACKOFF_MS, this.router.closed)
       }
     }
-    this.#keepCurrent().catch((error) => this.router.closed.aborted || onLost(error))
+    this.#keepCurrent().catch((error) => this.#isClosed || onLost(error))
   }
 
   get topicId(): string {
@@ -66,10 +72,14 @@ export class TopicLeaders {
   }
 
   /** Sends a request to a leader, once. */
-  async atLeader<Response>(leaderId: number, send: (leader: Client) => Promise<Response>): Promise<Response> {
+  async atLeader<Response>(
+    leaderId: number,
+    send: (leader: Client) => Promise<Response>,
+    lane = `leader ${leaderId} ${this.topic}`,
+  ): Promise<Response> {
     try {
       if (leaderId === NO_LEADER) throw new RefusedError(ErrorCode.LeaderNotAvailable, 'it has no leader')
-      return await this.router.use(`leader ${leaderId} ${this.topic}`, this.router.addressOf(leaderId)!, send)
+      return await this.router.use(lane, this.router.addressOf(leaderId)!, send)
     } catch (error) {
       if (isTransient(error)) this.refreshSoon()
       throw error
@@ -89,19 +99,36 @@ export class TopicLeaders {
 
   refreshSoon(): void {
     this.#isStale = true
+    this.#alarm.ring()
+  }
+
+  /** Ends the refreshes before the router closes. */
+  readonly close = (): void => {
+    this.#isClosed = true
+    this.router.closed.removeEventListener('abort', this.close)
+    this.#alarm.ring()
   }
 
   async #keepCurrent(): Promise<void> {
-    const failures = new Failures(
-      this.topic,
-      this.router.notify,
-      this.#isProducer ? Number.POSITIVE_INFINITY : RETRY_TIMEOUT_MS,
-    )
-    while (!this.router.closed.aborted) {
-      const dueMs = realClock.nowMs() + REFRESH_MS
-      do await pause(BACKOFF_MS, this.router.closed)
-      while (!this.#isStale && realClock.nowMs() < dueMs && !this.router.closed.aborted)
-      await failures.retry(this.router.closed, () => this.#refresh())
+    const { notify, closed, isService } = this.router
+    const failures = new Failures(this.topic, notify, this.#isProducer ? Number.POSITIVE_INFINITY : RETRY_TIMEOUT_MS)
+    closed.addEventListener('abort', this.close)
+    while (!closed.aborted && !this.#isClosed) {
+      await this.#alarm.wait(isService ? SERVICE_REFRESH_MS : REFRESH_MS)
+      if (this.#isClosed) return
+      try {
+        await this.#refresh()
+        failures.clear()
+      } catch (error) {
+        // A service's requests report their own errors. Only a consumer of a deleted topic would wait for ever.
+        const isGone = !isTransient(error) || hasCode(error, ErrorCode.UnknownTopicOrPartition)
+        if (isService && (this.#isProducer || !isGone)) failures.clear()
+        else {
+          failures.add(error)
+          this.#alarm.ring()
+        }
+      }
+      await pause(failures.backoffMs, closed)
     }
   }
 

@@ -10,6 +10,7 @@ import { StandInDiskQueue } from './disk-queue.ts'
 import { StandInHandshaker } from './handshaker.ts'
 import { resolveName } from './names.ts'
 import { StandInReactor } from './reactor.ts'
+import { socketPair } from './socket-pair.ts'
 import { systemError } from './system-error.ts'
 import { wake } from './wake.ts'
 
@@ -34,6 +35,7 @@ export const standIn: Native = {
   nameThread() {},
   scanFile: () => Promise.reject(systemError('pread', 'ENOSYS')),
   isAbandoned: () => false,
+  socketPair,
   lockFile() {
     throw systemError('fcntl', 'ENOSYS')
   },

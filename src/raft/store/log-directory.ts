@@ -11,7 +11,7 @@ import { isUuid, randomUuid, type Uuid } from '../../model/uuid.ts'
 const META_PROPERTIES = 'meta.properties'
 const VERSION = '1'
 /** A new file system leaves the first of these in its root, and an interrupted start leaves the others. */
-const HARMLESS = new Set(['lost+found', '.lock', `${META_PROPERTIES}.tmp`])
+const HARMLESS = new Set(['lost+found', '.lock', '.writers.lock', '.writers.sock', `${META_PROPERTIES}.tmp`])
 
 export interface LogDirectory {
   readonly path: string

@@ -49,6 +49,10 @@ export class Append implements AppendWaiter, AwaitsOffset {
   receivedBlock = -1
   receivedArena = 0
   acks = 0
+  /** Unless this is -1, the batch is appended only at this offset. */
+  expectedOffset = -1
+  /** The log has ended elsewhere: at `baseOffset`. */
+  isConflict = false
   /** The version of the Produce request. */
   apiVersion = 0
   transactionalId: string | null = null
@@ -91,7 +95,7 @@ export class Append implements AppendWaiter, AwaitsOffset {
   }
 
   onReached(): void {
-    this.#owner.complete(this, ErrorCode.None)
+    this.#owner.complete(this, this.isConflict ? ErrorCode.OffsetOutOfRange : ErrorCode.None)
   }
 
   onGone(error: number): void {
@@ -117,6 +121,8 @@ export class Append implements AppendWaiter, AwaitsOffset {
     this.isAdmitted = false
     this.verification = null
     this.decompressed = null
+    this.expectedOffset = -1
+    this.isConflict = false
     this.baseOffset = -1
     this.appendTimeMs = -1
   }

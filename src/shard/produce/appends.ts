@@ -257,6 +257,7 @@ export class Appends {
       if (error !== ErrorCode.None) return error
     }
     if (verdict !== SEQUENCE_OK) return verdict
+    if (append.expectedOffset !== -1 && append.expectedOffset !== log.endOffset) return this.#completeConflict(append)
     const { logAppendTime } = log.config
     const batch = this.#options.batches.take()
     batch.acceptedAt = this.#options.tick.micros
@@ -351,6 +352,17 @@ export class Appends {
       append.requiredOffset = log.endOffset
       this.#awaitCommit(append, log)
     }
+    return ErrorCode.None
+  }
+
+  /** A conflict is reported only when the log's end is committed, so that no election takes it back. */
+  #completeConflict(append: Append): number {
+    const log = append.log!
+    this.#options.arenas[append.arena]!.release(append.block)
+    append.isConflict = true
+    append.baseOffset = log.endOffset
+    if (log.highWatermark >= log.endOffset) append.onReached()
+    else this.awaitCommitted(append, log)
     return ErrorCode.None
   }
 

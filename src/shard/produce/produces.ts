@@ -162,17 +162,31 @@ export class Produces implements ProduceContext {
     return !this.#appends.hasQueued && isNoneOffloaded && this.#elections.isEmpty
   }
 
-  append(call: Producing, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  append(
+    call: Producing,
+    resultIndex: number,
+    route: PartitionRoute,
+    offset: number,
+    length: number,
+    expectedOffset: number,
+  ): void {
     this.arena.hold(call.block)
-    if (route.moved === null) this.#send(call, resultIndex, route, offset, length)
-    else this.#options.moving.keep(() => this.#send(call, resultIndex, route, offset, length))
+    if (route.moved === null) this.#send(call, resultIndex, route, offset, length, expectedOffset)
+    else this.#options.moving.keep(() => this.#send(call, resultIndex, route, offset, length, expectedOffset))
   }
 
-  #send(call: Producing, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  #send(
+    call: Producing,
+    resultIndex: number,
+    route: PartitionRoute,
+    offset: number,
+    length: number,
+    expectedOffset: number,
+  ): void {
     const { shardIndex, counters } = this.#options
     if (route.shard !== shardIndex) {
       counters.add(COUNTER.peerProduces, 1)
-      this.#forward(call, resultIndex, route, offset, length)
+      this.#forward(call, resultIndex, route, offset, length, expectedOffset)
       return
     }
     const append = this.#appends.take()
@@ -184,6 +198,7 @@ export class Produces implements ProduceContext {
     append.timeoutMs = call.timeoutMs
     append.apiVersion = call.apiVersion
     append.transactionalId = call.transactionalId
+    append.expectedOffset = expectedOffset
     append.call = call
     append.resultIndex = resultIndex
     this.#queueFromClient(append, route)
@@ -251,6 +266,7 @@ export class Produces implements ProduceContext {
     append.offset = request.offset
     append.length = request.length
     append.acks = request.acks
+    append.expectedOffset = request.expectedOffset
     append.timeoutMs = request.timeoutMs
     append.apiVersion = request.apiVersion
     append.transactionalId = this.#transactionalIdOf(request)
@@ -284,7 +300,14 @@ export class Produces implements ProduceContext {
   }
 
   /** The message carries a hold on the block. The shard that appends or rejects the batch releases it (see `Appends.reject`). */
-  #forward(call: Producing, resultIndex: number, route: PartitionRoute, offset: number, length: number): void {
+  #forward(
+    call: Producing,
+    resultIndex: number,
+    route: PartitionRoute,
+    offset: number,
+    length: number,
+    expectedOffset: number,
+  ): void {
     const { shardIndex, channels, metadataVersion } = this.#options
     const forwarded = this.#forwarded.take()
     forwarded.call = call
@@ -300,6 +323,7 @@ export class Produces implements ProduceContext {
     request.offset = offset
     request.length = length
     request.acks = call.acks
+    request.expectedOffset = expectedOffset
     request.timeoutMs = call.timeoutMs
     request.apiVersion = call.apiVersion
     request.transactionalIdOffset = call.transactionalId === null ? -1 : call.bodyOffset

@@ -1,6 +1,7 @@
 // Reads what key order and delays need from a batch: a hash of each key, and each record's header `millrace-deliver-at`.
 //
 // Owner: the shard. A record that cannot be read has no key and no delay, since no worker can read it either.
+import { DELIVER_AT_HEADER } from '../../model/acknowledge-type.ts'
 import type { RecordFacts, ShareSettings } from '../../share/contract.ts'
 import {
   batchAttributes,
@@ -14,7 +15,7 @@ import type { RecordCursor } from '../../wire/record-cursor.ts'
 import { encodeText } from '../../wire/text.ts'
 import { forEachRecord, viewOf } from './batch-records.ts'
 
-const DELIVER_AT = encodeText('millrace-deliver-at')
+const DELIVER_AT = encodeText(DELIVER_AT_HEADER)
 const ZERO = 0x30
 
 /**

@@ -2,6 +2,8 @@
 // Produce: append record batches to partitions.
 //
 // v9 flexible   v10 current leader and its endpoint in the response (KIP-951)   v12 transactions V2   v13 topic ids
+//
+// Tag 10000 is millrace's own. A conflict gets OFFSET_OUT_OF_RANGE, with the partition's end as `baseOffset`.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -89,7 +91,7 @@ function readTopicProduceData(reader: Reader, version: number, into: TopicProduc
   const flexible = version >= 9
   if (version <= 12) into.name = reader.readInternedString(flexible)
   if (version >= 13) into.topicId = reader.readInternedUuid()
-  for (let count = reader.readArrayCount(flexible, 6, 56); count > 0; count--) {
+  for (let count = reader.readArrayCount(flexible, 6, 80); count > 0; count--) {
     readPartitionProduceData(reader, version, into.partitionData.add())
   }
   if (flexible) reader.skipTaggedFields()
@@ -113,29 +115,54 @@ export class PartitionProduceData implements Row {
   /** After a read: their location in the arena; the length is -1 for null. */
   recordsOffset = 0
   recordsLength = -1
+  expectedOffset = -1
 
   reset(): void {
     this.index = 0
     this.records = null
     this.recordsOffset = 0
     this.recordsLength = -1
+    this.expectedOffset = -1
   }
 }
 
 function readPartitionProduceData(reader: Reader, version: number, into: PartitionProduceData): void {
   const flexible = version >= 9
+  const { view } = reader
   into.index = reader.readInt32()
   reader.readNullableSpan(flexible)
   into.recordsOffset = reader.spanOffset
   into.recordsLength = reader.spanLength
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        const at = reader.take(8)
+        into.expectedOffset = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
 }
 
 function writePartitionProduceData(writer: Writer, version: number, value: PartitionProduceData): void {
   const flexible = version >= 9
   writer.writeInt32(value.index)
   writer.writeNullableRecords(value.records, flexible)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.expectedOffset !== -1) {
+      const mark = writer.beginTag(10000)
+      const at = writer.reserve(8)
+      writer.view.setInt32(at, Math.min(Math.floor(value.expectedOffset / TWO_32), 0x7fffffff))
+      writer.view.setUint32(at + 4, value.expectedOffset)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export class ProduceResponse implements Row {

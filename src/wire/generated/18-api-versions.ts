@@ -3,6 +3,8 @@
 //
 // Its response header is v0 in every version, so that a client whose version is too high can read the error.
 // v3 flexible, client software, features   v5 cluster and node id, to find a wrong address
+//
+// Tag 10000 is millrace's own, and only its own client gets it.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -55,6 +57,7 @@ export interface ApiVersionsResponse {
   finalizedFeaturesEpoch: number
   finalizedFeatures: FinalizedFeatureKey[]
   zkMigrationReady: boolean
+  conditionalAppend: boolean
 }
 
 export function readApiVersionsResponse(reader: Reader, version: number): ApiVersionsResponse {
@@ -67,6 +70,7 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
     finalizedFeaturesEpoch: -1,
     finalizedFeatures: [],
     zkMigrationReady: false,
+    conditionalAppend: false,
   }
   const { view } = reader
   into.errorCode = reader.readInt16()
@@ -85,6 +89,8 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
         into.finalizedFeatures = readItems(reader, version, reader.readArrayCount(true, 6, 64), readFinalizedFeatureKey)
       } else if (tag === 3) {
         into.zkMigrationReady = reader.readBool()
+      } else if (tag === 10000) {
+        into.conditionalAppend = reader.readBool()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -130,6 +136,12 @@ export function writeApiVersionsResponse(
     if (value.zkMigrationReady) {
       const mark = writer.beginTag(3)
       writer.writeBool(value.zkMigrationReady)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.conditionalAppend) {
+      const mark = writer.beginTag(10000)
+      writer.writeBool(value.conditionalAppend)
       writer.endTag(mark)
       tags++
     }

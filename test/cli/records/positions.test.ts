@@ -78,7 +78,7 @@ test.each<[Origin, number, number | null, string[]]>([
 test('records that are deleted or truncated during a read are reported, and a truncated end is not waited for', () => {
   const { position, notices } = located('from', 10, true)
   position.locate(bounds(12, 30))
-  position.advance({ records: [], nextOffset: 18, leaderEpoch: 3 }, undefined)
+  position.advance({ nextOffset: 18, leaderEpoch: 3 })
   expect([position.offset, position.lastEpoch, position.isDone]).toEqual([18, 3, false])
   position.truncate(15, 2)
   expect([position.offset, position.lastEpoch, position.isDone]).toEqual([15, 2, true])

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { throwIfError } from '../../../src/client/client.ts'
 import { assignmentOf, subscriptionTo } from '../../../src/client/consumer/range-assignor.ts'
-import { apis, produceRecords } from '../../../src/client/index.ts'
 import { ZERO_UUID } from '../../../src/model/uuid.ts'
+import { apis, produceRecords } from '../../../src/node-api/index.ts'
 import { connect, createTopics } from '../../kit/admin.ts'
 
 export const MARKUP = '<img src=x onerror="document.title=\'taken\'"><script>alert(1)</script>'

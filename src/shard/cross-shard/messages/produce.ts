@@ -18,6 +18,7 @@ export class ProduceMessage implements Request {
   apiVersion = 0
   /** The offset of the request's transactional id in the same block, in its wire encoding, or -1 if there is none. */
   transactionalIdOffset = -1
+  expectedOffset = -1
 
   write(words: Int32Array, at: number): void {
     words[at] = PRODUCE
@@ -32,6 +33,8 @@ export class ProduceMessage implements Request {
     words[at + 9] = this.apiVersion
     words[at + 10] = this.timeoutMs
     words[at + 11] = this.transactionalIdOffset
+    words[at + 12] = lowWord(this.expectedOffset)
+    words[at + 13] = highWord(this.expectedOffset)
   }
 
   read(words: Int32Array, at: number): this {
@@ -46,6 +49,7 @@ export class ProduceMessage implements Request {
     this.apiVersion = words[at + 9]!
     this.timeoutMs = words[at + 10]!
     this.transactionalIdOffset = words[at + 11]!
+    this.expectedOffset = fromWords(words[at + 12]!, words[at + 13]!)
     return this
   }
 }

@@ -1,0 +1,2 @@
+CREATE TABLE offsets (topic text, partition integer, next bigint NOT NULL, PRIMARY KEY (topic, partition));
+CREATE TABLE orders (value bytea);

@@ -1,0 +1,255 @@
+// Fetches a consumer's partitions ahead of its handlers. Each leader has one request in flight, and none waits for another.
+import { freeIfAlone } from '../../lib/free-now.ts'
+import { groupBy } from '../../lib/group-by.ts'
+import { realClock } from '../../lib/real-env.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import type { PartitionData } from '../../wire/generated/01-fetch.ts'
+import { batchBaseOffset, batchLastOffset } from '../../wire/record-batch.ts'
+import { listOf } from '../../wire/rows.ts'
+import { fetch } from '../apis.ts'
+import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { scanBatches } from '../fetched-batches.ts'
+import { SIZE_BYTES } from '../frames.ts'
+import { fetchRequest } from '../record-requests.ts'
+import { NO_LEADER } from '../routing/metadata.ts'
+import { BACKOFF_MS, Failures, isTransient } from '../routing/retries.ts'
+import type { Router } from '../routing/router.ts'
+import { OVERDUE_MS } from '../routing/topic-leaders.ts'
+import { unreadable } from '../unreadable.ts'
+import type { AssignedPartition } from './assigned-partition.ts'
+import type { Item } from './partition-work.ts'
+import { boundsOf, ISOLATION_LEVELS, type Range } from './positions.ts'
+
+const WAIT_MS = 500
+const [RESPONSE_BYTES_MIN, RESPONSE_BYTES_MAX] = [64 << 10, 4 << 20]
+const PARTITION_BYTES = 1 << 20
+/** The budget counts this much for the objects of a chunk, and of each of its batches. */
+const [CHUNK_OVERHEAD_BYTES, BATCH_OVERHEAD_BYTES] = [512, 100]
+
+/** The memory for fetched records, which all consumers of a client share. */
+export interface FetchBudget {
+  readonly bytesMax: number
+  usedBytes: number
+}
+
+export interface FetcherOptions<Each extends Item> {
+  readonly router: Router
+  readonly range: Range
+  readonly budget: FetchBudget
+  /** How long a partition may fail. */
+  readonly outageMs: number
+  onFetched(partitions: readonly AssignedPartition<Each>[]): void
+  onFailure(error: unknown): void
+}
+
+interface Source<Each extends Item> {
+  readonly of: AssignedPartition<Each>
+  readonly failures: Failures
+  /** The broker that has a request for it in flight. */
+  askedOf: number | null
+  /** When it was last part of a request. */
+  askedMs: number
+  retryAtMs: number
+}
+
+export class Fetcher<Each extends Item> {
+  readonly #options: FetcherOptions<Each>
+  readonly #lane: string
+  /** By name. A partition that got records moves to the end, so that the others come first in the next response. */
+  readonly #sources = new Map<string, Source<Each>>()
+  /** Says for each broker that was used whether it has a request in flight. */
+  readonly #isBusy = new Map<number, boolean>()
+  #heldBytes = 0
+
+  constructor(options: FetcherOptions<Each>) {
+    this.#options = options
+    this.#lane = options.router.newLane()
+  }
+
+  add(of: AssignedPartition<Each>): void {
+    const { router, outageMs } = this.#options
+    const failures = new Failures(of.name, router.notify, outageMs)
+    this.#sources.set(of.name, { of, failures, askedOf: null, askedMs: 0, retryAtMs: 0 })
+  }
+
+  remove(of: AssignedPartition<Each>): void {
+    this.#sources.delete(of.name)
+    this.charge(of)
+  }
+
+  /** Brings the budget up to date. Returns whether the partition has freed memory. */
+  charge(of: AssignedPartition<Each>): boolean {
+    const added = (of.isLost ? 0 : of.work.heldBytes) - of.chargedBytes
+    of.chargedBytes += added
+    this.#heldBytes += added
+    this.#options.budget.usedBytes += added
+    return added < 0
+  }
+
+  /** Abandons the requests to brokers that are no longer leaders. */
+  watch(nowMs: number): void {
+    for (const source of this.#sources.values()) {
+      const { of, askedOf, askedMs } = source
+      if (askedOf === null) continue
+      if (askedOf !== leaderOf(source)) this.#drop(askedOf, 'it is no longer the leader')
+      else if (nowMs - askedMs > OVERDUE_MS) of.leaders.refreshSoon()
+    }
+  }
+
+  close(): void {
+    for (const leaderId of this.#isBusy.keys()) this.#drop(leaderId, 'the consumer is closed')
+  }
+
+  /** Sends the requests that are due. */
+  run(): void {
+    const { bytesMax, usedBytes } = this.#options.budget
+    // A consumer that holds nothing may always fetch, so that a stuck one cannot stop the others.
+    if (usedBytes >= bytesMax && this.#heldBytes > 0) return
+    const nowMs = realClock.nowMs()
+    const aheadBytes = Math.min(PARTITION_BYTES, bytesMax / 4 / this.#sources.size)
+    const isDue = ({ of, retryAtMs }: Source<Each>) => of.work.heldBytes < aheadBytes && retryAtMs <= nowMs
+    const idle = [...this.#sources.values()].filter(
+      ({ of, askedOf }) => askedOf === null && !of.isStopping && !of.position!.isDone,
+    )
+    for (const [leaderId, sources] of groupBy(idle, leaderOf)) {
+      if (this.#isBusy.get(leaderId) || !sources.some(isDue)) continue
+      // A partition that is left out may want records soon, and must not wait long for those that have none.
+      const waitMs = sources.reduce(
+        (ms, each) => (isDue(each) ? ms : Math.min(ms, (nowMs - each.askedMs) / 2)),
+        WAIT_MS,
+      )
+      this.#round(leaderId, sources.filter(isDue), Math.ceil(waitMs), nowMs).catch(this.#options.onFailure)
+    }
+  }
+
+  async #round(leaderId: number, due: readonly Source<Each>[], waitMs: number, nowMs: number): Promise<void> {
+    const unlocated = due.filter(({ of }) => of.position!.needsBounds)
+    const sources = unlocated.length > 0 ? unlocated : due
+    this.#isBusy.set(leaderId, true)
+    for (const source of sources) Object.assign(source, { askedOf: leaderId, askedMs: nowMs })
+    try {
+      await (unlocated.length > 0 ? this.#locate(leaderId, sources) : this.#fetch(leaderId, sources, waitMs))
+    } catch (error) {
+      if (!isTransient(error)) throw error
+      for (const source of sources) this.#backOff(source, error)
+    }
+    for (const source of sources) source.askedOf = null
+    this.#isBusy.set(leaderId, false)
+    this.#options.onFetched(sources.map(({ of }) => of))
+  }
+
+  async #locate(leaderId: number, all: readonly Source<Each>[]): Promise<void> {
+    for (const [leaders, sources] of groupBy(all, ({ of }) => of.leaders)) {
+      const indexes = sources.map(({ of }) => of.partition)
+      const found = await this.#at(leaderId, (leader) => boundsOf(leader, leaders, indexes, this.#options.range))
+      for (const [i, bounds] of found.entries()) {
+        if (bounds.errorCode !== ErrorCode.None) this.#backOff(sources[i]!, new RefusedError(bounds.errorCode, null))
+        else if (!sources[i]!.of.isStopping) sources[i]!.of.position!.locate(bounds)
+      }
+    }
+  }
+
+  async #fetch(leaderId: number, all: readonly Source<Each>[], maxWaitMs: number): Promise<void> {
+    const { budget, range } = this.#options
+    const shareBytes = Math.floor((budget.bytesMax - budget.usedBytes) / 4)
+    const maxBytes = Math.max(RESPONSE_BYTES_MIN, Math.min(shareBytes, RESPONSE_BYTES_MAX))
+    const request = fetchRequest('', [], { maxWaitMs, maxBytes })
+    request.isolationLevel = ISOLATION_LEVELS[range.isolation]
+    for (const [leaders, sources] of groupBy(all, ({ of }) => of.leaders)) {
+      const topic = request.topics.add()
+      topic.topic = leaders.topic
+      for (const { of } of sources) {
+        const row = topic.partitions.add()
+        row.partition = of.partition
+        row.fetchOffset = of.position!.offset!
+        row.lastFetchedEpoch = of.position!.lastEpoch
+        row.currentLeaderEpoch = leaders.leadershipOf(of.partition).leaderEpoch
+        row.partitionMaxBytes = PARTITION_BYTES
+      }
+    }
+    budget.usedBytes += maxBytes
+    const responded = this.#at(leaderId, (leader) => leader.request(fetch, request))
+    const { bytes, response } = await responded.finally(() => (budget.usedBytes -= maxBytes))
+    throwIfError(response.errorCode)
+    let isKept = false
+    for (const { topic, partitions } of listOf(response.responses)) {
+      for (const data of listOf(partitions)) {
+        const source = this.#sources.get(`${topic}-${data.partitionIndex}`)
+        if (source?.askedOf !== leaderId || source.of.isStopping || !this.#hasRecords(source, data)) continue
+        const records = bytes.subarray(data.recordsOffset, data.recordsOffset + data.recordsLength)
+        // A partition that is slow must not keep the memory of the others.
+        const isAlone = bytes.buffer.byteLength - records.length < CHUNK_OVERHEAD_BYTES
+        this.#take(source, isAlone ? records : copyOf(records), data)
+        isKept ||= isAlone
+      }
+    }
+    if (!isKept) freeIfAlone(bytes, SIZE_BYTES)
+  }
+
+  #hasRecords(source: Source<Each>, { errorCode, divergingEpoch, recordsLength }: PartitionData): boolean {
+    const position = source.of.position!
+    if (errorCode === ErrorCode.OffsetOutOfRange) {
+      position.needsBounds = true
+      source.retryAtMs = realClock.nowMs() + BACKOFF_MS
+    } else if (errorCode !== ErrorCode.None) this.#backOff(source, new RefusedError(errorCode, null))
+    else {
+      source.failures.clear()
+      if (divergingEpoch.endOffset < 0) return recordsLength > 0
+      position.truncate(divergingEpoch.endOffset, divergingEpoch.epoch)
+    }
+    return false
+  }
+
+  #take(source: Source<Each>, records: Uint8Array, { abortedTransactions }: PartitionData): void {
+    const { of } = source
+    const position = of.position!
+    const { from, to } = position.wanted
+    const batches: Uint8Array[] = []
+    try {
+      const end = scanBatches(records, listOf(abortedTransactions), (batch, view) => {
+        if (batchLastOffset(view, 0) >= from && batchBaseOffset(view, 0) < to) batches.push(batch)
+      })
+      if (end === null) return
+      position.advance(end)
+    } catch (error) {
+      // The records before the batch are handled first.
+      if (of.work.heldBytes === 0) throw unreadable(of.name, position.offset!, error)
+      source.retryAtMs = realClock.nowMs() + WAIT_MS
+      return
+    }
+    const bytes = records.length + CHUNK_OVERHEAD_BYTES + batches.length * BATCH_OVERHEAD_BYTES
+    if (batches.length > 0) of.work.add({ batches, from, to: position.offset!, bytes })
+    this.charge(of)
+    this.#sources.delete(of.name)
+    this.#sources.set(of.name, source)
+  }
+
+  #at<Response>(leaderId: number, send: (leader: Client) => Promise<Response>): Promise<Response> {
+    const { router } = this.#options
+    if (leaderId === NO_LEADER)
+      return Promise.reject(new RefusedError(ErrorCode.LeaderNotAvailable, 'it has no leader'))
+    return router.use(`${this.#lane} ${leaderId}`, router.addressOf(leaderId)!, send)
+  }
+
+  #drop(leaderId: number, reason: string): void {
+    this.#options.router.drop(`${this.#lane} ${leaderId}`, reason)
+  }
+
+  /** Throws the error if it is not retriable. */
+  #backOff(source: Source<Each>, error: Error): void {
+    if (source.of.isStopping) return
+    source.failures.add(error)
+    source.retryAtMs = realClock.nowMs() + source.failures.backoffMs
+    source.of.leaders.refreshSoon()
+  }
+}
+
+function leaderOf<Each extends Item>({ of }: Source<Each>): number {
+  return of.leaders.leadershipOf(of.partition).leaderId
+}
+
+function copyOf(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length)
+  copy.set(bytes)
+  return copy
+}

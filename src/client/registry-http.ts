@@ -1,0 +1,47 @@
+// Sends a request to a schema registry, with the TLS settings and the login that the client has for the brokers.
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { isLoopback } from '../config/listeners.ts'
+import { boundedBytes } from '../lib/bounded-bytes.ts'
+import { contextOptionsOf } from '../native/node-tls-options.ts'
+import { bearerTokenOf } from '../sasl/client/bearer-token.ts'
+import type { ClientSecurity } from './security.ts'
+
+const TIMEOUT_MS = 40_000
+const RESPONSE_BYTES_MAX = 128 << 20
+
+/** The brokers' login never crosses a network without TLS. The caller checks this first. */
+export function mayLogIn({ username, protocol, hostname }: URL, { login }: ClientSecurity): boolean {
+  return login === null || username !== '' || protocol !== 'http:' || isLoopback(hostname.replace(/^\[|\]$/g, ''))
+}
+
+/** Rejects unless the response is JSON. */
+export async function callRegistry(
+  url: URL,
+  { tls, login }: ClientSecurity,
+  method: string,
+  path: string,
+  body?: object,
+) {
+  const { request } =
+    url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')
+  const sent = request(url, {
+    ...{ method, path: url.pathname.replace(/\/$/, '') + path, signal: AbortSignal.timeout(TIMEOUT_MS) },
+    headers: { 'content-type': 'application/vnd.schemaregistry.v1+json', ...(await authorizationOf(url, login)) },
+    ...(tls && contextOptionsOf(tls)),
+    ...(tls?.checksHostName === false && { checkServerIdentity: () => undefined }),
+  })
+  // An error after the response has begun ends its stream too.
+  sent.on('error', () => undefined).end(body && JSON.stringify(body))
+  const [response] = (await once(sent, 'response')) as [IncomingMessage]
+  const text = (await boundedBytes(response, RESPONSE_BYTES_MAX)).toString()
+  if (!response.headers['content-type']?.includes('json')) throw new Error(`status ${response.statusCode}, and no JSON`)
+  return { status: response.statusCode, result: JSON.parse(text) }
+}
+
+/** Node sends the credentials of a URL itself. */
+async function authorizationOf({ username }: URL, login: ClientSecurity['login']): Promise<{ authorization?: string }> {
+  if (login === null || username !== '') return {}
+  if (login.mechanism === 'OAUTHBEARER') return { authorization: `Bearer ${await bearerTokenOf(login)}` }
+  return { authorization: `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}` }
+}

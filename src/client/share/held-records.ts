@@ -1,0 +1,110 @@
+// The records that one share session has acquired, and the acknowledgements that are due for them. Pure.
+//
+// Invariant: a record is accepted or rejected only by its holder's word. Until then its lock is renewed.
+import { groupBy } from '../../lib/group-by.ts'
+import { AcknowledgeType } from '../../model/acknowledge-type.ts'
+import type { SharePartitionRequest } from '../share-requests.ts'
+
+/** A lock is renewed after this share of its duration. */
+const RENEWAL_SHARE = 1 / 3
+
+/** The lock of one record, or of a range of offsets that have none. */
+export class Lock {
+  readonly topicId: string
+  readonly partition: number
+  readonly firstOffset: number
+  lastOffset: number
+  lockedMs: number
+  type: number = AcknowledgeType.Renew
+  /** The type is sent at this time. */
+  dueMs = Number.POSITIVE_INFINITY
+  /** The broker may have given the record to another member. */
+  isLost = false
+  onLost: (() => void) | null = null
+
+  constructor({ topicId, partition }: SharePartitionRequest, offset: number, lockedMs: number) {
+    this.topicId = topicId
+    this.partition = partition
+    this.firstOffset = this.lastOffset = offset
+    this.lockedMs = lockedMs
+  }
+
+  settle(type: number, dueMs: number): void {
+    this.type = type
+    this.dueMs = dueMs
+  }
+}
+
+export interface Acknowledgement {
+  readonly lock: Lock
+  readonly type: number
+}
+
+export class HeldRecords {
+  readonly #locks = new Map<string, Lock>()
+
+  get count(): number {
+    return this.#locks.size
+  }
+
+  /** A record that comes again has lost its earlier lock. */
+  add(lock: Lock): Lock {
+    const earlier = this.#locks.get(keyOf(lock))
+    if (earlier !== undefined) this.lose(earlier)
+    this.#locks.set(keyOf(lock), lock)
+    return lock
+  }
+
+  /** Takes what is to be sent now. `lockMs` is Infinity if the broker renews no lock. */
+  takeDue(nowMs: number, lockMs: number): Acknowledgement[] {
+    const due: Acknowledgement[] = []
+    for (const [key, lock] of this.#locks) {
+      if (lock.dueMs <= nowMs) {
+        due.push({ lock, type: lock.type })
+        this.#locks.delete(key)
+      } else if (nowMs - lock.lockedMs >= lockMs * RENEWAL_SHARE) {
+        due.push({ lock, type: AcknowledgeType.Renew })
+        lock.lockedMs = nowMs
+      }
+    }
+    return due
+  }
+
+  lose(lock: Lock): void {
+    this.#locks.delete(keyOf(lock))
+    lock.isLost = true
+    lock.onLost?.()
+  }
+
+  /** The session has ended. Returns whether an acknowledgement was still to be sent. */
+  loseAll(): boolean {
+    const locks = [...this.#locks.values()]
+    for (const lock of locks) this.lose(lock)
+    return locks.some(({ type }) => isFinal(type))
+  }
+}
+
+export function isFinal(type: number): boolean {
+  return type === AcknowledgeType.Accept || type === AcknowledgeType.Reject
+}
+
+export function requestsOf(due: readonly Acknowledgement[]): SharePartitionRequest[] {
+  return Array.from(groupBy(due, ({ lock }) => partitionKeyOf(lock)).values(), (all) => {
+    const acknowledgements: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
+    for (const { lock, type } of all.sort((a, b) => a.lock.firstOffset - b.lock.firstOffset)) {
+      const { firstOffset, lastOffset } = lock
+      const last = acknowledgements.at(-1)
+      if (last?.lastOffset === firstOffset - 1 && last.acknowledgeTypes[0] === type) last.lastOffset = lastOffset
+      else acknowledgements.push({ firstOffset, lastOffset, acknowledgeTypes: [type] })
+    }
+    return { topicId: all[0]!.lock.topicId, partition: all[0]!.lock.partition, acknowledgements }
+  })
+}
+
+export function partitionKeyOf({ topicId, partition }: SharePartitionRequest): string {
+  return `${topicId}:${partition}`
+}
+
+function keyOf(lock: Lock): string {
+  return `${partitionKeyOf(lock)}:${lock.firstOffset}`
+}

@@ -1,0 +1,72 @@
+// A member of a share group (KIP-932): its heartbeats bring its assignment, which it shares with other members.
+import { randomBytes } from 'node:crypto'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { randomUuid } from '../../model/uuid.ts'
+import { shareGroupHeartbeatApi, type TopicPartitions } from '../../wire/generated/76-share-group-heartbeat.ts'
+import { shareOffsetsOf } from '../admin/share-groups.ts'
+import { throwIfError } from '../client.ts'
+import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
+import type { Router } from '../routing/router.ts'
+import type { TopicLeaders } from '../routing/topic-leaders.ts'
+
+const JOINING = 0
+const LEAVING = -1
+/** Every member gets partitions, as soon as the group's state is initialized. */
+const UNASSIGNED_MS = 250
+
+/** Each method makes one attempt. */
+export class ShareMember {
+  readonly groupId: string
+  readonly memberId = randomUuid(randomBytes)
+  assignment: readonly TopicPartitions[] = []
+  readonly #all: readonly TopicLeaders[]
+  readonly #coordinator: CoordinatorConnection
+  #epoch = JOINING
+  /** The last response may be lost, so the next request is a full one, which always gets the assignment. */
+  #isInDoubt = true
+
+  constructor(router: Router, groupId: string, all: readonly TopicLeaders[]) {
+    this.groupId = groupId
+    this.#all = all
+    this.#coordinator = new CoordinatorConnection(groupId, router)
+  }
+
+  /** Resolves to the time until the next heartbeat. */
+  async heartbeat(): Promise<number> {
+    const topics = this.#isInDoubt ? this.#all.map(({ topic }) => topic) : null
+    this.#isInDoubt = true
+    const response = await this.#send(this.#epoch, topics)
+    this.#epoch = response?.memberEpoch ?? JOINING
+    this.#isInDoubt = response === null
+    this.assignment = response?.assignment?.topicPartitions ?? this.assignment
+    const intervalMs = response?.heartbeatIntervalMs ?? 0
+    return this.assignment.length === 0 ? Math.min(intervalMs, UNASSIGNED_MS) : intervalMs
+  }
+
+  async leave(): Promise<void> {
+    if (this.#epoch !== JOINING) await this.#send(LEAVING, null)
+    this.#coordinator.abandon()
+  }
+
+  /** Resolves to whether the group has settled every record of the topics. */
+  async hasNoLag(): Promise<boolean> {
+    const offsets = await this.#coordinator.request((coordinator) => shareOffsetsOf(coordinator, this.groupId))
+    return this.#all.every(
+      ({ topic, partitionCount }) =>
+        offsets.filter((each) => each.topic === topic && each.lag === 0).length >= partitionCount,
+    )
+  }
+
+  /** Resolves to null if the member has to join again. */
+  #send(memberEpoch: number, subscribedTopicNames: string[] | null) {
+    const request = { groupId: this.groupId, memberId: this.memberId, memberEpoch, rackId: null, subscribedTopicNames }
+    return this.#coordinator.request(async (coordinator) => {
+      const response = await coordinator.request(shareGroupHeartbeatApi, request)
+      const { errorCode, errorMessage } = response
+      const isForgotten = errorCode === ErrorCode.UnknownMemberId || errorCode === ErrorCode.FencedMemberEpoch
+      if (isForgotten && memberEpoch !== JOINING) return null
+      throwIfError(errorCode, errorMessage)
+      return response
+    })
+  }
+}

@@ -1,0 +1,102 @@
+// Encodes and decodes values by the schemas of a registry. The formats are loaded when the first is needed.
+import { SchemaError } from '../client/log/errors.ts'
+import type { LogRecord } from '../client/log/records.ts'
+import { callRegistry, mayLogIn } from '../client/registry-http.ts'
+import type { ClientSecurity } from '../client/security.ts'
+import { checkOptions } from '../config/options.ts'
+import { losslessJson } from '../registry/format/libraries.ts'
+import type { GetSchema, RecordCodecs } from '../registry/record-codecs.ts'
+
+/** The schema that a topic's values are encoded by. */
+export interface SchemaChoice {
+  /** The default is `TOPIC-value`. */
+  readonly subject?: string
+  /** The default is the version that is the latest when the topic is opened. */
+  readonly version?: number
+  /** The Protobuf message. The default is the file's first. */
+  readonly message?: string
+}
+
+/** @internal */
+export class Schemas {
+  readonly #urls: readonly URL[]
+  readonly #security: ClientSecurity
+  #codecs: Promise<RecordCodecs> | undefined
+
+  constructor(urls: readonly string[], security: ClientSecurity) {
+    this.#security = security
+    this.#urls = urls.map((text) => {
+      if (!/^https?:\/\//i.test(text) || !URL.canParse(text))
+        throw new TypeError('registry is a list of http or https URLs')
+      const url = new URL(text)
+      if (mayLogIn(url, security)) return url
+      throw new TypeError(`${url.origin} has no TLS, so it does not get the login: write user:password@ into its URL`)
+    })
+  }
+
+  requireRegistry(): void {
+    if (this.#urls.length === 0) throw new TypeError('a schema needs the option registry, of connect or Engine.open')
+  }
+
+  /** Resolves to null without a choice. */
+  async encoderOf(
+    topic: string,
+    choice: boolean | SchemaChoice = false,
+  ): Promise<((value: unknown) => Uint8Array) | null> {
+    if (choice === false) return null
+    if (choice !== true)
+      checkOptions('schema', choice, { subject: ['string'], version: ['number'], message: ['string'] })
+    const { subject = `${topic}-value`, version = 'latest', message } = choice === true ? {} : choice
+    const fail = (cause: unknown): never => {
+      throw new SchemaError(`${subject}: ${(cause as Error).message}`, { cause })
+    }
+    const codecs = await this.#load()
+    const encode = await codecs
+      .encoder(`/subjects/${encodeURIComponent(subject)}/versions/${version}`, message)
+      .catch(fail)
+    return (value) => {
+      try {
+        return encode(losslessJson().stringify(value)!)
+      } catch (error) {
+        return fail(error)
+      }
+    }
+  }
+
+  async decode(topic: string, record: LogRecord): Promise<unknown> {
+    if (record.value === null) return null
+    const decoded = await (await this.#load()).decode(topic, record, 'value', false)
+    if (decoded !== null && 'json' in decoded) return parsed(decoded.json)
+    const why = decoded === null ? 'it names no schema' : `schema ${decoded.id}: ${decoded.problem}`
+    throw new SchemaError(`${topic}: the value at offset ${record.offset} cannot be decoded: ${why}`)
+  }
+
+  #load(): Promise<RecordCodecs> {
+    this.requireRegistry()
+    this.#codecs ??= import('../registry/record-codecs.ts').then(({ RecordCodecs }) => new RecordCodecs(this.#get))
+    return this.#codecs
+  }
+
+  /** A refusal rejects too, so that it is not cached: the schema or the right to it may come later. */
+  readonly #get: GetSchema = async (path) => {
+    const failures: string[] = []
+    for (const url of this.#urls) {
+      try {
+        const { status, result } = await callRegistry(url, this.#security, 'GET', path)
+        if (status === 200) return result
+        failures.push(`${url.origin}: ${result.message} (${result.error_code ?? status})`)
+      } catch (error) {
+        failures.push(`${url.origin}: ${(error as Error).message || (error as NodeJS.ErrnoException).code}`)
+      }
+    }
+    throw new SchemaError(failures.join('; '))
+  }
+}
+
+/** An integer that a number cannot hold becomes a bigint. */
+function parsed(json: string): unknown {
+  if (!/\d{16}/.test(json)) return JSON.parse(json)
+  return losslessJson().parse(json, null, (text) =>
+    /^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text)) ? BigInt(text) : Number(text),
+  )
+}

@@ -1,0 +1,27 @@
+// The Node API as services run it: under kills, with a backlog, beside other clients, and from a packed tarball.
+//
+//   npm run verify -- node-api [--small] [--only kills,memory,peers,package] [--seed N]
+//
+// It needs Debian's postgresql, kcat and Java.
+import { runParts } from './lib/parts.ts'
+import { verify } from './lib/verify.ts'
+import { kills } from './node-api/kills.ts'
+import { memory } from './node-api/memory.ts'
+import { packed } from './node-api/packed.ts'
+import { peers } from './node-api/peers.ts'
+
+await verify(
+  'node-api',
+  { only: { type: 'string' }, seed: { type: 'string', default: '1' } },
+  ({ only, small, seed }, report) =>
+    runParts(
+      {
+        kills: (each) => kills(each, small, Number(seed)),
+        memory: (each) => memory(each, small),
+        peers,
+        package: packed,
+      },
+      only,
+      report,
+    ),
+)
