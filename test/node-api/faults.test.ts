@@ -116,6 +116,18 @@ test('a second producer fences a transactional id for good', async () => {
   await expect.poll(() => valuesIn(topic)).toEqual(['successor'])
 })
 
+test('a producer is not fenced by its own epoch when the response is lost with the coordinator', async () => {
+  const { log, topic, name } = await fresh()
+  await expect(log.transaction(name, () => JSON.parse('{'))).rejects.toThrow('JSON')
+  const coordinator = await cluster.coordinatorOf({ transactionalId: name })
+  const lost = await cluster.delayNext('InitProducerId', 60_000)
+  const committed = log.transaction(name, (tx) => tx.send(name, { value: 'a' }))
+  await until(() => lost.hits === 1)
+  await cluster.restart(coordinator)
+  await committed
+  await expect.poll(() => valuesIn(topic)).toEqual(['a'])
+})
+
 test('a broker without the consumer protocol gets a classic member, and a fatal error rejects closed', async () => {
   const { log, topic, member } = await fresh()
   await fill(topic, 1)

@@ -16,6 +16,10 @@ export const QUICK_GROUPS = {
   'group.consumer.heartbeat.interval.ms': 200,
   'group.consumer.min.session.timeout.ms': SESSION_MS,
   'group.consumer.session.timeout.ms': SESSION_MS,
+  'group.share.min.heartbeat.interval.ms': 500,
+  'group.share.heartbeat.interval.ms': 500,
+  'group.share.min.session.timeout.ms': SESSION_MS,
+  'group.share.session.timeout.ms': SESSION_MS,
   'group.share.min.record.lock.duration.ms': LOCK_MS,
   'group.share.record.lock.duration.ms': LOCK_MS,
 }

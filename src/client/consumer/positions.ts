@@ -65,7 +65,7 @@ export async function boundsOf(
         [logStarts, highWatermarks, ends, timed, timedUntil].map((all) => all[i]!.errorCode).find(Boolean) ??
         ErrorCode.None,
       logStart,
-      highWatermark: highWatermarks[i]!.offset,
+      highWatermark: Math.max(highWatermarks[i]!.offset, end),
       end,
       start: offsetOf(start, logStart, end, timed[i]!.offset),
       until: offsetOf(until, logStart, end, timedUntil[i]!.offset),

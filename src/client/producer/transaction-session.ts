@@ -13,6 +13,7 @@ import { KeyType } from '../routing/metadata.ts'
 import { isTransient, retrying } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
 import { type Identity, initProducer, NO_PRODUCER } from './identity.ts'
+import type { Producer } from './partition-queue.ts'
 import type { PartitionWriter } from './partition-writer.ts'
 
 const ADD_PARTITIONS = { ...addPartitionsToTxnApi, maxVersion: 3 }
@@ -41,6 +42,7 @@ export class TransactionSession implements Identity {
   #producer = NO_PRODUCER
   #timeoutMs = 0
   #needsEpoch = true
+  #isEpochInDoubt = false
   /** How the transaction that the coordinator may have must end; null if it has none. */
   #ending: 'abort' | 'commit' | null = null
 
@@ -58,7 +60,7 @@ export class TransactionSession implements Identity {
     this.#needsEpoch ||= timeoutMs !== this.#timeoutMs
     if (!this.#needsEpoch) return false
     this.#timeoutMs = timeoutMs
-    this.#producer = await this.#call((at) => initProducer(at, this.transactionalId, timeoutMs, false, this.#producer))
+    this.#producer = await this.#call((coordinator) => this.#nextEpoch(coordinator))
     this.#begun = new WeakSet()
     this.#needsEpoch = false
     return true
@@ -117,6 +119,23 @@ export class TransactionSession implements Identity {
   async abort(): Promise<void> {
     this.#needsEpoch = true
     if (this.#ending === 'abort') await this.#end().catch(() => undefined)
+  }
+
+  /**
+   * A new coordinator does not recognize the retry of a request that has raised the epoch. Only after such a doubt, and only by
+   * one epoch, does the producer take a higher epoch for its own. At worst it then fences a successor, as a restart would.
+   */
+  async #nextEpoch(coordinator: Client): Promise<Producer> {
+    const wasInDoubt = this.#isEpochInDoubt
+    this.#isEpochInDoubt = false
+    try {
+      return await initProducer(coordinator, this.transactionalId, this.#timeoutMs, false, this.#producer)
+    } catch (error) {
+      this.#isEpochInDoubt = isTransient(error)
+      if (!wasInDoubt || !hasCode(error, ErrorCode.ProducerFenced)) throw error
+      this.#producer = { ...this.#producer, producerEpoch: this.#producer.producerEpoch + 1 }
+      return this.#nextEpoch(coordinator)
+    }
   }
 
   async #end(): Promise<void> {

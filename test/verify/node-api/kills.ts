@@ -59,7 +59,7 @@ export async function kills({ directory, say, check }: Report, isSmall: boolean,
     await sleep(500)
   }
   check(
-    clients.every(({ isRunning }) => isRunning) && (await clients[0]!.stop()) === 0,
+    (await clients[0]!.stop()) === 0 && clients.slice(1).every(({ isRunning }) => isRunning),
     'no client has ended, and no send has failed',
   )
 
