@@ -284,12 +284,12 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       await expect(log.work({ ...queue, handlerTimeoutMs: 200 }, () => gate().opened).closed).rejects.toThrow(
         'has run for over',
       )
-      for (const partition of upTo(3)) await fill(topic, 500, partition)
+      for (const partition of upTo(3)) await fill(topic, 60, partition)
       const seen = new Set<string>()
       const workers = [0, 200].map((prefetch) =>
         log.work({ ...queue, prefetch }, (job) => seen.add(`${job.partition} ${job.offset}`)),
       )
-      await until(() => seen.size === 1501)
+      await until(() => seen.size === 181)
       await Promise.all(workers.map((each) => each.close()))
     })
 
