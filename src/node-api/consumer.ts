@@ -1,4 +1,4 @@
-// What `consume`, `consumeBatches` and `work` share: their options, their start and their end.
+// `consume`, `consumeBatches` and `work` share these options, this start and this end.
 import type { FetchBudget } from '../client/consumer/fetcher.ts'
 import { EngineClosedError, FencedError, LogReadError } from '../client/log/errors.ts'
 import { isTransient, onAbort } from '../client/routing/retries.ts'

@@ -1,4 +1,4 @@
-// What only the engine has: listeners, forwarding, and several processes that log to one directory.
+// These tests cover the engine alone: listeners, forwarding, and several processes that log to one directory.
 import { afterAll, expect, test } from 'vitest'
 import { AUTHORIZER_SETTINGS } from '../kit/certificates.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'

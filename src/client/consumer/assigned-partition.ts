@@ -58,7 +58,7 @@ export class AssignedPartition<Each extends Item> implements TopicPartition {
     return offset === null ? null : (this.work.mark ?? { offset, epoch: this.position!.lastEpoch })
   }
 
-  /** What the member has to commit; null if nothing. */
+  /** The member has to commit this mark. It is null if nothing is due. */
   get uncommitted(): Mark | null {
     const { mark } = this
     return this.isTransactional || mark?.offset === this.committed ? null : mark
