@@ -5,7 +5,6 @@
 import { Writable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
 import { InvalidTopicError, RecordTooLargeError } from '../client/log/errors.ts'
-import { PLAINTEXT } from '../client/security.ts'
 import { checkOptions, type OptionKind } from '../config/options.ts'
 import { TIMER_MS_MAX } from '../lib/timers.ts'
 import type { ConnectOptions } from '../node-api/connect.ts'
@@ -13,7 +12,6 @@ import type { Consumer } from '../node-api/consumer.ts'
 import type { Log } from '../node-api/log.ts'
 import { namedValues } from '../node-api/opening.ts'
 import { type RemoteLog, warn } from '../node-api/remote-log.ts'
-import { Schemas } from '../node-api/schemas.ts'
 import type { Topic } from '../node-api/topic.ts'
 import type { Engine } from './engine.ts'
 import { type ForwardOptions, forward } from './forward.ts'
@@ -153,12 +151,7 @@ class LineStream extends Writable {
 
   async #openAsGuest(): Promise<Topic> {
     const { topic, durability } = this.#options
-    const schemas = new Schemas([], PLAINTEXT)
-    this.#guest = localLog(this.#directory.connect, {
-      schemas,
-      memoryBytes: GUEST_MEMORY_BYTES,
-      sendTimeoutMs: TIMER_MS_MAX,
-    })
+    this.#guest = localLog(this.#directory.connect, { memoryBytes: GUEST_MEMORY_BYTES, sendTimeoutMs: TIMER_MS_MAX })
     const { opening } = this.#guest
     const config = namedValues({ 'millrace.durability': durability ?? 'os' })
     await opening.createIfMissing(topic, { partitions: this.#partition + 1, config })

@@ -36,7 +36,6 @@ export class Opening {
   ): Promise<TopicLeaders> {
     const leaders = new TopicLeaders(this.#router, topic, role)
     await this.retry(topic, () => {
-      leaders.refreshSoon()
       return leaders.open(onLost).catch((cause) => {
         if (hasCode(cause, ErrorCode.UnknownTopicOrPartition))
           throw new TopicNotFoundError(`there is no topic ${topic}`)

@@ -87,10 +87,13 @@ export class LeaderReads implements PartitionReads {
     signal = new AbortController().signal,
   ) {
     const leaders = this.#leaders
+    let hasFailed = false
     return new Failures(this.#name, leaders.router.notify, RETRY_TIMEOUT_MS).retry(signal, () => {
       this.#check()
       if (leaders.topicId !== this.#topicId)
         throw new TopicNotFoundError(`${leaders.topic} was deleted and created again`)
+      if (leaders.isMissing && hasFailed) throw new TopicNotFoundError(`${leaders.topic} was deleted`)
+      hasFailed = true
       const { leaderId, leaderEpoch } = leaders.leadershipOf(this.#partition)
       return leaders.atLeader(leaderId, (leader) => send(leader, leaderEpoch), lane)
     })

@@ -1,5 +1,5 @@
 // A `Log` behind Kafka's protocol: a cluster, or the engine's own shards for its groups and transactions.
-import { EngineClosedError, type EngineError, InvalidTopicError } from '../client/log/errors.ts'
+import { EngineClosedError, type EngineError, InvalidTopicError, TransactionError } from '../client/log/errors.ts'
 import { IdempotentIdentity } from '../client/producer/identity.ts'
 import { accumulatorWithin, Sender, type SenderOptions } from '../client/producer/sender.ts'
 import type { SecuredAddress } from '../client/routing/connect.ts'
@@ -7,6 +7,7 @@ import type { Dial } from '../client/routing/connections.ts'
 import { metadataOf } from '../client/routing/metadata.ts'
 import { Router } from '../client/routing/router.ts'
 import type { TopicLeaders } from '../client/routing/topic-leaders.ts'
+import { PLAINTEXT } from '../client/security.ts'
 import { checkOptions, checkWholeNumber } from '../config/options.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
 import { Codec } from '../model/codec.ts'
@@ -22,7 +23,7 @@ import {
 import type { Log, LogTopicOptions } from './log.ts'
 import { namedValues, Opening } from './opening.ts'
 import { LeaderReads } from './partition-reads.ts'
-import type { Schemas } from './schemas.ts'
+import { Schemas } from './schemas.ts'
 import { Topic, type TopicParts } from './topic.ts'
 import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
 import { type Job, type WorkOptions, work } from './working.ts'
@@ -38,7 +39,7 @@ export interface RemoteSettings {
   readonly bootstrap: readonly SecuredAddress[]
   readonly dial: Dial
   readonly clientId: string
-  readonly schemas: Schemas
+  readonly schemas?: Schemas
   readonly memoryBytes: number
   readonly sendTimeoutMs: number
   readonly codec?: number
@@ -48,6 +49,7 @@ export interface RemoteSettings {
 
 /** @internal */
 export const TOPIC_OPTIONS = { partitions: null, config: ['object'], schema: ['boolean', 'object'] } as const
+const TRANSACTIONAL_IDS_MAX = 1000
 const CLOSED = 'the log is closed'
 
 /** A connection to a cluster of millrace or Apache Kafka; `connect` makes it. It keeps the process alive until it is closed. */
@@ -63,8 +65,8 @@ export class RemoteLog implements Log {
 
   /** @internal */
   constructor(settings: RemoteSettings) {
-    const { bootstrap, dial, clientId, schemas, memoryBytes, sendTimeoutMs, beforeJoin } = settings
-    const { codec = Codec.None, onNotice: notify = warn } = settings
+    const { bootstrap, dial, clientId, memoryBytes, sendTimeoutMs, beforeJoin } = settings
+    const { codec = Codec.None, onNotice: notify = warn, schemas = new Schemas([], PLAINTEXT) } = settings
     const router = new Router(bootstrap, { clientId, notify, dial, closedMessage: CLOSED, isService: true })
     // Fetched records have their own half, so that they cannot keep a handler from sending.
     const bytesMax = Math.floor(memoryBytes / 2)
@@ -87,6 +89,9 @@ export class RemoteLog implements Log {
         config: namedValues(config ?? {}),
       })
     const topic = new Topic<Value>({ ...(await this.partsOf(name)), encode })
+    // The topic may have grown, or have been created again, since it was first opened.
+    if (partitions !== undefined && partitions !== topic.partitions)
+      await this.opening.retry(name, async () => (await this.#leaders.get(name)!).refresh())
     if (partitions !== undefined && partitions !== topic.partitions)
       throw new InvalidTopicError(`${name} has ${topic.partitions} partitions, not ${partitions}`)
     return topic
@@ -115,12 +120,7 @@ export class RemoteLog implements Log {
     checkOptions('transaction', options, { timeoutMs: null })
     const { timeoutMs = 60_000 } = options
     checkWholeNumber('timeoutMs', timeoutMs, 1, 2 ** 30)
-    if (!this.#producers.has(id))
-      this.#producers.set(
-        id,
-        new TransactionalProducer(id, this.#sending, async (...of) => new Topic(await this.partsOf(...of))),
-      )
-    return this.#producers.get(id)!.run(body, timeoutMs)
+    return (this.#producers.get(id) ?? this.#addProducer(id)).run(body, timeoutMs)
   }
 
   ready(): Promise<void> {
@@ -169,6 +169,17 @@ export class RemoteLog implements Log {
       decode: (record) => this.#context.schemas.decode(name, record),
       readsOf: ({ partition }, isolation) => new LeaderReads(leaders, partition, isolation, this.#check),
     }
+  }
+
+  /** A producer is never dropped, because it would forget that it is fenced. */
+  #addProducer(id: string): TransactionalProducer {
+    if (this.#producers.size >= TRANSACTIONAL_IDS_MAX)
+      throw new TransactionError(
+        `a log takes ${TRANSACTIONAL_IDS_MAX} transactional ids: use each for many transactions`,
+      )
+    const producer = new TransactionalProducer(id, this.#sending, async (...of) => new Topic(await this.partsOf(...of)))
+    this.#producers.set(id, producer)
+    return producer
   }
 
   get #joining(): ConsumerContext {

@@ -167,7 +167,7 @@ export class Sender implements LinkOwner {
 
   #onError(writer: PartitionWriter, error: Error): void {
     writer.lastError = error
-    if (isTransient(error)) writer.leaders.refreshSoon()
+    if (isTransient(error)) writer.leaders.refreshForWrite()
     else writer.giveUpAll(writer.refusal(error))
   }
 
@@ -189,7 +189,7 @@ export class Sender implements LinkOwner {
     // A quota's pause is no failure.
     if (nowMs < (this.#links.get(leaderId)?.client?.throttle.untilMs ?? 0)) writer.progressMs = nowMs
     const stalledMs = writer.stalledMs(nowMs)
-    if (stalledMs > OVERDUE_MS || leaderId === NO_LEADER) writer.leaders.refreshSoon()
+    if (stalledMs > OVERDUE_MS || leaderId === NO_LEADER) writer.leaders.refreshForWrite()
     if (stalledMs < Math.min(NOTICE_MS, timeoutMs)) return
     const why =
       writer.lastError?.message ?? (leaderId === NO_LEADER ? 'it has no leader' : 'its leader does not respond')
@@ -197,6 +197,7 @@ export class Sender implements LinkOwner {
     writer.isNotified = true
     while (writer.stalledMs(nowMs) >= timeoutMs) {
       const cause = new ConnectionError(`${nameOf(writer)}: gave up after ${timeoutMs / 1000} s: ${why}`)
+      cause.cause = writer.lastError
       writer.giveUp(new SendTimeoutError(cause.message, { cause }))
     }
   }

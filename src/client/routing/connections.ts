@@ -21,6 +21,7 @@ interface Pooled {
   readonly lane: string
   readonly client: Promise<Client>
   readonly ending: AbortController
+  isOpen: boolean
 }
 
 export class Connections {
@@ -52,6 +53,11 @@ export class Connections {
     return within(timeoutMs, address, ending, response, () => throttle)
   }
 
+  isOpen(address: Address, lane: string): boolean {
+    const known = this.#pooled.get(keyOf(address, lane))
+    return known?.isOpen === true && !known.ending.signal.aborted
+  }
+
   /** Closes the lane's connections. Their requests reject with `reason`. */
   closeLane(lane: string, reason: string): void {
     for (const each of this.#pooled.values()) if (each.lane === lane) each.ending.abort(new ConnectionError(reason))
@@ -62,16 +68,28 @@ export class Connections {
   }
 
   #take(address: Address, lane: string): Pooled {
-    const key = `${formatAddress(address)} ${lane}`
+    const key = keyOf(address, lane)
     const known = this.#pooled.get(key)
     if (known !== undefined && !known.ending.signal.aborted) return known
     const ending = new AbortController()
-    const pooled = { lane, ending, client: this.#dial(address, { ...this.#options, signal: ending.signal }) }
+    const pooled = {
+      lane,
+      ending,
+      isOpen: false,
+      client: this.#dial(address, { ...this.#options, signal: ending.signal }),
+    }
     const forget = () => this.#pooled.get(key) === pooled && this.#pooled.delete(key)
-    pooled.client.then(({ ended }) => ended).then(forget, forget)
+    pooled.client.then(({ ended }) => {
+      pooled.isOpen = true
+      return ended.then(forget)
+    }, forget)
     this.#pooled.set(key, pooled)
     return pooled
   }
+}
+
+function keyOf(address: Address, lane: string): string {
+  return `${formatAddress(address)} ${lane}`
 }
 
 /** Connects to the first address that responds. One that hangs does not hold up the others. */

@@ -31,7 +31,7 @@ export async function runLanes({ leaders, ending, onRetry }: Lanes, width: numbe
       } catch (error) {
         failures.add(error)
         onRetry()
-        leaders.refreshSoon()
+        leaders.refreshForWrite()
         await pause(failures.backoffMs, signal)
       }
     }

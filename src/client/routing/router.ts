@@ -89,7 +89,7 @@ export class Router {
     }
     try {
       // The handshake detects a hanging broker sooner than a request that may block.
-      await within(CONNECT_MS, async () => undefined)
+      if (!this.#connections.isOpen(address, lane)) await within(CONNECT_MS, async () => undefined)
       return await within(timeoutMs, send)
     } catch (error) {
       if (!(error instanceof ConnectionError) || error.message.includes(`:${address.port}`)) throw error

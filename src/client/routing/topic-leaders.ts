@@ -24,8 +24,9 @@ export class TopicLeaders {
   /** It is null before the first response that has the topic. */
   #topicId: string | null = null
   #turn = 0
-  /** A request has failed since the last refresh began, or there was none yet. */
-  #isStale = true
+  /** Only a writer's failure since the last refresh brings a deleted topic back, and no reader's or idle producer's. */
+  #isWanted = true
+  #isMissing = false
   #isClosed = false
   readonly #alarm = new Alarm()
 
@@ -45,14 +46,14 @@ export class TopicLeaders {
     const createdByMs = realClock.nowMs() + (this.#isProducer ? CREATION_MS : 0)
     for (;;) {
       try {
-        await this.#refresh()
+        this.#isWanted = true
+        await this.refresh()
         break
       } catch (error) {
         const code = error instanceof RefusedError ? error.code : ErrorCode.None
         const mayBeCreated = code === ErrorCode.UnknownTopicOrPartition && realClock.nowMs() < createdByMs
         if (!mayBeCreated && code !== ErrorCode.LeaderNotAvailable) throw error
         failures.add(error)
-        this.refreshSoon()
         await pause(BACKOFF_MS, this.router.closed)
       }
     }
@@ -61,6 +62,11 @@ export class TopicLeaders {
 
   get topicId(): string {
     return this.#topicId!
+  }
+
+  /** No broker knew the topic at the last refresh. */
+  get isMissing(): boolean {
+    return this.#isMissing
   }
 
   get partitionCount(): number {
@@ -98,8 +104,12 @@ export class TopicLeaders {
   }
 
   refreshSoon(): void {
-    this.#isStale = true
     this.#alarm.ring()
+  }
+
+  refreshForWrite(): void {
+    this.#isWanted = true
+    this.refreshSoon()
   }
 
   /** Ends the refreshes before the router closes. */
@@ -117,7 +127,7 @@ export class TopicLeaders {
       await this.#alarm.wait(isService ? SERVICE_REFRESH_MS : REFRESH_MS)
       if (this.#isClosed) return
       try {
-        await this.#refresh()
+        await this.refresh()
         failures.clear()
       } catch (error) {
         // A service's requests report their own errors. Only a consumer of a deleted topic would wait for ever.
@@ -132,15 +142,20 @@ export class TopicLeaders {
     }
   }
 
-  async #refresh(): Promise<void> {
-    // An idle producer does not bring a deleted topic back.
-    const mayCreate = this.#isProducer && this.#isStale
-    this.#isStale = false
-    const { response, address } = await this.router.atAny(this.#turn++, async (broker, address) => {
-      const response = await metadataOf(broker, [this.topic], mayCreate)
-      this.#check(response)
-      return { response, address }
-    })
+  async refresh(): Promise<void> {
+    const mayCreate = this.#isProducer && this.#isWanted
+    this.#isWanted = false
+    const { response, address } = await this.router
+      .atAny(this.#turn++, async (broker, address) => {
+        const response = await metadataOf(broker, [this.topic], mayCreate)
+        this.#check(response)
+        return { response, address }
+      })
+      .catch((error) => {
+        this.#isMissing = hasCode(error, ErrorCode.UnknownTopicOrPartition)
+        throw error
+      })
+    this.#isMissing = false
     const { topicId, partitions } = response.topics[0]!
     if (this.#topicId !== null && topicId !== this.#topicId) {
       // A consumer's offsets mean nothing in the new topic.

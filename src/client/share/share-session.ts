@@ -43,6 +43,7 @@ export class ShareSession {
   #epoch = OPENING
   #partitions: readonly SharePartitionRequest[] = []
   #lockMs = Number.POSITIVE_INFINITY
+  #renews = true
 
   constructor(
     { groupId, memberId }: ShareMember,
@@ -64,7 +65,7 @@ export class ShareSession {
     this.#partitions = partitions
     return this.#send(async (leader, epoch) => {
       const response = await leader.request(shareFetch, { ...this.#member, ...options, epoch, partitions, forgotten })
-      if (response.lockMs > 0 && leader.versionOf(shareAcknowledge) >= RENEWAL_VERSION) this.#lockMs = response.lockMs
+      if (response.lockMs > 0) this.#learnLock(response.lockMs, leader)
       return response
     })
   }
@@ -119,6 +120,16 @@ export class ShareSession {
   /** A session also ends with its connection. */
   abandon(): void {
     this.#router.drop(this.#lane, 'the request was abandoned')
+  }
+
+  #learnLock(lockMs: number, leader: Client): void {
+    const renews = leader.versionOf(shareAcknowledge) >= RENEWAL_VERSION
+    if (!renews && this.#renews && this.#router.isService)
+      this.#router.notify(
+        `broker ${this.#leaderId} renews no lock, so a job that takes over ${lockMs} ms is delivered again`,
+      )
+    this.#renews = renews
+    this.#lockMs = renews ? lockMs : Number.POSITIVE_INFINITY
   }
 
   async #send<Partition>(send: (leader: Client, epoch: number) => Promise<ShareResult<Partition>>, hasFinal = false) {

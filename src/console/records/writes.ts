@@ -1,12 +1,13 @@
-// Produces a record, and replays chosen ones. Records are written one at a time with acks=all and never retried, so a failure can say
-// exactly how far it came.
+// Produces a record, and replays chosen ones. Records are sent one at a time, so a failure can say exactly how far it came.
 import { randomInt } from 'node:crypto'
-import { isRequestFailure, RefusedError } from '../../client/client.ts'
-import { ConnectionError } from '../../client/connection.ts'
+import { Client, hasCode, isRequestFailure, RefusedError } from '../../client/client.ts'
+import type { EngineError } from '../../client/log/errors.ts'
+import type { RecordInput } from '../../client/log/records.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
-import { produceRecords, type RecordToProduce } from '../../client/records.ts'
+import { secured } from '../../client/routing/connect.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import type { Link } from '../broker-link.ts'
+import { RemoteLog } from '../../node-api/remote-log.ts'
+import { CLIENT, type Link } from '../broker-link.ts'
 import { BadRequest, type Body } from '../query.ts'
 import { readChosen, requireCommitted } from './chosen.ts'
 import { encoded, requireSchemaIds } from './encoding.ts'
@@ -14,6 +15,11 @@ import type { StoredRecord } from './partition-reader.ts'
 import { Leaders } from './partitions.ts'
 import type { Replayed, Written } from './responses.ts'
 import type { Source } from './stored-batches.ts'
+
+/** A write outlasts the failover of a leader. */
+const SEND_TIMEOUT_MS = 15_000
+/** A record may take a quarter of this. */
+const MEMORY_BYTES = 384 << 20
 
 export async function produce(link: Link, body: Body): Promise<{ value: Written; errors: [] }> {
   const text = body.textOrNull('value')
@@ -26,7 +32,8 @@ export async function produce(link: Link, body: Body): Promise<{ value: Written;
   const value = await encoded(link, leaders.topic, 'value', text, body.textOrNull('message') ?? undefined)
   const count = leaders.partitions.length
   const partition = body.count('partition') ?? (key === null ? randomInt(count) : partitionOfKey(key, count))
-  return { value: await write(leaders.require(partition), { key, value, headers }, ''), errors: [] }
+  const target = leaders.require(partition)
+  return { value: await withLog(link, (log) => write(log, target, { key, value, headers }, '')), errors: [] }
 }
 
 /** The copies get the present time, because retention would delete them by their old one. */
@@ -43,26 +50,46 @@ export async function replay(link: Link, body: Body): Promise<{ value: Replayed;
     key === null || leaders.topic === topic ? partition % count : partitionOfKey(key, count)
   const targets = records.map((record) => leaders.require(body.count('partition') ?? partitionOf(record)))
   const written: Written[] = []
-  for (const [row, { key, value, headers, partition, offset }] of records.entries()) {
-    const progress = row === 0 ? '' : `; the records before offset ${offset} of partition ${partition} were written`
-    written.push(await write(targets[row]!, { key, value, headers }, progress))
-  }
+  await withLog(link, async (log) => {
+    for (const [row, { key, value, headers, partition, offset }] of records.entries()) {
+      const progress = row === 0 ? '' : `; the records before offset ${offset} of partition ${partition} were written`
+      written.push(await write(log, targets[row]!, { key, value, headers }, progress))
+    }
+  })
   return { value: { written, rest }, errors: [] }
 }
 
+/** The log has the identity of the request's user, so it ends with the request. */
+function withLog<Result>({ client }: Link, use: (log: RemoteLog) => Promise<Result>): Promise<Result> {
+  const log = new RemoteLog({
+    bootstrap: [secured(client.address, client.security)],
+    dial: Client.connect,
+    clientId: CLIENT.clientId,
+    memoryBytes: MEMORY_BYTES,
+    sendTimeoutMs: SEND_TIMEOUT_MS,
+    onNotice: () => undefined,
+  })
+  return use(log).finally(() => log.close())
+}
+
 async function write(
-  { topic, partition, leader }: Source,
-  record: RecordToProduce,
+  log: RemoteLog,
+  { topic, partition }: Source,
+  record: RecordInput,
   progress: string,
 ): Promise<Written> {
   try {
-    return { partition, offset: await produceRecords(leader, topic, partition, [record]) }
+    return await (await log.topic(topic)).send(record, { partition })
   } catch (error) {
-    if (error instanceof RefusedError && error.code === ErrorCode.TopicAuthorizationFailed)
-      throw new RefusedError(error.code, `this user may not write to ${topic}${progress}`)
-    if (error instanceof ConnectionError) error.message += ', so the record may or may not have been written'
-    if (isRequestFailure(error)) error.message += progress
-    throw error
+    let cause = error
+    while (cause instanceof Error && isRequestFailure(cause.cause)) cause = cause.cause
+    if (!isRequestFailure(cause)) throw error
+    // A user who may write to no topic gets no producer id.
+    if (hasCode(cause, ErrorCode.TopicAuthorizationFailed, ErrorCode.ClusterAuthorizationFailed))
+      throw new RefusedError(ErrorCode.TopicAuthorizationFailed, `this user may not write to ${topic}${progress}`)
+    if ((error as EngineError).mayBeWritten) cause.message += ', so the record may or may not have been written'
+    cause.message += progress
+    throw cause
   }
 }
 
