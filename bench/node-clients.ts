@@ -3,8 +3,9 @@
 //   node --import ./scripts/typescript.mjs bench/node-clients.ts [--samples 3] [--seconds 2] [--clients A,B] [--keep]
 //
 // The broker's directory is in memory, so that the clients are the limit and not the disk. All run on Node 24.
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { CONFLUENT_PACKAGE, linkingLibrdkafka } from '../scripts/clients/lib/librdkafka.ts'
 import { node24, npmPackages } from '../scripts/clients/lib/node-programs.ts'
 import { connect } from '../src/node-api/index.ts'
 import { millraceCommand, startBroker } from '../test/kit/broker-process.ts'
@@ -14,7 +15,7 @@ import { describeMachine } from './compare/machine.ts'
 import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
 
-const PEERS = { kafkajs: '2.2.4', '@platformatic/kafka': '2.15.0' }
+const PEERS = { kafkajs: '2.2.4', '@platformatic/kafka': '2.15.0', '@confluentinc/kafka-javascript': '1.11.1' }
 const PARTITIONS = 6
 const LOADS = [
   { rows: ['produce 100 B, records/s'], recordBytes: 100 },
@@ -33,7 +34,7 @@ const { values: given } = parseArgs({
   },
 })
 const names = given.clients.split(',')
-const packages = npmPackages(`node-clients-${Object.values(PEERS).join('-')}`, PEERS)
+const packages = installPeers()
 const directory = temporaryDirectory('node-clients', '/dev/shm')
 const settings = { 'group.initial.rebalance.delay.ms': 0, 'log.segment.delete.delay.ms': 0 }
 const broker = await startBroker({ directory: join(directory, 'broker'), shards: 1, settings })
@@ -79,4 +80,14 @@ async function newTopic(count: number, recordBytes: number): Promise<string> {
     if (i % (PARTITIONS * (16_000 / recordBytes)) === 0 || i === count) await topic.flush()
   }
   return topic.name
+}
+
+function installPeers(): string {
+  const env = {
+    ...linkingLibrdkafka(PEERS[CONFLUENT_PACKAGE]),
+    PATH: `${dirname(node24())}:${process.env.PATH}`,
+    npm_config_nodedir: dirname(dirname(node24())),
+    JOBS: '2',
+  }
+  return npmPackages(`node-clients-${Object.values(PEERS).join('-')}`, PEERS, { env, options: ['--build-from-source'] })
 }

@@ -1,6 +1,6 @@
-// The Node clients behind one interface, each with acks=all and its batch calls.
+// The Node clients behind one interface, each with acks=all and its batch calls. `isLone` asks for the lowest latency.
 //
-//   open({ bootstrap, topic, require }) → { send(records), consume(onValue) }
+//   open({ bootstrap, topic, isLone, require }) → { send(records), consume(onValue) }
 
 const group = `bench-${process.pid}`
 
@@ -8,6 +8,7 @@ export const clients = {
   millrace,
   kafkajs,
   '@platformatic/kafka': platformatic,
+  '@confluentinc/kafka-javascript': confluent,
 }
 
 async function millrace({ bootstrap, topic }) {
@@ -19,17 +20,28 @@ async function millrace({ bootstrap, topic }) {
   }
 }
 
-async function kafkajs({ bootstrap, topic, require }) {
+function kafkajs({ bootstrap, topic, require }) {
   const { Kafka, Partitioners, logLevel } = require('kafkajs')
   const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.ERROR })
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
-  const consumer = kafka.consumer({ groupId: group })
+  return likeKafkajs(topic, producer, kafka.consumer({ groupId: group }), { fromBeginning: true })
+}
+
+function confluent({ bootstrap, topic, isLone, require }) {
+  const kafka = new (require('@confluentinc/kafka-javascript').KafkaJS.Kafka)({ 'bootstrap.servers': bootstrap })
+  // By default a batch has 32 records, and fetching pauses for a second when the queue is full.
+  const tuned = { 'js.consumer.max.batch.size': -1, 'fetch.queue.backoff.ms': 10 }
+  const consumer = kafka.consumer({ 'group.id': group, 'auto.offset.reset': 'earliest', ...tuned })
+  return likeKafkajs(topic, kafka.producer({ acks: -1, ...(isLone && { 'linger.ms': 0 }) }), consumer, {})
+}
+
+async function likeKafkajs(topic, producer, consumer, subscription) {
   await producer.connect()
   return {
     send: (messages) => producer.send({ topic, messages }),
     async consume(onValue) {
       await consumer.connect()
-      await consumer.subscribe({ topics: [topic], fromBeginning: true })
+      await consumer.subscribe({ topics: [topic], ...subscription })
       await consumer.run({
         async eachBatch({ batch }) {
           for (const { value } of batch.messages) onValue(value)

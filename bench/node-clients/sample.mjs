@@ -1,6 +1,6 @@
 // One sample of one client, in a process of its own. Its argument and its last line are JSON.
 import { createRequire } from 'node:module'
-import { measure } from 'mitata'
+import { timed } from '../timed.mjs'
 import { clients } from './clients.mjs'
 
 const [CALL_RECORDS, CALLS_IN_FLIGHT] = [1000, 5]
@@ -16,21 +16,16 @@ const records = Array.from({ length: CALL_RECORDS }, (_, i) => ({
 console.log(JSON.stringify(await (options.isLone ? latencies() : rates())))
 process.exit(0)
 
-async function timed(once) {
-  for (const warmAt = performance.now() + seconds * 500; performance.now() < warmAt; ) await once()
-  return measure(once, { min_cpu_time: seconds * 1e9, min_samples: 3, batch_threshold: 0, gc: false })
-}
-
 async function latencies() {
   const send = () => client.send([records[0]])
-  const sends = await timed(send)
+  const sends = await timed(seconds, send)
   let onValue
   await client.send([{ ...records[0], value: Buffer.alloc(1) }])
   await new Promise((resolve) => {
     onValue = ({ length }) => length === 1 && resolve()
     client.consume((each) => onValue(each))
   })
-  const trips = await timed(() => Promise.all([new Promise((resolve) => (onValue = resolve)), send()]))
+  const trips = await timed(seconds, () => Promise.all([new Promise((resolve) => (onValue = resolve)), send()]))
   return [sends.p50, sends.p99, trips.p50, trips.p99].map((nanoseconds) => nanoseconds / 1e6)
 }
 
@@ -50,6 +45,6 @@ async function rates() {
   const lane = async () => {
     for (let i = 0; i < 4; i++) await client.send(records)
   }
-  const { avg } = await timed(() => Promise.all(Array.from({ length: CALLS_IN_FLIGHT }, lane)))
+  const { avg } = await timed(seconds, () => Promise.all(Array.from({ length: CALLS_IN_FLIGHT }, lane)))
   return [((4 * CALLS_IN_FLIGHT * CALL_RECORDS) / avg) * 1e9]
 }

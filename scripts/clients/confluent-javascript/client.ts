@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClientDriver } from '../lib/client.ts'
 import { ALL_STRATEGIES, PROGRAM_DEFAULTS } from '../lib/client.ts'
-import { buildLibrdkafka, CONFLUENT_PACKAGE, CONFLUENT_VERSION, confluentPackage } from '../lib/librdkafka.ts'
+import { CONFLUENT_PACKAGE, CONFLUENT_VERSION, confluentPackage, linkingLibrdkafka } from '../lib/librdkafka.ts'
 import { npmPackages, placeProgram } from '../lib/node-programs.ts'
 
 export default {
@@ -10,14 +10,8 @@ export default {
   strategies: ALL_STRATEGIES,
   name: CONFLUENT_PACKAGE,
   groupOnly: true,
-  /** The package is linked against the cached librdkafka, which its own build would compile again from the same source. */
   installed() {
-    const library = join(buildLibrdkafka(), 'installed')
-    const env = {
-      BUILD_LIBRDKAFKA: '0',
-      CXXFLAGS: `-I${library}/include -I${library}/include/librdkafka`,
-      LDFLAGS: `-L${library}/lib -Wl,-rpath,${library}/lib`,
-    }
+    const env = linkingLibrdkafka()
     const packages = { [CONFLUENT_PACKAGE]: CONFLUENT_VERSION }
     const options = ['--build-from-source']
     const folder = npmPackages(`confluent-kafka-javascript-${CONFLUENT_VERSION}`, packages, { env, options })
