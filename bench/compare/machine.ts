@@ -21,7 +21,7 @@ export type Machine = ReturnType<typeof describeMachine>
 
 export function describeMachine(directory: string) {
   const git = (...words: string[]) => spawnSync('git', words, { cwd: root, encoding: 'utf8' }).stdout.trim()
-  const disk = spawnSync('findmnt', ['-n', '-o', 'FSTYPE,OPTIONS', '-T', directory], { encoding: 'utf8' }).stdout
+  const disk = spawnSync('findmnt', ['-nf', '-o', 'FSTYPE,OPTIONS', '-T', directory], { encoding: 'utf8' }).stdout
   return {
     cpu: `${cpus()[0]!.model}, ${cpus().length} cores`,
     memoryGb: Math.round(totalmem() / 1e9),

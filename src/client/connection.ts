@@ -2,7 +2,7 @@
 //
 // Nothing is retried. A request that times out closes the connection, because later responses could no longer be matched with their
 // requests. A broker's responses are bounded and validated like a client's requests.
-import { connect, type Socket } from 'node:net'
+import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { realClock } from '../lib/real-env.ts'
 import type { Reader } from '../wire/reader.ts'
@@ -58,6 +58,21 @@ interface InFlight {
   readonly reject: (error: Error) => void
 }
 
+const READ_BYTES = 256 << 10
+/** All plaintext sockets of a thread read into this, because Node would allocate for every 64 KiB. */
+let readBuffer: Buffer | undefined
+
+/** Makes a socket for `Connection.over`, which is not connecting yet. */
+export function newSocket(signal: AbortSignal | undefined, { tls } = PLAINTEXT): Socket {
+  readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES)
+  const onread = {
+    buffer: readBuffer,
+    callback: (length: number) => socket.emit('data', readBuffer!.subarray(0, length)),
+  }
+  const socket: Socket = new Socket({ ...(signal && { signal }), ...(tls === null && { onread }) })
+  return socket
+}
+
 export class Connection {
   /** Resolves when the connection has ended, for whatever reason. */
   readonly ended: Promise<void>
@@ -82,7 +97,8 @@ export class Connection {
     security?: ClientSecurity,
   ): Promise<Connection> {
     const { host, port } = address
-    return Connection.over(connect({ host, port, noDelay: true, signal }), address, clientId, timeoutMs, security)
+    const socket = newSocket(signal, security).setNoDelay().connect({ host, port })
+    return Connection.over(socket, address, clientId, timeoutMs, security)
   }
 
   /** `socket` is connecting to the address. The timeout includes the TLS handshake. */
@@ -203,7 +219,9 @@ export class Connection {
   #onData(bytes: Buffer): void {
     const isAlert = this.#responseCount === 0 && TLS_ALERT.equals(bytes.subarray(0, TLS_ALERT.length))
     try {
-      this.#responses.take(bytes, (frame) => this.#onFrame(frame))
+      const onFrame = (frame: Buffer) => this.#onFrame(frame)
+      if (bytes.buffer === readBuffer?.buffer) this.#responses.takeLent(bytes, onFrame)
+      else this.#responses.take(bytes, onFrame)
     } catch (error) {
       if (isAlert) this.#end(new AuthenticationError(`the listener requires ${EXPECTS_TLS}`))
       else this.#end(new ConnectionError(`the broker's response cannot be read: ${reasonOf(error)}`))

@@ -75,6 +75,8 @@ export class Frames {
   /** The received bytes of incomplete frames. */
   #chunks: Buffer[] = []
   #byteLength = 0
+  /** `takeLent` fills this frame in place. Its pages take no memory before their bytes arrive. */
+  #filling: { readonly frame: Buffer; length: number } | null = null
 
   constructor(bytesMax = RESPONSE_BYTES_MAX) {
     this.bytesMax = bytesMax
@@ -95,6 +97,25 @@ export class Frames {
       this.#byteLength -= frameEnd
       onFrame(all.subarray(SIZE_BYTES, frameEnd))
     }
+  }
+
+  /** Works like `take`, for bytes that the caller uses again. A long frame is copied once, and makes no garbage. */
+  takeLent(bytes: Buffer, onFrame: (frame: Buffer) => void): void {
+    if (this.#filling === null) {
+      const length = this.#byteLength === 0 && bytes.length >= SIZE_BYTES ? bytes.readInt32BE(0) : 0
+      if (length > bytes.length && length <= this.bytesMax)
+        this.#filling = { frame: Buffer.allocUnsafe(SIZE_BYTES + length), length: 0 }
+    }
+    let copied = 0
+    if (this.#filling !== null) {
+      const { frame, length } = this.#filling
+      copied = bytes.copy(frame, length)
+      this.#filling.length += copied
+      if (length + copied < frame.length) return
+      this.#filling = null
+      onFrame(frame.subarray(SIZE_BYTES))
+    }
+    if (copied < bytes.length) this.take(Buffer.from(bytes.subarray(copied)), onFrame)
   }
 
   #join(): Buffer {

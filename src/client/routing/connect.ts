@@ -1,8 +1,8 @@
 // Opens an admin connection to a broker whose name may be slow to resolve. It falls back to Node's resolver without the add-on.
-import { isIP, Socket } from 'node:net'
+import { isIP } from 'node:net'
 import type { ResolveName } from '../../native/contract.ts'
 import { Client, type ClientOptions, DEFAULT_OPTIONS } from '../client.ts'
-import { type Address, Connection } from '../connection.ts'
+import { type Address, Connection, newSocket } from '../connection.ts'
 import { connectByName } from '../name-lookup.ts'
 import type { ClientSecurity } from '../security.ts'
 
@@ -24,7 +24,7 @@ export async function connectTo(address: SecuredAddress, options: ClientOptions)
   const { clientId, timeoutMs, signal, security = address.security } = { ...DEFAULT_OPTIONS, ...options }
   const resolveName = isIP(host) === 0 ? await nativeResolver() : null
   if (resolveName === null) return Client.connect(address, { ...options, security })
-  const socket = new Socket(signal === undefined ? {} : { signal })
+  const socket = newSocket(signal, security)
   connectByName(socket, host, port, resolveName)
   return Client.over(address, await Connection.over(socket, address, clientId, timeoutMs, security), security)
 }

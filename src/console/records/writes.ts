@@ -81,8 +81,8 @@ async function write(
   try {
     return await (await log.topic(topic)).send(record, { partition })
   } catch (error) {
-    let cause = error
-    while (cause instanceof Error && isRequestFailure(cause.cause)) cause = cause.cause
+    let cause = error as Error
+    while (isRequestFailure(cause.cause)) cause = cause.cause
     if (!isRequestFailure(cause)) throw error
     // A user who may write to no topic gets no producer id.
     if (hasCode(cause, ErrorCode.TopicAuthorizationFailed, ErrorCode.ClusterAuthorizationFailed))
