@@ -53,7 +53,7 @@ beforeAll(() => {
   writeFileSync(join(directory, 'package.json'), '{"name":"reader"}')
   mkdirSync(join(directory, 'node_modules'))
   symlinkSync(ROOT, join(directory, 'node_modules', 'millrace'))
-  for (const name of ['pino', 'kafkajs']) {
+  for (const name of ['pino', 'kafkajs', 'mitata']) {
     symlinkSync(join(ROOT, 'node_modules', name), join(directory, 'node_modules', name))
   }
   for (const [index, { program }] of examples.entries()) writeFileSync(join(directory, files[index]!), program)
