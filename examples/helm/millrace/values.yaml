@@ -20,6 +20,24 @@ clusterDomain: cluster.local
 settings: {}
 # Further variables of the container, such as KAFKA_MILLRACE_HTTP_TOKEN from a secret.
 env: []
+envFrom: []
+# Further volumes of the pods, such as a shared directory for tiered storage, and where the container has them.
+extraVolumes: []
+extraVolumeMounts: []
+
+serviceAccount:
+  create: false
+  # The default is the name of the StatefulSet with `create`, and otherwise the namespace's default account.
+  name: ''
+  # These go to the created account, for example to give it a cloud role for the tier's bucket.
+  annotations: {}
+
+networkPolicy:
+  # Only the pods themselves reach their controller and internal ports.
+  enabled: false
+  # The peers that may reach the clients' port, and the HTTP port. With none, all may.
+  clients: []
+  http: []
 
 storage:
   size: 20Gi
@@ -40,6 +58,13 @@ tls:
   secret: ''
   # An entry of that secret with both the key and the certificate, such as tls-combined.pem. Renewing it needs no restart.
   combinedKey: ''
+  # For a secret without ca.crt, name one of these three. `system` trusts the public authorities, and cannot be used with users.
+  ca:
+    secret: ''
+    configMap: ''
+    system: false
+    # The entry that has the authority.
+    key: ca.crt
 
 users:
   # A secret with a password for each of `names`. With it, clients must log in and ACLs apply.
@@ -75,6 +100,9 @@ metrics:
 # An update waits this long after a pod is ready. Until then, DNS caches may have its old address.
 minReadySeconds: 30
 terminationGracePeriodSeconds: 60
+# Every object and pod gets `labels`.
+labels: {}
+podLabels: {}
 podAnnotations: {}
 priorityClassName: ''
 nodeSelector: {}

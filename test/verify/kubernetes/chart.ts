@@ -26,6 +26,14 @@ const EVERYTHING = {
     sourceRanges: ['10.0.0.0/8'],
   },
   metrics: { tokenSecret: 'metrics', serviceMonitor: { enabled: true, labels: { release: 'prometheus' } } },
+  tls: { secret: 'tls', ca: { configMap: 'trust', key: 'bundle.pem' } },
+  serviceAccount: { create: true, annotations: { role: 'tier' } },
+  networkPolicy: { enabled: true, clients: [{ namespaceSelector: { matchLabels: { team: 'shop' } } }] },
+  envFrom: [{ secretRef: { name: 'bucket' } }],
+  extraVolumes: [{ name: 'tier', persistentVolumeClaim: { claimName: 'tier' } }],
+  extraVolumeMounts: [{ name: 'tier', mountPath: '/tier' }],
+  labels: { team: 'data' },
+  podLabels: { team: 'logs', mesh: 'off' },
   podAnnotations: { team: 'data' },
   priorityClassName: 'high',
   nodeSelector: { disk: 'nvme' },
@@ -37,6 +45,8 @@ const VALID = {
   'the defaults': {},
   'one pod': { replicas: 1, controllers: 1 },
   'TLS alone, with node ports': { tls: SECURED.tls, external: { type: 'NodePort', allowAnonymous: true } },
+  'a public certificate': { tls: { secret: 'tls', ca: { system: true } }, metrics: EVERYTHING.metrics },
+  'an authority in another secret': { tls: { secret: 'tls', ca: { secret: 'ca' } }, metrics: EVERYTHING.metrics },
   everything: EVERYTHING,
 }
 
@@ -52,6 +62,11 @@ const INVALID: readonly (readonly [values: object, message: string])[] = [
   [{ settings: { 'log.dirs': '/data' } }, 'settings has log.dirs'],
   [{ settings: { listeners: 'PLAINTEXT://:9092' } }, 'settings has listeners'],
   [{ settings: { num: { partitions: 3 } } }, '/settings/num'],
+  [{ tls: { ca: { secret: 'ca' } } }, 'tls.ca needs tls.secret'],
+  [{ ...SECURED, tls: { secret: 'tls', ca: { system: true } } }, 'could make a super user'],
+  [{ networkPolicy: { clients: [{ podSelector: {} }] } }, 'need networkPolicy.enabled'],
+  [{ podLabels: { 'app.kubernetes.io/name': 'x' } }, 'sets the label'],
+  [{ extraVolumes: [{ name: 'data' }] }, 'volume named data'],
   [{ users: SECURED.users }, 'need tls.secret'],
   [{ ...SECURED, users: { secret: 'users' } }, 'need each other'],
   [{ ...SECURED, users: { ...SECURED.users, superUsers: ['root'] } }, 'users.superUsers has root'],
@@ -84,6 +99,17 @@ export async function chart({ check }: Report): Promise<void> {
   check(
     lines.every((line) => everything.includes(` ${line}\n`)),
     'settings keep their numbers and booleans, and override the defaults',
+  )
+  const parts = [
+    'kind: NetworkPolicy',
+    'serviceAccountName: "logs-millrace"',
+    'location=/etc/millrace/ca/bundle.pem',
+    'claimName: tier',
+    'team: logs',
+  ]
+  check(
+    parts.every((part) => everything.includes(part)),
+    'the policy, account, authority, volumes and labels are rendered',
   )
   for (const field of ['readinessProbe', 'jobLabel']) {
     const message = await failureOf(validated(everything.replace(`${field}:`, `${field}s:`)))

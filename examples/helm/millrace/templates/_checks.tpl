@@ -19,6 +19,25 @@
 {{- if and (or .users.secret .tls.combinedKey) (not .tls.secret) }}
   {{- fail "users.secret and tls.combinedKey need tls.secret" }}
 {{- end }}
+{{- $authorities := compact (list .tls.ca.secret .tls.ca.configMap .tls.ca.system) }}
+{{- if gt (len $authorities) (empty .tls.secret | ternary 0 1) }}
+  {{- fail "tls.ca needs tls.secret, and takes one of secret, configMap and system" }}
+{{- end }}
+{{- if and .tls.ca.system .users.secret }}
+  {{- fail "users.secret cannot be used with tls.ca.system: any public authority could make a super user" }}
+{{- end }}
+{{- if and .serviceAccount.annotations (not .serviceAccount.create) }}
+  {{- fail "serviceAccount.annotations needs serviceAccount.create" }}
+{{- end }}
+{{- if and (or .networkPolicy.clients .networkPolicy.http) (not .networkPolicy.enabled) }}
+  {{- fail "the peers of networkPolicy need networkPolicy.enabled" }}
+{{- end }}
+{{- range keys .labels .podLabels }}
+  {{- if regexMatch "^app.kubernetes.io/(name|instance|version|managed-by|component)$" . }}{{ fail (printf "the chart sets the label %s itself" .) }}{{ end }}
+{{- end }}
+{{- range .extraVolumes }}
+  {{- if has .name (list "data" "config" "tls" "ca" "users") }}{{ fail (printf "the chart has a volume named %s itself" .name) }}{{ end }}
+{{- end }}
 {{- if ne (empty .users.secret) (empty .users.names) }}
   {{- fail "users.secret and users.names need each other" }}
 {{- end }}

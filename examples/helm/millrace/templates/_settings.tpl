@@ -17,8 +17,12 @@ listener.security.protocol.map: CLIENTS:{{ $clients }},EXTERNAL:{{ $clients }},I
 config.providers: secret
 config.providers.secret.class: org.apache.kafka.common.config.provider.DirectoryConfigProvider
 millrace.http.ssl: true
+{{- with .Values.tls.ca }}
+{{- if not .system }}
 ssl.truststore.type: PEM
-ssl.truststore.location: /etc/millrace/tls/ca.crt
+ssl.truststore.location: /etc/millrace/{{ or .secret .configMap | empty | ternary "tls" "ca" }}/{{ .key }}
+{{- end }}
+{{- end }}
 ssl.keystore.type: PEM
 {{- with .Values.tls.combinedKey }}
 ssl.keystore.location: /etc/millrace/tls/{{ . }}

@@ -20,8 +20,11 @@ spec:
       scheme: https
       tlsConfig:
         serverName: {{ include "millrace.name" $ }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
+        {{- $ca := $.Values.tls.ca }}
+        {{- if not $ca.system }}
         ca:
-          secret: { name: {{ . | quote }}, key: ca.crt }
+          {{ empty $ca.configMap | ternary "secret" "configMap" }}: { name: {{ or $ca.configMap $ca.secret . | quote }}, key: {{ $ca.key | quote }} }
+        {{- end }}
       {{- end }}
       {{- with .Values.metrics.tokenSecret }}
       authorization:

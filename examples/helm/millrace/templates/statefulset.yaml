@@ -20,10 +20,14 @@ spec:
   template:
     metadata:
       labels: {{- include "millrace.selector" . | nindent 8 }}
+        {{- with merge (dict) .Values.podLabels .Values.labels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         checksum/settings: {{ include "millrace.properties" . | sha256sum | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
+      {{- with include "millrace.serviceAccount" . }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       automountServiceAccountToken: false
       # A service named kafka would add variables that look like settings, such as KAFKA_PORT.
       enableServiceLinks: false
@@ -126,6 +130,9 @@ spec:
               valueFrom: { secretKeyRef: { name: {{ . | quote }}, key: token } }
             {{- end }}
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - { name: clients, containerPort: 9092 }
             - { name: controller, containerPort: 9093 }
@@ -165,6 +172,10 @@ spec:
             {{- if .Values.users.secret }}
             - { name: users, mountPath: /etc/millrace/users, readOnly: true }
             {{- end }}
+            {{- if or .Values.tls.ca.secret .Values.tls.ca.configMap }}
+            - { name: ca, mountPath: /etc/millrace/ca, readOnly: true }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: config
           configMap: { name: {{ $name }} }
@@ -176,6 +187,17 @@ spec:
         - name: users
           secret: { secretName: {{ . | quote }}, defaultMode: 288 } # 0440
         {{- end }}
+        {{- with .Values.tls.ca }}
+        {{- if .secret }}
+        # The secret may have the authority's key too, which the pods must not get.
+        - name: ca
+          secret: { secretName: {{ .secret | quote }}, items: [{ key: {{ .key | quote }}, path: {{ .key | quote }} }] }
+        {{- else if .configMap }}
+        - name: ca
+          configMap: { name: {{ .configMap | quote }} }
+        {{- end }}
+        {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:
         name: data
