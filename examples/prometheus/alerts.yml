@@ -141,6 +141,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'A retention hold reached its limit: records were deleted unread.'
+      - alert: MillraceBalancerBlocked
+        expr: millrace_balance_obstacles > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The balancer cannot repair, empty or relieve a broker: millrace cluster balance shows why.'
+      - alert: MillraceBrokerSlow
+        expr: millrace_balance_slow_broker == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Broker {{ $labels.node }} is far slower than its peers, so its partitions have one in-sync copy less.'
       - alert: MillraceTierFailing
         expr: millrace_tier_failures > 0
         for: 5m

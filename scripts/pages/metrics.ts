@@ -1,5 +1,6 @@
 // The tables of docs/metrics.md, from the families of a staged node on which every metric has a sample.
 
+import type { BalanceDriver } from '../../src/broker/control/balance-driver.ts'
 import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/broker/http/security-metrics.ts'
@@ -24,6 +25,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ],
   ['Retention and compaction', /^millrace_(retention|held|unread|cleaner)/],
   ['KRaft quorum and controller', /^millrace_(quorum|node|unclean|controller|brokers)/],
+  ['Balancing', /^millrace_balance_/],
   ['Tiered storage', /^millrace_tier_/],
   ['Security and quotas', /^millrace_(tls|login|denied|quota|certificate|listener)/],
   ['Shards and process', /^millrace_(shard|arena|event_loop|build)|process_/],
@@ -78,11 +80,15 @@ function stagedFamilies(): Promise<Family[]> {
     isActive: true,
     uncleanElections: {},
   }
+  const balancer = {
+    lastReport: { obstacles: [], runningCount: 0, waitingCount: 0, brokers: [{ id: 1 }] },
+    begunCounts: [['', 1]],
+  }
   const { metrics, histograms, errors } = stage({
     shards: [shard],
     // A help text quotes this value of a real node.
     stateTimeoutMs: 2000,
-    quorum: () => quorumMetrics(plane as unknown as ControlPlane, true),
+    quorum: () => quorumMetrics(plane as unknown as ControlPlane, true, balancer as unknown as BalanceDriver),
     tier: async () => tierMetrics({ ...totalOf([]), uploaded: 0, downloaded: 0, cached: 0 }),
     security: () =>
       securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: 0 }], openListeners: ['PLAINTEXT'] }),

@@ -24,6 +24,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Durability and disks', /^(log\.dirs?|log\.flush\..*|millrace\.(durability|journal|io|stop|scrub)\b.*)$/],
   ['Segments', /^log\.(segment|index|roll|message)\./],
   ['Retention', /^log\.(retention|cleanup|initial)\.|^millrace\.retention\./],
+  ['Balancing', /^(millrace\.balance|cordoned)\./],
   ['Tiered storage', /^(remote|log\.local|millrace\.(tier|state))\./],
   ['Compaction', /^log\.cleaner\./],
   ['Share groups', /(^|\.)share\.|^errors\.deadletterqueue\./],

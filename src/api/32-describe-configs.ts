@@ -2,12 +2,12 @@
 // each value. Runs on the control thread.
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
+import { changeableDefaults } from '../config/changeable-defaults.ts'
 import { withoutListener } from '../config/given.ts'
 import { isSetterConfig } from '../config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS, groupConfigsOf } from '../config/groups/group-configs.ts'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { SUBSCRIPTION_CONFIGS } from '../config/metric-subscriptions.ts'
-import { replicationRates } from '../config/replication-rates.ts'
 import { canonicalText, type KeyFacts, type ValueType } from '../config/values.ts'
 import type { ApiError } from '../controller/commands.ts'
 import { validateTopicName } from '../controller/topic-names.ts'
@@ -197,7 +197,7 @@ function readConfig(config: BrokerConfig): DescribeConfigsResourceResult {
 
 function typeOfBrokerConfig(name: string): ValueType {
   const facts: KeyFacts | undefined =
-    KAFKA_KEYS[withoutListener(name) as keyof typeof KAFKA_KEYS] ?? replicationRates.get(name)
+    KAFKA_KEYS[withoutListener(name) as keyof typeof KAFKA_KEYS] ?? changeableDefaults.get(name)
   return facts?.type ?? 'PASSWORD'
 }
 

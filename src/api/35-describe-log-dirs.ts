@@ -1,6 +1,6 @@
 // DescribeLogDirs (key 35), versions 1-5. Runs on the control thread, which collects the log sizes from every shard.
 //
-//   v4  total and usable bytes       v5  cordoned directories: there are none
+//   v4  total and usable bytes       v5  cordoned directories
 
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -16,14 +16,9 @@ const PROBLEM_LENGTH_MAX = 1000
 export const describeLogDirs = defineControlApi(
   describeLogDirsCodec,
   async (request, context) => {
-    if (request.onlyLoad)
-      return {
-        errorCode: ErrorCode.None,
-        results: [],
-        tiers: null,
-        queueNotices: [],
-        loads: [context.load()].filter((load) => load !== null),
-      }
+    const nothing = { errorCode: ErrorCode.None, results: [], tiers: null, queueNotices: [], loads: null }
+    if (request.onlyLoad) return { ...nothing, loads: [context.load()].filter((load) => load !== null) }
+    if (request.onlyConnections) return { ...nothing, ...(await context.connections()) }
     const isRequested = filterOf(request)
     const directories = await context.describeLogDirs()
     const results = directories.map(({ path, hasFailed, totalBytes, usableBytes, logs }) => ({
@@ -32,7 +27,7 @@ export const describeLogDirs = defineControlApi(
       topics: byTopic(logs.filter(isRequested)),
       totalBytes,
       usableBytes,
-      isCordoned: false,
+      isCordoned: context.isCordoned(path),
     }))
     const [tier, tierAdvice = []] = [await context.tier(), context.store?.advice()]
     return {

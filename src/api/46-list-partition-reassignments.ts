@@ -8,7 +8,8 @@ import { errorFields } from './errors.ts'
 
 export const listPartitionReassignments = defineControlApi(
   listPartitionReassignmentsCodec,
-  ({ topics }, context) => {
+  async ({ topics, withBalance }, context) => {
+    const report = withBalance ? await context.balancer()?.report() : null
     const all = context.image.topics
     const requested =
       topics?.map(({ name, partitionIndexes }) => ({ topic: all.byName(name), partitions: partitionIndexes })) ??
@@ -29,7 +30,11 @@ export const listPartitionReassignments = defineControlApi(
         ]
       }),
     }))
-    return { ...errorFields(null), topics: reassigning.filter(({ partitions }) => partitions.length > 0) }
+    return {
+      ...errorFields(null),
+      ...(report && { balances: [report] }),
+      topics: reassigning.filter(({ partitions }) => partitions.length > 0),
+    }
   },
   { clusterOperation: Operation.Describe, errorResponse: (error) => ({ ...errorFields(error), topics: [] }) },
 )

@@ -18,11 +18,13 @@ import { errorFields } from './errors.ts'
 
 export const describeQuorum = defineControlApi(
   describeQuorumCodec,
-  (request, context) => {
+  async (request, context) => {
+    const addressProblems = request.withAddresses ? await context.addressProblems() : []
     const quorum = isForMetadata(request) ? context.quorum() : null
     const described = quorum === null ? noQuorum : metadataQuorum(quorum, context.nodeId)
     return {
       ...errorFields(null),
+      ...(addressProblems.length > 0 && { addressProblems }),
       topics: request.topics.map(({ topicName, partitions }) => ({
         topicName,
         partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...described })),

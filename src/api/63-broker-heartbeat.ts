@@ -14,6 +14,7 @@ export const brokerHeartbeat = defineControlApi(
   async (request, context) => {
     const result = await context.submit('heartbeat', request)
     if (result.error !== null) return errorResponse(result.error)
+    context.balancer()?.onHeartbeat(request)
     const { isCaughtUp, isFenced, shouldShutDown } = result
     return { errorCode: ErrorCode.None, isCaughtUp, isFenced, shouldShutDown }
   },

@@ -1,10 +1,12 @@
 // The common part of AlterConfigs and IncrementalAlterConfigs. It validates the resources and their changes, and
 // submits one controller command for each type of resource.
 //
-// The only dynamic broker configs are the defaults of topic configs (controller/configs/alter-broker-configs.ts), and the stores of
+// The only dynamic broker configs are those of config/changeable-defaults.ts, and the stores of
 // one broker's listeners. A broker reads all others at startup.
 
+import { brokerStates } from '../config/balance-definitions.ts'
 import { changeableDefaults } from '../config/changeable-defaults.ts'
+import { CORDONED } from '../config/cordoned-directories.ts'
 import { KAFKA_KEYS } from '../config/kafka-keys.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
 import { FIXED_SECURITY, isFixedSecuritySetting, listenerOfStoreSetting } from '../config/security/stored-stores.ts'
@@ -16,7 +18,7 @@ import { groupSettingsOf } from './broker-config.ts'
 import { authorizeDeadLetters, withSetters } from './dead-letter-rights.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { authorizeConfigs, isTopicAllowed, silently } from './permissions.ts'
+import { authorizeConfigs, clusterDenied, isClusterAllowed, isTopicAllowed, silently } from './permissions.ts'
 import { authorizeReserved } from './reserved-configs.ts'
 
 /** Kafka's numbers for operations. */
@@ -135,6 +137,9 @@ function validateProtective({ resourceName, configs }: NamedConfigs, context: Fo
     if (appliesHere && isFixedSecuritySetting(name)) reason = FIXED_SECURITY
     // No other broker can read the files.
     if (!appliesHere && listenerOfStoreSetting(name) !== null) reason = 'must be sent to the broker that it is for'
+    if (name === CORDONED)
+      reason ??=
+        resourceName === `${nodeId}` ? context.validateCordoned(value!) : 'must be sent to the broker that it is for'
     if (reason !== null) return authorizeBroker(resourceName, context) ?? invalid(`${name} ${reason}`)
   }
   return null
@@ -205,7 +210,14 @@ function validateResource(
     case RESOURCE_TOPIC:
       return authorizeReserved(given, context, context.image.configs.ofTopic(resourceName))
     case RESOURCE_BROKER:
-      return validateBrokerId(resourceName, context) ?? validateDynamic(given)
+      // These do what reassignments and UnregisterBroker do, so they need the same right.
+      if (given.some(({ name }) => brokerStates.has(name)) && !isClusterAllowed(context, Operation.Alter))
+        return clusterDenied
+      return (
+        validateBrokerId(resourceName, context) ??
+        validateDynamic(given) ??
+        validateCordoning(resourceName, given, context)
+      )
     case RESOURCE_CLIENT_METRICS:
       return resourceName === '' ? invalid("Subscription name can't be empty") : null
     case RESOURCE_GROUP:
@@ -234,6 +246,17 @@ function validateDynamic(given: readonly AlteredConfig[]): ApiError | null {
   const fixed = given.filter(({ name }) => !isDynamic(name))
   if (fixed.length === 0) return null
   return invalid(`Cannot update these configs dynamically, they are read when the broker starts: ${namesOf(fixed)}`)
+}
+
+/** A broker that forwards the request has validated its own directories. */
+function validateCordoning(broker: string, given: readonly AlteredConfig[], context: ControlContext): ApiError | null {
+  const value = given.find(({ name }) => name === CORDONED)?.value
+  if (!value) return null
+  const reason =
+    broker === ''
+      ? 'can only be set for one broker'
+      : context.validateCordoned(broker === `${context.nodeId}` ? value : '*')
+  return reason === null ? null : invalid(`${CORDONED} ${reason}`)
 }
 
 function namesOf(configs: readonly AlteredConfig[]): string {

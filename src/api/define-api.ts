@@ -29,10 +29,13 @@ import type { PartitionRoute, Routes } from '../storage/routes.ts'
 import type { ClientTelemetry, Peer } from '../telemetry/client-telemetry.ts'
 import type { TierReport } from '../tier/contract.ts'
 import type { Codec, Unthrottled } from '../wire/codec.ts'
+import type { BalanceReport } from '../wire/generated/46-list-partition-reassignments.ts'
+import type { BrokerHeartbeatRequest } from '../wire/generated/63-broker-heartbeat.ts'
 import type { LossForecast } from '../wire/generated/69-consumer-group-describe.ts'
 import type { PartitionResult as ShareSummary } from '../wire/generated/87-read-share-group-state-summary.ts'
 import type { Api } from '../wire/generated/apis.ts'
 import type { BrokerConfig, StoreCheck } from './broker-config.ts'
+import type { ConnectionList } from './connection-list.ts'
 import type { CoordinatorCalls } from './coordinator-calls.ts'
 import type { BareRequest } from './envelope.ts'
 import type { CallOwner } from './owner-calls.ts'
@@ -130,6 +133,14 @@ export interface ControlContext extends RequestContext {
   nameVoters(isTrial: boolean): Promise<ApiError | null>
   /** Resolves to the producers of each partition, in order. A partition that this node does not host has none. */
   activeProducers(partitions: readonly PartitionName[]): Promise<readonly (readonly ActiveProducer[])[]>
+  /** Resolves to a line for each voter that this leader does not reach at its address. */
+  addressProblems(): Promise<string[]>
+  /** It is null unless this node is a controller of a cluster. */
+  balancer(): { onHeartbeat(heartbeat: BrokerHeartbeatRequest): void; report(): Promise<BalanceReport | null> } | null
+  connections(): Promise<ConnectionList>
+  isCordoned(path: string): boolean
+  /** Returns why this node could not honour the value of `cordoned.log.dirs`, or null. */
+  validateCordoned(text: string): string | null
   describeLogDirs(): Promise<readonly LogDirDescription[]>
   /** It is null on a node without shards. */
   load(): NodeLoad | null

@@ -47,6 +47,7 @@ import { LoneMembership } from './lifecycle/lone-membership.ts'
 import type { Membership } from './lifecycle/membership.ts'
 import { listenAddress } from './listen-address.ts'
 import { type BoundListener, Listeners } from './listeners.ts'
+import { followLogLevel } from './log-level.ts'
 import { needsValidation } from './metadata-guard.ts'
 import { NodeConnector } from './node-connector.ts'
 import { lastRunOf, registrationOf } from './registration.ts'
@@ -207,6 +208,7 @@ class LocalBroker implements EngineBroker {
       onWorkerEnded: (shardIndex) => turns.onThreadEnded(shardIndex),
       onApplied: (offset) => this.#membership.onApplied(offset),
       alterIsr: (changes, shard) => this.#membership.alterIsr(changes, shard),
+      onSlowBroker: (brokerId) => this.#membership.onSlowBroker(brokerId),
       onDisk: (isFull) => this.#membership.onDisk(isFull),
       log,
     })
@@ -225,7 +227,15 @@ class LocalBroker implements EngineBroker {
     this.#membership =
       settings.cluster === null
         ? new LoneMembership(this.submit, registration)
-        : new ClusterMembership({ env: this.#env, settings, connect, registration, log, onFatal: this.#fail })
+        : new ClusterMembership({
+            env: this.#env,
+            settings,
+            connect,
+            registration,
+            ledTraffic: () => this.#shards.ledTraffic(),
+            log,
+            onFatal: this.#fail,
+          })
   }
 
   get listeners(): readonly BoundListener[] {
@@ -460,6 +470,7 @@ class LocalBroker implements EngineBroker {
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane
+    followLogLevel(this.#log, plane.image, settings)
     await this.#security.follow(plane)
     plane.failed.then((error) => this.#fail(error))
     await this.#controllers?.serve(plane, this.#controlRequests(plane, directories))
@@ -495,6 +506,7 @@ class LocalBroker implements EngineBroker {
         directories,
         security: this.#security,
         shards: this.#shards,
+        balancer: () => this.#controllers?.balancer ?? null,
         queueNotices: async () => (await shardStates()).flatMap((each) => each.queueNotices),
         load: () => nodeLoadOf(this.shared),
         tier: () => tierReport(this.#services.tier, plane.image, shardStates),
@@ -513,6 +525,7 @@ class LocalBroker implements EngineBroker {
     const node = {
       plane,
       directories,
+      balancer: this.#controllers?.balancer ?? null,
       listeners: this.listeners,
       ownRoute: this.#hasListeners ? route : null,
       shards: this.#shards.all,

@@ -22,6 +22,7 @@ import { SnapshotThread } from './control/snapshot-thread.ts'
 import { DataDirectories } from './directories/data-directories.ts'
 import { MetricsPort } from './http/metrics-port.ts'
 import type { BoundListener } from './listeners.ts'
+import { followLogLevel } from './log-level.ts'
 import { NodeConnector } from './node-connector.ts'
 import type { RunningNode } from './running-node.ts'
 import { NodeSecurity } from './security/node-security.ts'
@@ -128,6 +129,7 @@ class ControllerNode implements RunningNode {
       onProblem,
     })
     this.#plane = plane
+    followLogLevel(this.#log, plane.image, settings)
     await security.follow(plane)
     plane.forgetDeletions()
     plane.failed.then((error) => this.#fail(error))
@@ -139,6 +141,7 @@ class ControllerNode implements RunningNode {
       directories,
       security,
       shards: null,
+      balancer: () => listeners.balancer,
       load: () => null,
       tier: async () => null,
       queueNotices: async () => [],
@@ -151,6 +154,7 @@ class ControllerNode implements RunningNode {
     this.#http = settings['millrace.http.listener'] && new MetricsPort(security, null, null)
     await this.#http?.open({
       plane,
+      balancer: listeners.balancer,
       shards: [],
       shared: { counters: this.#countersMemory, histograms: createHistogramsMemory(0), errors: errorCounts },
       ownRoute: null,

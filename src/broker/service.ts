@@ -3,6 +3,7 @@
 import type { NodeRoute } from '../client/routing/node-link.ts'
 import type { Counters } from '../observe/counters.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
+import type { BalanceDriver } from './control/balance-driver.ts'
 import type { ControlPlane } from './control/control-plane.ts'
 import type { DataDirectories } from './directories/data-directories.ts'
 import type { BoundListener } from './listeners.ts'
@@ -24,6 +25,8 @@ export interface Service {
 
 export interface ServingNode {
   readonly plane: ControlPlane
+  /** Only a controller of a cluster has one. */
+  readonly balancer: BalanceDriver | null
   readonly directories: DataDirectories
   /** The engine and a controller have no listeners for clients. */
   readonly listeners: readonly BoundListener[]

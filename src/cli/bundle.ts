@@ -65,7 +65,7 @@ async function writeBundle(file: string | undefined, options: BundleOptions): Pr
     topics: await capture('topic', 'describe', ...remote),
     groups: await capture('group', 'list', ...remote),
     moves: await capture('cluster', 'moves', ...remote),
-    machine: await capture('doctor', '--json', ...settingsArguments),
+    machine: await capture('doctor', '--json', '--no-measure', ...settingsArguments),
     log: options.log === undefined ? null : endOf(options.log),
   }
   const out = options.out ?? `millrace-bundle-${madeAt.slice(0, 19).replaceAll(':', '-')}.json.gz`

@@ -11,6 +11,7 @@ import {
 } from '../client/admin/configs.ts'
 import { errorLines } from '../client/admin/errors.ts'
 import type { Client } from '../client/client.ts'
+import { CORDONED } from '../config/cordoned-directories.ts'
 import { collectConfig } from './arguments.ts'
 import { changing, type RemoteOptions, type Result, remote, resultOf, runInCluster, runRemote } from './remote.ts'
 import { table } from './table.ts'
@@ -53,8 +54,12 @@ export function addConfigCommands(parent: Command, terminal: Terminal): void {
     .action((names: string[], options: ResourceOptions) => {
       checkResource(remove, options)
       const text = `${nameOf(options)}: deleted ${names.join(', ')}`
-      return alter(options, names, terminal, async (client) =>
-        resultOf(await deleteConfigs(client, options, names, options.dryRun), () => text),
+      // A stale cordon keeps its broker from starting, so any other must be able to delete it.
+      return alter(
+        options,
+        names.filter((name) => name !== CORDONED),
+        terminal,
+        async (client) => resultOf(await deleteConfigs(client, options, names, options.dryRun), () => text),
       )
     })
 }
@@ -66,10 +71,17 @@ function alter(
   send: (client: Client) => Promise<Result>,
 ): Promise<void> {
   const { broker } = options
-  if (!broker || !names.some((name) => STORE_CONFIG.test(name))) return runRemote(options, terminal, send)
+  if (!broker || !names.some((name) => name === CORDONED || STORE_CONFIG.test(name)))
+    return runRemote(options, terminal, send)
   return runInCluster(options, terminal, async (cluster) => {
     if (cluster.brokerIds.includes(Number(broker))) return cluster.call(Number(broker), send)
-    return { json: null, text: '', errors: [`broker ${broker} is not running: only it can check and load its stores`] }
+    return {
+      json: null,
+      text: '',
+      errors: [
+        `broker ${broker} is not running: only it can check ${names.includes(CORDONED) ? 'its directories' : 'and load its stores'}`,
+      ],
+    }
   })
 }
 

@@ -7,9 +7,12 @@ import type { Quorum, Status } from '../client/admin/health/report.ts'
 import { summaryOf } from '../client/admin/health/unhealthy-partitions.ts'
 import { topicsOf } from '../client/admin/topics.ts'
 import { VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
+import { balanceLine, moveLines } from './cluster/balance.ts'
 import { type RemoteOptions, remote, runRemote, usingCluster } from './remote.ts'
 import { type Cell, shownText, table } from './table.ts'
 import type { Terminal } from './terminal.ts'
+
+const MOVES_SHOWN = 10
 
 export function addStatusCommand(parent: Command, terminal: Terminal): void {
   const command = parent
@@ -49,6 +52,9 @@ function textOf(status: Status): string {
     '',
     nodeTable(status),
     ...unhealthyTable(status),
+    ...(status.balance?.moves.length
+      ? ['', balanceLine(status.balance), ...moveLines(status.balance, MOVES_SHOWN)]
+      : []),
     ...advice.flatMap((text) => ['', `advice: ${shownText(text)}`]),
   ].join('\n')
 }

@@ -1,13 +1,12 @@
 // Lists the dynamic settings: those that Kafka's tools may change while brokers run. Pure data.
+import { BALANCE_DEFINITIONS, brokerStates } from './balance-definitions.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
+import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
 import { replicationRates } from './replication-rates.ts'
 import { topicConfigs } from './topic-configs.ts'
 import type { KeyFacts } from './values.ts'
 
-/**
- * The dynamic settings by name. All are topic defaults, except for the replication throttles and the expiration of
- * producer ids.
- */
+/** The dynamic settings by name. Most are topic defaults. */
 export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map<string, KeyFacts>([
   ...[...topicConfigs.values()].flatMap(({ synonyms }) =>
     synonyms.flatMap(({ name }) => {
@@ -16,5 +15,9 @@ export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map<string,
     }),
   ),
   ...replicationRates,
+  ...Object.entries(BALANCE_DEFINITIONS),
+  ...brokerStates,
+  ['cordoned.log.dirs', KAFKA_KEYS['cordoned.log.dirs']],
+  ['millrace.log.level', MILLRACE_DEFINITIONS['millrace.log.level']],
   ['producer.id.expiration.ms', KAFKA_KEYS['producer.id.expiration.ms']],
 ])

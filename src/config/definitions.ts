@@ -2,6 +2,7 @@
 //
 // Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours differs.
 
+import { BALANCE_DEFINITIONS } from './balance-definitions.ts'
 import { OWN_SHARE_DEFINITIONS, SHARE_DEFINITIONS } from './groups/share-definitions.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
@@ -20,6 +21,10 @@ const KAFKA_DEFINITIONS = {
   'broker.rack': {
     documentation:
       'The rack or zone of this broker, for rack awareness. The replicas of a partition are spread over racks.',
+  },
+  'cordoned.log.dirs': {
+    documentation:
+      'The directories of `log.dirs` that get no new replicas, or `*` for all. It needs a cluster with `metadata.version` 4.3 (KIP-1066).',
   },
   'broker.heartbeat.interval.ms': { documentation: 'How often a broker sends a heartbeat to the active controller.' },
   'broker.session.timeout.ms': {
@@ -375,6 +380,7 @@ const KAFKA_DEFINITIONS = {
 
 const OWN_DEFINITIONS = {
   ...MILLRACE_DEFINITIONS,
+  ...BALANCE_DEFINITIONS,
   ...OWN_SHARE_DEFINITIONS,
   ...OWN_TIER_DEFINITIONS,
   ...OWN_SECURITY_DEFINITIONS,

@@ -10,7 +10,6 @@ import { canonicalText, parseValue } from './values.ts'
 export const PROTECTIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
   ['create.topic.policy.class.name', 'asks for a policy, which millrace cannot run: clients could create any topic'],
   ['alter.config.policy.class.name', 'asks for a policy, which millrace cannot run: clients could change any config'],
-  ['cordoned.log.dirs', 'keeps new partitions out of log directories, and millrace would put them there'],
 ])
 
 /** A limit of 0 on one of these keeps clients out, so it works as an access list. */

@@ -3,6 +3,7 @@
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 
 import { codecNamed } from '../model/codec.ts'
+import { BALANCE_EXCLUDE } from './balance-definitions.ts'
 import {
   atLeast,
   between,
@@ -229,6 +230,12 @@ const definitions: readonly TopicConfig[] = [
   )(
     'What acks=all guarantees. With durable, records are fsynced and survive a power cut. With os, they survive a process crash, as in Kafka.',
   ),
+  define(
+    BALANCE_EXCLUDE,
+    'BOOLEAN',
+    'false',
+    null,
+  )('Whether the balancer leaves the replicas of this topic where they are, even on a lost broker.'),
   define(
     'millrace.records.check',
     'STRING',

@@ -1,5 +1,6 @@
 // Assigns replicas to new partitions, for CreateTopics and CreatePartitions. It validates a manual assignment, and
 // otherwise places the replicas. Pure.
+import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
@@ -36,7 +37,13 @@ export function automaticAssignment(
       message: `Unable to replicate the partition ${replicationFactor} time(s): ${why}`,
     }
   }
-  return placePartitions(usable, start, count, replicationFactor)
+  const staying = usable.filter(({ id }) => avoidanceOf(state.image, id) !== 'leaving')
+  const fit = staying.filter(({ id }) => avoidanceOf(state.image, id) === null && !state.hints.full.includes(id))
+  const racksOf = (brokers: readonly BrokerImage[]) =>
+    Math.min(replicationFactor, new Set(brokers.map(({ rack }) => rack)).size)
+  const suffice = (brokers: readonly BrokerImage[]) =>
+    brokers.filter(({ fenced }) => !fenced).length >= replicationFactor && racksOf(brokers) === racksOf(staying)
+  return placePartitions([fit, staying].find(suffice) ?? usable, start, count, replicationFactor)
 }
 
 /** A broker is open if at least one of its log directories is not cordoned. */
@@ -102,7 +109,7 @@ export function newPartition(
     isr,
     removingReplicas: [],
     addingReplicas: [],
-    leader: isr[0] ?? NO_BROKER,
+    leader: isr.find((id) => avoidanceOf(state.image, id) === null) ?? isr[0] ?? NO_BROKER,
     leaderRecoveryState: 0,
     leaderEpoch: 0,
     partitionEpoch: 0,

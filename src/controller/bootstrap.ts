@@ -1,5 +1,6 @@
 // Decides the first command of each controller epoch. It gives a new cluster its features, and finishes what the
 // previous controller left undone. Pure.
+import { DEFAULT_MODE, hiddenRecord } from '../metadata/balance-state.ts'
 import { ELR_FEATURE } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { CommandOf } from './commands.ts'
@@ -70,6 +71,8 @@ function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): 
   const enablesElr = (record: AnyMetadataRecord) =>
     record.type === 'FeatureLevelRecord' && record.name === ELR_FEATURE && record.featureLevel > 0
   if (isElrEnabled(state) || records.some(enablesElr)) records.push(...commonInSyncMin(state))
+  if (state.settings.cluster?.hasBalancer && (isNew || hasServedAlone(state)))
+    records.push(hiddenRecord(DEFAULT_MODE, 'auto'))
   return [...records, ...skipLostProducerIds(state, command)]
 }
 

@@ -17,6 +17,26 @@ import type {
 } from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 
+/** A move of the balancer. A `leader` move sets the order of the replicas, and holds a preferred election. */
+export interface PlannedMove {
+  readonly kind: 'leader' | 'replica' | 'cancel'
+  readonly topicId: Uuid
+  readonly partition: number
+  readonly partitionEpoch: number
+  readonly replicas: readonly number[]
+  /** The log directory of the added replica; null leaves the choice to the controller. */
+  readonly directory: Uuid | null
+  readonly note: string | null
+}
+
+/** The balancer knows this of brokers, and the metadata does not. */
+export interface BalanceHints {
+  /** These get no leaderships back yet. */
+  recovering: readonly number[]
+  /** These get a new partition only if the others are too few. */
+  full: readonly number[]
+}
+
 /** An error is a value: Kafka's error code and a message. In a result, null means success. */
 export interface ApiError {
   readonly code: ErrorCode
@@ -221,6 +241,17 @@ export interface Commands {
       readonly partitions: readonly { readonly partition: number; readonly error: ApiError | null }[]
     }[]
   }
+  /** The result says for each move whether it has begun. */
+  'apply-moves': {
+    command: {
+      readonly moves: readonly PlannedMove[]
+      readonly endedNotes: readonly string[]
+      readonly hints: BalanceHints
+    }
+    result: readonly boolean[]
+  }
+  /** NO_BROKER removes the mark. */
+  'mark-slow': { command: { readonly brokerId: number }; result: null }
   'assign-directories': {
     command: AssignReplicasToDirsRequest
     result: ResultOrError<{ readonly directories: ResponseDirectory[] }>

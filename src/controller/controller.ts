@@ -13,9 +13,10 @@ import { assert } from '../lib/assert.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { alterPartition } from './alter-partition.ts'
+import { applyMoves, markSlow } from './balance-moves.ts'
 import { bootstrap } from './bootstrap.ts'
 import { BrokerSessions } from './broker-sessions.ts'
-import type { CommandOf, CommandType, ResultOf } from './commands.ts'
+import type { BalanceHints, CommandOf, CommandType, ResultOf } from './commands.ts'
 import { alterBrokerConfigs } from './configs/alter-broker-configs.ts'
 import { alterGroupConfigs, alterSubscriptions } from './configs/alter-named-configs.ts'
 import { alterTopicConfigs } from './configs/alter-topic-configs.ts'
@@ -74,6 +75,8 @@ const handlers: {
   'update-features': updateFeatures,
   'elect-leaders': electLeaders,
   'alter-reassignments': alterReassignments,
+  'apply-moves': applyMoves,
+  'mark-slow': markSlow,
   'assign-directories': assignDirectories,
   'create-acls': createAcls,
   'delete-acls': deleteAcls,
@@ -89,6 +92,7 @@ export class Controller implements ControllerState {
   readonly image = new MetadataImage()
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
+  readonly hints: BalanceHints = { recovering: [], full: [] }
   readonly #epoch: number
   readonly #collisionKeys = new Map<string, string>()
   #nextOffset: number

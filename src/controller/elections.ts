@@ -87,7 +87,11 @@ function electOne(
 
 /** Elects the preferred leaders, where they are in the ISR. */
 export function balanceLeaders(state: ControllerState): PartitionChangeRecord[] {
-  return electWhere(state, 'preferred', ({ leader, replicas }) => leader !== replicas[0])
+  return electWhere(
+    state,
+    'preferred',
+    ({ leader, replicas }) => leader !== replicas[0] && !state.hints.recovering.includes(replicas[0]!),
+  )
 }
 
 export function electUncleanLeaders(state: ControllerState): PartitionChangeRecord[] {

@@ -1,5 +1,6 @@
 // Decides BrokerHeartbeat and the expiry of sessions: brokers are unfenced, fenced, and led through a controlled
 // shutdown. Pure.
+import { CORDONED_DIRECTORIES_VERSION } from '../config/cordoned-directories.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
@@ -15,8 +16,6 @@ type Phase = 'fenced' | 'serving' | 'stopping' | 'stopped'
 const FENCE = 1
 const UNFENCE = -1
 const SHUTS_DOWN = 1
-/** This is the first metadata.version that can say which log directories are cordoned. */
-const CORDONED_DIRECTORIES_VERSION = 30
 
 export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: number): Outcome<ResultOf<'heartbeat'>> {
   const { brokerId, brokerEpoch, currentMetadataOffset } = request

@@ -29,6 +29,8 @@ export interface Circumstances {
   readonly isElrEnabled: boolean
   readonly inSyncMin: number
   canLead(brokerId: number): boolean
+  /** Such a broker leads only if no other can. */
+  isAvoided?(brokerId: number): boolean
   /** Returns the log directory for a new replica on this broker. */
   directoryFor(brokerId: number): Uuid
 }
@@ -143,11 +145,12 @@ function elect(
   { replicas, isr }: Assignment,
   eligible: readonly number[],
   election: Election,
-  { isElrEnabled, canLead }: Circumstances,
+  { isElrEnabled, canLead, isAvoided }: Circumstances,
 ): { readonly leader: number; readonly isUnclean: boolean } {
   const hasAll = isr.length > 0 ? isr : eligible
   const order = [...(election === 'preferred' ? replicas.slice(0, 1) : []), before.leader, ...replicas]
-  const clean = order.find((id) => hasAll.includes(id) && canLead(id))
+  const able = order.filter((id) => hasAll.includes(id) && canLead(id))
+  const clean = able.find((id) => !isAvoided?.(id)) ?? able[0]
   if (clean !== undefined) return { leader: clean, isUnclean: false }
   const [lastLeader, ...others] = before.lastKnownElr
   const isKnown = isElrEnabled && hasAll.length === 0 && lastLeader !== undefined && others.length === 0

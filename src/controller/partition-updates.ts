@@ -1,4 +1,5 @@
 // Updates the partitions that are affected when a broker is fenced, is unfenced or shuts down. Pure.
+import { avoidanceOf } from '../metadata/balance-state.ts'
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { NO_BROKER } from '../model/ids.ts'
@@ -97,6 +98,7 @@ export function circumstancesOf(
     isElrEnabled: isElrEnabled(state),
     inSyncMin: inSyncMinOf(state, topic),
     canLead: (id) => isActive(id) && brokers.hasDirectory(id, partition.directories[partition.replicas.indexOf(id)]),
+    isAvoided: (id) => avoidanceOf(state.image, id) !== null,
     directoryFor: (id) => directories.next(id),
   }
 }

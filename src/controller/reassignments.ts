@@ -59,7 +59,7 @@ export function isReassigned({ addingReplicas, removingReplicas }: PartitionImag
   return addingReplicas.length + removingReplicas.length > 0
 }
 
-function reassignment({ replicas, addingReplicas }: PartitionImage, target: readonly number[]): RequestedChange {
+export function reassignment({ replicas, addingReplicas }: PartitionImage, target: readonly number[]): RequestedChange {
   const removing = replicas.filter((id) => !target.includes(id)).sort((a, b) => a - b)
   const adding = target.filter((id) => !replicas.includes(id)).sort((a, b) => a - b)
   return {

@@ -1,12 +1,15 @@
 // Decides BrokerRegistration, ControllerRegistration and UnregisterBroker. Pure.
 //
 // Invariant: a broker's epoch is the offset of its registration's first record, so a later incarnation has a higher one.
+import { brokerStates } from '../config/balance-definitions.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
+import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { isReserved } from '../model/directory-ids.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from '../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
+import { configRecords } from './configs/config-changes.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
 import { registerLoneBroker } from './lone-broker.ts'
 import { updatePartitions } from './partition-updates.ts'
@@ -164,7 +167,13 @@ export function unregisterBroker(
   }
   function* changes(): Generator<readonly MetadataRecord[], void> {
     yield* updatePartitions(state, { leaving: brokerId }, isEligible(brokerId))
-    yield [{ type: 'UnregisterBrokerRecord', brokerId, brokerEpoch: broker!.epoch }]
+    // A later broker with this id must not be drained or leaving.
+    const stored = state.image.configs.of(RESOURCE_BROKER, `${brokerId}`) ?? new Map<string, string>()
+    const kept = new Map([...stored].filter(([name]) => !brokerStates.has(name)))
+    yield [
+      { type: 'UnregisterBrokerRecord', brokerId, brokerEpoch: broker!.epoch },
+      ...configRecords(RESOURCE_BROKER, `${brokerId}`, stored, kept),
+    ]
   }
   return {
     records: changes(),

@@ -3,6 +3,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { BrokerSessions } from './broker-sessions.ts'
+import type { BalanceHints } from './commands.ts'
 
 export interface ControllerSettings {
   readonly partitionCountDefault: number
@@ -24,6 +25,8 @@ export interface ClusterSettings {
    * The incarnation of the broker in this controller's process, if there is one. Any other run of this node has ended.
    */
   readonly incarnationId?: Uuid
+  /** A cluster that begins under this controller balances itself by default. */
+  readonly hasBalancer?: boolean
   /** A broker that sends no heartbeat for this long is fenced. */
   readonly sessionTimeoutMs: number
   /** The interval between preferred leader elections; Infinity if they are disabled. */
@@ -35,11 +38,12 @@ export interface ClusterSettings {
   readonly isUncleanElectionDefault: boolean
 }
 
-/** A rule reads this state. It changes only the sessions directly; all else changes through its records. */
+/** A rule reads this state. It changes only the sessions and the hints directly; all else changes through its records. */
 export interface ControllerState {
   readonly image: MetadataImage
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
+  readonly hints: BalanceHints
   readonly nextOffset: number
   /** Returns the existing topic whose name differs from this one at most in '.' and '_'. */
   collidingTopic(name: string): string | undefined

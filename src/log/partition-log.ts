@@ -59,6 +59,9 @@ export class PartitionLog extends LogProgress {
   readonly #rows: RowWatcher | null
   /** A leader has sent batches with offsets missing between or within them. The log's checkpoint row records this. */
   isSparse: boolean
+  /** The bytes that were appended, and that consumers have read. The balancer's report resets them. */
+  inBytes = 0
+  outBytes = 0
   /** The first dirty offset: before it, compaction has kept only the last record of each key. 0 if it never ran here. */
   cleanOffset = 0
   /** The records that are kept for slow groups. Null if the topic waits for none. */
@@ -215,6 +218,7 @@ export class PartitionLog extends LogProgress {
     this.leaderEpochs.assign(leaderEpoch, batch.baseOffset)
     this.tail ??= new Tail()
     this.tail.push(batch)
+    this.inBytes += batch.length
     noteArrival(this.arrivals, batch, this.#rolls)
     this.advanceEnd(batch.nextOffset)
   }

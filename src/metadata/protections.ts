@@ -1,6 +1,7 @@
 // Finds metadata that protects data in a way that this node cannot enforce: ACLs without an authorizer, and
 // some stored broker settings. A node refuses to run on such metadata. Pure.
 
+import { CORDONED, validateCordoned } from '../config/cordoned-directories.ts'
 import { quote } from '../config/given.ts'
 import { validateStoredSetting } from '../config/protective-settings.ts'
 import { STANDARD_AUTHORIZER } from '../config/security/classes.ts'
@@ -8,17 +9,21 @@ import { validateStoredSecurity } from '../config/security/stored-stores.ts'
 import type { Settings } from '../config/settings.ts'
 import { isTrue, TIERED } from '../config/tier/topic-tiering.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
-import { RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
+import { HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 
-export type JudgedSettings = Pick<Settings, 'node.id' | 'given' | 'millrace.metadata.ignore' | 'security' | 'tier'>
+export type JudgedSettings = Pick<
+  Settings,
+  'node.id' | 'given' | 'millrace.metadata.ignore' | 'security' | 'tier' | 'cluster' | 'log.dirs'
+>
 
 /**
  * Says whether the record may change the result of `validateProtections`. The end of a transaction applies all its
  * records.
  */
 export function mayProtect(record: AnyMetadataRecord): boolean {
-  if (record.type === 'ConfigRecord') return record.resourceType === RESOURCE_BROKER || record.name === TIERED
+  if (record.type === 'ConfigRecord')
+    return (record.resourceType === RESOURCE_BROKER && record.resourceName !== HIDDEN_BROKER) || record.name === TIERED
   return record.type.endsWith('AccessControlEntryRecord') || record.type === 'EndTransactionRecord'
 }
 
@@ -28,6 +33,7 @@ export function validateProtections(image: MetadataImage, settings: JudgedSettin
   const errors = [
     ...(ignored.includes('acls') || settings.security.authorizer !== null ? [] : aclErrors(image)),
     ...storedSettingErrors(image, settings),
+    ...cordonErrors(image, settings),
   ]
   return errors.length === 0 ? null : errors.join('. Also, ')
 }
@@ -41,6 +47,12 @@ export function tieredTopics({ configs }: MetadataImage): string[] {
   return [...configs.all()]
     .filter((each) => each.type === RESOURCE_TOPIC && isTrue(each.configs, TIERED))
     .map(({ name }) => name)
+}
+
+function cordonErrors(image: MetadataImage, settings: JudgedSettings): string[] {
+  const text = storedSettingsOf(image, settings['node.id']).get(CORDONED) ?? settings.given[CORDONED] ?? ''
+  const message = validateCordoned(text, settings, image.features.get('metadata.version'))
+  return message === null ? [] : [`${CORDONED}=${text} ${message}`]
 }
 
 function aclErrors({ security }: MetadataImage): string[] {

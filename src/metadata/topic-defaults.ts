@@ -1,6 +1,8 @@
 // Looks up the dynamic topic defaults in the metadata: first those of one broker, then those of all. They override the
 // broker's file, and may change while it runs. Pure.
 import { changeableDefaults } from '../config/changeable-defaults.ts'
+import type { SettingName } from '../config/definitions.ts'
+import type { Settings } from '../config/settings.ts'
 import type { ServerProperty } from '../config/topic-configs.ts'
 import { canonicalText, parseValue } from '../config/values.ts'
 import { type ConfigsImage, RESOURCE_BROKER } from './configs.ts'
@@ -29,4 +31,16 @@ export function storedTopicDefault(configs: ConfigsImage, nodeId: number, name: 
 /** Returns the effective topic defaults of a broker. `file` has those of its properties file. */
 export function serverPropertyOf(configs: ConfigsImage, nodeId: number, file: ServerProperty): ServerProperty {
   return (name) => storedTopicDefault(configs, nodeId, name)?.value ?? file(name)
+}
+
+/** Returns the effective value of a dynamic setting on the node that has these settings in its file. */
+export function dynamicSetting<Name extends SettingName & keyof Settings>(
+  configs: ConfigsImage,
+  file: Settings,
+  name: Name,
+): Settings[Name] {
+  const stored = storedTopicDefault(configs, file['node.id'], name)
+  return stored === undefined
+    ? file[name]
+    : (parseValue(stored.value, changeableDefaults.get(name)!) as { value: Settings[Name] }).value
 }

@@ -61,6 +61,11 @@ export class Connection implements CallOwner, Timed {
   /** Whether the client has been logged (introductions.ts), and the API versions that it has used until then. */
   isIntroduced = false
   readonly versions: string[] = []
+  /** Its traffic since it came to this shard. */
+  countedFromMs = 0
+  requests = 0
+  receivedBytes = 0
+  sentBytes = 0
 
   constructor(
     loop: ConnectionLoop,

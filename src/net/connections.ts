@@ -3,6 +3,8 @@
 //
 // Owner: the shard's loop. A number belongs to one connection until the reactor is told to forget it.
 
+import { busiestOf, type ConnectionList } from '../api/connection-list.ts'
+import type { Clock } from '../lib/env.ts'
 import { ENGINE_LISTENER, ENGINE_PRINCIPAL } from '../model/caller.ts'
 import { ADD_TLS, ADD_TRUSTED, type Native, type Reactor } from '../native/contract.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
@@ -12,8 +14,11 @@ import { Connection, type ConnectionLoop } from './connection.ts'
 import { ConnectionHome } from './connection-home.ts'
 import type { Output } from './output.ts'
 
+const NAME_LENGTH_MAX = 256
+
 export interface ConnectionsOptions {
   shardIndex: number
+  clock: Clock
   loop: ConnectionLoop
   /** By listener number. */
   listenerNames: readonly string[]
@@ -59,6 +64,7 @@ export class Connections {
       if (isSecured) connection.session = sessions.open(listenerName, connection.address, JSON.parse(note))
       if (listenerName === ENGINE_LISTENER.name) connection.session.principal = ENGINE_PRINCIPAL
       this.#byNumber[number] = connection
+      connection.countedFromMs = this.#options.clock.nowMs()
       connection.isTrusted = isKnown
       connection.isIntroduced = isKnown
       counters.add(COUNTER.openConnections, 1)
@@ -163,6 +169,30 @@ export class Connections {
       requestsInFlight += connection.inFlight
     }
     return { connections, requestsInFlight }
+  }
+
+  list(): ConnectionList {
+    const open = this.#byNumber.flatMap((each) => (each === undefined || each.isClosed ? [] : each))
+    const nowMs = this.#options.clock.nowMs()
+    const connections = busiestOf(open).map((each) => {
+      const { peer, listenerName: listener, session, requests, receivedBytes, sentBytes } = each
+      const [principal, software] = [
+        session.principal.slice(0, NAME_LENGTH_MAX),
+        each.clientSoftware.slice(0, NAME_LENGTH_MAX) || null,
+      ]
+      return {
+        peer,
+        listener,
+        principal,
+        clientId: session.lastClientId,
+        software,
+        requests,
+        receivedBytes,
+        sentBytes,
+        countedMs: Math.round(nowMs - each.countedFromMs),
+      }
+    })
+    return { connectionCount: open.length, connections }
   }
 
   #countEnd(addressSlot: number): void {

@@ -172,6 +172,7 @@ export class FrameLoop {
     this.links.attach(this.#reactor)
     this.connections = new Connections({
       shardIndex,
+      clock: options.clock,
       loop: this,
       listenerNames: options.listenerNames,
       native,
@@ -344,6 +345,8 @@ export class FrameLoop {
 
   #onFrame(connection: Connection, offset: number, length: number): void {
     this.#options.counters.add(COUNTER.frames, 1)
+    connection.requests++
+    connection.receivedBytes += length
     if (connection.deferred.length > 0 || !this.#mayBegin(connection, offset)) {
       connection.deferred.push(this.#setAside(offset, length), length, this.nowMicros())
       this.#pause(connection)
@@ -463,6 +466,7 @@ export class FrameLoop {
       if (call.hasHeader) writeResponseHeader(output, responseHeaderVersion(call.apiKey, call.apiVersion), this.#header)
       call.encode(output)
       const isLent = output.finish(token)
+      connection.sentBytes += output.frameBytes
       if (this.#throttles.isActive && !call.isExempt) this.#throttles.muteIfOver(connection, call.caller!, call.apiKey)
       if (isLent) {
         this.#leases.lend(token, call, connection, this.#options.clock.nowMs())

@@ -41,6 +41,8 @@ export class NoMemoryError extends Error {
 }
 
 export class Output extends Writer {
+  /** The length of the last finished frame. */
+  frameBytes = 0
   readonly sends: Int32Array
   readonly #rowsMax: number
   readonly #arena: Arena
@@ -102,7 +104,8 @@ export class Output extends Writer {
   /** Returns true if the frame has slices. `token` then comes back when they have been sent. */
   finish(token: number): boolean {
     const bytes = this.position - this.start
-    this.view.setInt32(this.#frameStart, bytes - SIZE_BYTES + this.#sliceBytes)
+    this.frameBytes = bytes - SIZE_BYTES + this.#sliceBytes
+    this.view.setInt32(this.#frameStart, this.frameBytes)
     this.#endPiece()
     if (this.#lastSliceRow < 0) return false
     this.sends[this.#lastSliceRow + 7] = token

@@ -26,6 +26,8 @@ export const COUNTER_NAMES = [
   /** The traffic of throttled replicas. */
   'throttledSentBytes',
   'throttledReceivedBytes',
+  /** The bytes that added replicas have copied, beyond what was produced meanwhile. */
+  'backlogBytes',
   'sendfileBytes',
   /** The responses that waited for a disk read, and the bytes read for lagging consumers. */
   'coldReads',

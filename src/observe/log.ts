@@ -10,6 +10,7 @@ export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal'
 
 /** `log.warn({ partition }, 'what happened')`; an error goes into `err`. */
 export type Log = Pick<Logger, LogLevel | 'isLevelEnabled'> & {
+  level?: string
   /** The log of a part of this thread: `log.child({ component: 'journal' })`. */
   child(bindings: Readonly<Record<string, unknown>>): Log
 }

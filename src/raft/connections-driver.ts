@@ -133,6 +133,21 @@ export class QuorumConnections {
     }
   }
 
+  /** Sends a request that names its voter, on a connection of its own. Resolves to why that voter is not at the address, or to null. */
+  async probe({ endpoints }: Voter, request: QuorumRequest): Promise<string | null> {
+    const { cluster, nodeId, timeoutMs, connect } = this.#options
+    const address = endpoints.find(({ name }) => name === cluster.listenerName) ?? endpoints[0]
+    if (address === undefined) return 'it has no controller listener'
+    try {
+      const client = await connect(address, `raft-client-${nodeId}`, timeoutMs)
+      const response = await this.#request(client, request).finally(() => client.close())
+      if (ORDINARY_ERRORS.has(response.error)) return null
+      return `${formatAddress(address)} ${response.error === ErrorCode.InvalidVoterKey ? 'is another node' : `refuses: ${this.#errorText(response)}`}`
+    } catch (error) {
+      return (error as Error).message
+    }
+  }
+
   /** Resolves when no request is in flight. */
   idle(): Promise<void> {
     return this.#inFlightCount === 0 ? Promise.resolve() : new Promise((resolve) => this.#onIdle.push(resolve))

@@ -38,9 +38,12 @@ import {
   type Destination,
   DYNAMIC_VOTERS,
   type Endpoint,
+  isSameEndpoints,
+  isSameReplica,
   type ReplicaKey,
   STATIC_VOTERS,
   SUPPORTED_KRAFT_VERSIONS,
+  type Voter,
   withKraftVersions,
 } from './machine/replicas.ts'
 import type { SnapshotId } from './machine/snapshot-id.ts'
@@ -54,6 +57,7 @@ import { QuorumStore } from './store/quorum-store.ts'
 import type { BatchContent } from './store/record-batches.ts'
 import { MetadataEncoder } from './store/record-codec.ts'
 import { namesVoters, type RecoveredMetadata, recoverMetadata } from './store/recovery.ts'
+import { VoterAddresses } from './voter-addresses-driver.ts'
 
 /** The nodes of a cluster start one after the other, so an unreachable node is not logged for this long. */
 const START_MS = 10_000
@@ -127,6 +131,7 @@ export class QuorumDriver {
   readonly #store: QuorumStore
   readonly #snapshots: LocalSnapshots
   readonly #connections: QuorumConnections
+  readonly #addresses: VoterAddresses
   readonly #search: VoterSearch
   readonly #encoder: MetadataEncoder
   readonly #proposals = new Proposals()
@@ -154,6 +159,7 @@ export class QuorumDriver {
     const { env, crc32c, self, clusterId, cluster, times = QUORUM_TIMES } = options
     this.#options = options
     this.#machine = machine
+    this.#addresses = new VoterAddresses(env.clock, (voter) => this.#probe(voter))
     this.#encoder = new MetadataEncoder(crc32c)
     this.failed = new Promise((resolve) => {
       this.#announceFailure = resolve
@@ -258,11 +264,26 @@ export class QuorumDriver {
   /** Handles another node's request. Rejects if this node stops before it has a response. */
   handle(request: QuorumRequest): Promise<QuorumResponse> {
     const { role, hasDynamicVoters } = this.#machine
-    const isNewVoter = request.type === 'change-voters' && request.change === 'add' && role === 'leader'
-    // A static quorum takes no new voters, so it does not connect to them.
-    return isNewVoter && hasDynamicVoters && this.#options.cluster !== null
-      ? this.#handleAddVoter(request)
-      : this.#handle((ticket) => ({ type: 'request', ticket, request }))
+    // A static quorum takes no new voters or addresses, so it does not connect to them.
+    const isChange =
+      request.type === 'change-voters' && role === 'leader' && hasDynamicVoters && this.#options.cluster !== null
+    if (isChange && request.change === 'add') return this.#handleAddVoter(request)
+    if (isChange && request.change === 'update') return this.#handleUpdateVoter(request)
+    return this.#handle((ticket) => ({ type: 'request', ticket, request }))
+  }
+
+  /** Resolves to a line for each live voter that this leader does not reach. */
+  async addressProblems(): Promise<string[]> {
+    const { self, env, cluster, times = QUORUM_TIMES } = this.#options
+    if (this.#machine.role !== 'leader' || cluster === null) return []
+    const live = this.describe().voters.filter(
+      ({ id, fetchedAtMs }) => id !== self.id && env.clock.wallMs() - fetchedAtMs < times.fetchTimeoutMs,
+    )
+    const isRefused = !isSameEndpoints(this.#machine.ownEndpoints, cluster.endpoints)
+    const own = isRefused
+      ? [`node ${self.id} keeps its old controller address, because it was not reached at the one that it advertises`]
+      : []
+    return [...own, ...(await this.#addresses.problemsOf(live))]
   }
 
   /** Upgrades to a dynamic quorum, kraft.version 1. `isTrial` only validates. */
@@ -317,14 +338,31 @@ export class QuorumDriver {
     const { voter } = request
     const isKnown = this.#machine.voters.some(({ id }) => id === voter.id)
     const versions = isKnown ? SUPPORTED_KRAFT_VERSIONS : await this.#connections.kraftVersionsOf(voter)
-    if (versions === null) {
-      const { epoch, leaderId } = this.#machine
-      const message = `New voter ${voter.id} is not ready to receive requests`
-      const base = { error: ErrorCode.RequestTimedOut, epoch, leaderId, leaderEndpoints: [] }
-      return { type: 'change-voters', ...base, message }
-    }
+    if (versions === null)
+      return this.#refusal(ErrorCode.RequestTimedOut, `New voter ${voter.id} is not ready to receive requests`)
     const checked = { ...request, voter: withKraftVersions(voter, versions) }
     return this.#handle((ticket) => ({ type: 'request', ticket, request: checked }))
+  }
+
+  async #handleUpdateVoter(request: ChangeVotersRequest): Promise<QuorumResponse> {
+    const logged = this.#machine.voters.find((each) => isSameReplica(each, request.voter))
+    const isMoved = logged !== undefined && !isSameEndpoints(logged.endpoints, request.voter.endpoints)
+    const refusal = isMoved ? await this.#addresses.refusalOf(request.voter, logged) : null
+    if (refusal === null) return this.#handle((ticket) => ({ type: 'request', ticket, request }))
+    this.#options.onProblem?.(refusal.message)
+    return this.#refusal(refusal.error, refusal.message)
+  }
+
+  #refusal(error: ErrorCode, message: string): QuorumResponse {
+    const { epoch, leaderId } = this.#machine
+    return { type: 'change-voters', error, epoch, leaderId, leaderEndpoints: [], message }
+  }
+
+  /** BeginQuorumEpoch names its voter, so any other node at the address rejects it. */
+  async #probe(voter: Voter): Promise<string | null> {
+    const { role, epoch, leaderId, ownEndpoints: leaderEndpoints } = this.#machine
+    if (role !== 'leader') return 'the leader has changed'
+    return this.#connections.probe(voter, { type: 'begin-epoch', epoch, leaderId, leaderEndpoints, voter })
   }
 
   async #start(): Promise<void> {

@@ -66,6 +66,7 @@ export interface IsrChangeResponse {
 export interface LeaderLog {
   readonly highWatermark: number
   readonly endOffset: number
+  readonly config: { readonly minInSyncReplicas: number }
   readonly leaderEpochs: Pick<LeaderEpochs, 'latestStartOffset'>
 }
 
@@ -73,6 +74,8 @@ export interface IsrContext {
   readonly nowMs: number
   /** A replica that lags for this long leaves the ISR (replica.lag.time.max.ms). */
   readonly lagMsMax: number
+  /** The broker that the controller has marked as slow, or NO_BROKER. */
+  readonly slowId: number
   /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its fetch (KIP-841, KIP-903). */
   mayJoin(replica: number, brokerEpoch: number): boolean
 }
@@ -202,9 +205,10 @@ export class IsrTracker {
   propose(log: LeaderLog, context: IsrContext): readonly ProposedMember[] | null {
     if (this.#proposed !== null) return null
     const { inSync } = this.#others
-    const members = this.#followers.filter((each) =>
+    const able = this.#followers.filter((each) =>
       inSync.includes(each.id) ? !isOutOfSync(each, log, context) : canJoin(each, log, context),
     )
+    const members = this.#sparesSlow(able, log, context) ? able.filter(({ id }) => id !== context.slowId) : able
     if (members.length === inSync.length && members.every(({ id }) => inSync.includes(id))) return null
     this.#proposed = members
     return members.map(({ id, brokerEpoch }) => ({ brokerId: id, brokerEpoch }))
@@ -224,8 +228,21 @@ export class IsrTracker {
     return this.#followers.filter((each) => {
       if (inSync.includes(each.id)) return false
       if (this.#proposed?.includes(each)) return true
+      if (each.id === context.slowId && this.#sparesSlow(this.#followers, log, context)) return false
       return hasCaughtUp(each, log, context) && context.mayJoin(each.id, each.brokerEpoch)
     })
+  }
+
+  /** Returns the followers in the ISR, and the one named. */
+  inSyncEnds(also: number): ReplicaEnd[] {
+    return this.#followers.filter(({ id }) => id === also || this.#others.inSync.includes(id))
+  }
+
+  /** A slow broker stays out only while min.insync.replicas others are in sync, and never leaves the leader with the only copy. */
+  #sparesSlow(staying: readonly Follower[], { config }: LeaderLog, { slowId }: IsrContext): boolean {
+    if (slowId < 0) return false
+    const count = 1 + staying.filter(({ id }) => id !== slowId && this.#others.inSync.includes(id)).length
+    return count >= Math.max(2, config.minInSyncReplicas)
   }
 
   #find(replica: number): Follower | undefined {

@@ -30,6 +30,11 @@ export class Session {
     this.listenerName = listenerName
   }
 
+  /** It is null before the first request, and for a very long one. */
+  get lastClientId(): string | null {
+    return this.#cached?.caller.clientId ?? null
+  }
+
   become({ principal, isByToken, mechanism }: LoginResult): void {
     this.principal = principal
     this.#isByToken = isByToken

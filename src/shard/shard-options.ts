@@ -66,6 +66,7 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   background: Background
   /** Requests ISR changes from the controller; the responses go to `IsrChanges`. If omitted, the ISR never changes. */
   alterIsr?: (changes: readonly IsrChange[]) => void
+  onSlowBroker?: (brokerId: number) => void
   /** Takes a producer id from the control thread's pool, or resolves to -1 if none is available now. Never rejects. */
   takeProducerId?: () => Promise<number>
   /** Resolves once the topic is in the image, or could not be created. Never rejects. If omitted, none is created. */

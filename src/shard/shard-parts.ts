@@ -53,7 +53,9 @@ export abstract class ShardParts {
     this.counters = core.counters
     this.moving = new MovingPartition(() => clock.nowMs(), core.wakeAgain)
     this.produces = this.#createProduces()
-    this.replication = core.hasFollowers ? assembleReplication(core, logs.followed, options.alterIsr) : null
+    this.replication = core.hasFollowers
+      ? assembleReplication(core, logs.followed, options.alterIsr, options.onSlowBroker)
+      : null
     this.reading = assembleReading(core, logs, this.replication, options)
     this.coordination = this.#createCoordination()
     const { replication, reading, coordination } = this
@@ -78,7 +80,8 @@ export abstract class ShardParts {
     this.#messages = new ShardMessages(this, options.onAccepted)
     this.#listParts()
     // The log manager listens before the coordinators and the replica fetchers, because they need the partition's log.
-    if (replication !== null) image.listen(replication.throttles)
+    if (replication !== null)
+      for (const each of [replication.throttles, replication.copies, replication.slowReplicas]) image.listen(each)
     for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers]) image.listen(each)
     if (replication?.followers) image.listen(replication.followers)
   }
@@ -111,6 +114,7 @@ export abstract class ShardParts {
       replication?.lowWatermarkWaits,
       reading.fetches,
       replication?.isrChanges,
+      replication?.slowReplicas,
       this.#messages,
     ]
     this.parts.set(parts.flatMap((part) => part ?? []))

@@ -27,6 +27,7 @@ const QUICK = {
   'broker.heartbeat.interval.ms': 200,
   'broker.session.timeout.ms': 2000,
   'replica.lag.time.max.ms': 2000,
+  'millrace.balance.mode': 'off',
   'auto.leader.rebalance.enable': false,
 }
 

@@ -15,6 +15,7 @@ const context = {
   caller,
   authorizer: allowAll,
   tier: async () => null,
+  isCordoned: () => false,
   queueNotices: async () => [],
   describeLogDirs: async () => [
     { path: '/one', hasFailed: false, totalBytes: 1000, usableBytes: 400, logs },

@@ -44,7 +44,7 @@ function heartbeatIn(effects: readonly LifecycleEffect[]) {
   return effect?.type === 'heartbeat' ? effect.heartbeat : undefined
 }
 
-test('a broker wants to be fenced until it has caught up and recovered, and reports no cordoned directories before', () => {
+test('a broker wants to be fenced until it has caught up and recovered', () => {
   const history = new History()
   expect(history.step({ type: 'time' })).toEqual([{ type: 'register' }])
   expect(history.step({ type: 'applied', offset: 37 })).toEqual([])
@@ -55,7 +55,7 @@ test('a broker wants to be fenced until it has caught up and recovered, and repo
     wantFence: true,
     wantShutDown: false,
     offlineLogDirs: [],
-    cordonedLogDirs: null,
+    isReady: false,
   })
   expect(history.step({ type: 'applied', offset: 38 })).toEqual([{ type: 'caught-up' }])
   expect(
@@ -64,7 +64,7 @@ test('a broker wants to be fenced until it has caught up and recovered, and repo
   expect(heartbeatIn(history.step({ type: 'ready' }))).toMatchObject({
     currentMetadataOffset: 38,
     wantFence: false,
-    cordonedLogDirs: [],
+    isReady: true,
   })
   expect(history.step(ALIVE)).toEqual([{ type: 'unfenced' }])
 })

@@ -79,6 +79,7 @@ test.each([
 
 test('other stored settings are rejected only if Kafka would protect something with them', () => {
   expect(errorOf([stored('1', 'cordoned.log.dirs', '*')])).toMatch('keeps new partitions out')
+  expect(errorOf([], 'cordoned.log.dirs=/data/old')).toMatch('keeps new partitions out')
   expect(errorOf([stored('', 'log.retention.ms', ['$', '{env:KEEP}'].join(''))])).toMatch('names a variable')
   expect(errorOf([stored('', 'max.connections.per.ip', '0'), stored('1', 'max.connections.per.ip', '10')])).toBeNull()
   // Kafka does not read this one from the metadata.

@@ -108,7 +108,7 @@ test(
 )
 
 test('a setting that would stop the broker does not reach the controller, which would store it', options, async () => {
-  const configs = [{ name: 'cordoned.log.dirs', configOperation: 0, value: '*' }]
+  const configs = [{ name: 'cordoned.log.dirs', configOperation: 0, value: '/elsewhere' }]
   const resources = [{ resourceType: RESOURCE_BROKER, resourceName: `${ID}`, configs }]
   const { responses } = await client.request(incrementalAlterConfigs, { resources, validateOnly: false })
   expect(responses).toMatchObject([

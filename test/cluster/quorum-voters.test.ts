@@ -88,6 +88,27 @@ test('a voter that restarts with another endpoint reports it to the leader', asy
   await quorum.until(() => quorum.nodes.every((node) => knownPort(node) === moved.portNumber))
 })
 
+test('addresses that the leader does not reach are named and not taken, so the others outlive it', async () => {
+  await using quorum = await TestQuorum.of(3)
+  for (const node of quorum.nodes) await format(node, quorum.voters)
+  await Promise.all(quorum.nodes.map((node) => start(node, quorum.nodes[0]!)))
+  const leader = await quorum.leader()
+  const followers = quorum.nodes.filter((node) => node !== leader)
+  for (const node of followers) {
+    await leader.append('a')
+    await node.kill()
+    // Its port is bound on 127.0.0.1 only.
+    const endpoints = node.voter.endpoints.map((each) => ({ ...each, host: '127.0.0.2' }))
+    await node.start({ cluster: { staticVoters: null, bootstrap: leader.voter.endpoints, endpoints, isVoter: true } })
+    await expect
+      .poll(async () => `${await leader.driver!.addressProblems()}`)
+      .toMatch(new RegExp(`node ${node.id} keeps its old .*127.0.0.2`))
+  }
+  await leader.kill()
+  await quorum.until(() => followers.some(({ leads }) => leads))
+  await followers.find(({ leads }) => leads)!.append('b')
+})
+
 test('a static quorum is upgraded to a dynamic one, and then accepts new voters', async () => {
   await using quorum = await TestQuorum.of(3)
   const voters = quorum.nodes.slice()

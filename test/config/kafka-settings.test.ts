@@ -46,6 +46,7 @@ test('every config of a topic is read, rejected, or harmless', () => {
     'confluent.value.subject.name.strategy': 'Every value but the default is rejected.',
     'errors.deadletterqueue.group.enable': 'The writer of dead letters reads it.',
     'file.delete.delay.ms': 'It is as harmless as log.segment.delete.delay.ms.',
+    'millrace.balance.exclude': 'The balancer reads it.',
     preallocate: 'It is as harmless as log.preallocate.',
   }
   expect([...topicConfigs.keys()].filter((name) => !read.has(name)).sort()).toEqual(Object.keys(others).sort())
@@ -54,7 +55,6 @@ test('every config of a topic is read, rejected, or harmless', () => {
 test.each([
   ['create.topic.policy.class.name', 'com.example.Policy', ''],
   ['alter.config.policy.class.name', 'com.example.Policy', ''],
-  ['cordoned.log.dirs', '/data/old', ''],
   ['listener.name.plaintext.max.connections', '0', '100'],
 ])('%s=%s stops the start, from the environment too, and "%s" does not', (key, on, off) => {
   const variable = `KAFKA_${key.toUpperCase().replaceAll('.', '_')}`

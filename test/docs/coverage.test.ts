@@ -3,9 +3,11 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { leafCommands } from '../../scripts/pages/options.ts'
+import { BROKER_STATE } from '../../src/config/balance-definitions.ts'
 import { DEFINITIONS } from '../../src/config/definitions.ts'
 import { isSetterConfig } from '../../src/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
+import { DEFAULT_MODE, MOVE_PREFIX, SLOW_BROKER } from '../../src/metadata/balance-state.ts'
 import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
 import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
@@ -67,7 +69,7 @@ test('npm scripts, settings and metrics in the prose exist', () => {
         !DEFINITIONS.has(setting) &&
         !topicConfigs.has(setting) &&
         !isSetterConfig(setting) &&
-        setting !== decoyKeyRecord('').name &&
+        ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER, MOVE_PREFIX].includes(setting) &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))
       )
     if (metric !== undefined) return !metrics.includes(`| \`${metric}\` |`)

@@ -29,7 +29,7 @@
 #include <unistd.h>
 
 enum { CREATE = 1, WRITE = 2, SYNC = 4, RENAME = 8, REMOVE = 16, TRUNCATE = 32, DIRECTORY = 64 };
-enum { KILL = -1, CUT_POWER = -2, STOP = -3 };
+enum { KILL = -1, CUT_POWER = -2, STOP = -3, DELAY = -4 };
 /** HALF: half of a write is carried out first. LASTING: the calls after the n-th fail too. FIRST: only writes at position 0. */
 enum { HALF = 1, LASTING = 2, FIRST = 4 };
 
@@ -39,11 +39,11 @@ struct Plan {
   /** The fault hits the call that finds 1 here. */
   _Atomic int32_t countdown;
   /**
-   * An errno, KILL, CUT_POWER or STOP. STOP suspends the whole process until SIGCONT, and then the call is carried out.
+   * An errno, KILL, CUT_POWER, DELAY or STOP. STOP suspends the whole process until SIGCONT, and then the call is carried out.
    */
   int32_t action;
   uint32_t flags;
-  /** The power is cut this long after the call has begun. */
+  /** The power is cut this long after the call has begun, and DELAY holds the call up for as long. */
   uint32_t delay_micros;
   /** This library writes the remaining fields. The first is the call that was hit, or 0. */
   _Atomic uint32_t fallen;
@@ -161,6 +161,7 @@ static int strike(uint32_t call) {
     pthread_detach(thread);
     return 0;
   }
+  if (plan->action == DELAY) usleep(plan->delay_micros);
   if (plan->action == CUT_POWER) cut_power();
   atomic_store(&plan->fallen, call);
   if (plan->action == KILL) {
@@ -290,6 +291,8 @@ long syscall(long number, ...) {
     errno = EPERM;
     return -1;
   }
+  // The fsyncs of one submission run side by side.
+  if (number == SYS_io_submit && plan != NULL && (plan->calls & SYNC) != 0 && plan->action == DELAY) usleep(plan->delay_micros);
   long given[6];
   va_list arguments;
   va_start(arguments, number);

@@ -11,10 +11,10 @@ import type { Environment } from './run.ts'
 export const CALLS = { create: 1, write: 2, sync: 4, rename: 8, remove: 16, truncate: 32, directory: 64 }
 export type Call = keyof typeof CALLS
 export const ALL_CALLS = Object.keys(CALLS) as Call[]
-const ACTIONS = { kill: -1, 'cut-power': -2, stop: -3, ...constants.errno }
+const ACTIONS = { kill: -1, 'cut-power': -2, stop: -3, delay: -4, ...constants.errno }
 
 export interface Fault {
-  /** The name of an errno, or 'kill', 'stop' or 'cut-power'. */
+  /** The name of an errno, or 'kill', 'stop', 'delay' or 'cut-power'. */
   readonly action: keyof typeof ACTIONS
   readonly calls?: readonly Call[]
   /** Only files whose path below the root matches this pattern count. */
@@ -27,7 +27,7 @@ export interface Fault {
   readonly lasting?: boolean
   /** Only writes to the beginning of a file count. */
   readonly first?: boolean
-  /** The power cut comes this long after the call has begun. */
+  /** The power cut comes this long after the call has begun, and a delay lasts as long. */
   readonly delayMicros?: number
 }
 

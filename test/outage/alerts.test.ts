@@ -3,6 +3,7 @@
 
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import type { BalanceDriver } from '../../src/broker/control/balance-driver.ts'
 import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
 import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/broker/http/security-metrics.ts'
@@ -24,7 +25,18 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
   }
   const quorum = { endOffset: 10, describe: () => description }
   const plane = { quorum, image, isActive: description.isLeaderHeard, uncleanElections: { count: uncleanCount } }
-  return () => quorumMetrics({ ...plane, electionCount: 1 } as unknown as ControlPlane, true)
+  const isFaulty = uncleanCount > 0
+  const lastReport = {
+    obstacles: isFaulty ? ['no room'] : [],
+    runningCount: 1,
+    waitingCount: 1,
+    brokers: [{ id: 1, state: isFaulty ? 'slow' : 'serves' }],
+  }
+  return () =>
+    quorumMetrics({ ...plane, electionCount: 1 } as unknown as ControlPlane, true, {
+      lastReport,
+      begunCounts: new Map(),
+    } as unknown as BalanceDriver)
 }
 
 /** The clock of promtool begins in 1970. */

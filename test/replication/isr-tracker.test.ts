@@ -9,6 +9,8 @@ const LAG_MS = 30_000
 class Play implements IsrContext, LeaderLog {
   nowMs = 1_000_000
   readonly lagMsMax = LAG_MS
+  slowId = -1
+  config = { minInSyncReplicas: 1 }
   highWatermark = 0
   endOffset = 0
   leaderEpochs = { latestStartOffset: 0 }

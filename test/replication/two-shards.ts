@@ -84,6 +84,7 @@ export class TwoShards {
         new ShardHandle(thread, {
           ...{
             verifyJwt: unused,
+            onSlowBroker: () => undefined,
             handleRequest: unused,
             createTopics: unused,
             takeProducerId: unused,

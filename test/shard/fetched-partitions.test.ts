@@ -21,6 +21,7 @@ const route = { handle: 1, partition: 0, topic: { image: { name: 'orders', topic
 function partitionsOf() {
   const partitions = new FetchedPartitions({
     bytesMax: 1000,
+    copies: { applies: () => false, waitMs: () => 0, bytesFor: () => 0 },
     backoffMsMax: 1000,
     throttleMs: () => 0,
     hasRoom: () => true,

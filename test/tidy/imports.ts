@@ -9,7 +9,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
   ['metadata', 'raft', 'controller', 'coordinator', 'share', 'security', 'quota', 'telemetry'],
-  ['storage', 'registry', 'backup', 'tier'],
+  ['balance', 'storage', 'registry', 'backup', 'tier'],
   ['api', 'node-api'],
   ['upkeep'],
   ['shard'],
@@ -45,9 +45,9 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */
-const PURE_FOLDERS = new Set(['metadata', 'raft', 'controller', 'coordinator', 'replication', 'share'])
+const PURE_FOLDERS = new Set(['balance', 'metadata', 'raft', 'controller', 'coordinator', 'replication', 'share'])
 const PURE_MAY_IMPORT =
-  /^src\/(model|config|metadata|raft|controller|coordinator|replication|share|wire)\/|^src\/lib\/(?!real-)/
+  /^src\/(balance|model|config|metadata|raft|controller|coordinator|replication|share|wire)\/|^src\/lib\/(?!real-)/
 
 export function folderOf(path: string): string {
   const parts = path.split('/')

@@ -18,6 +18,7 @@ const FOLDER = join(ROOT, 'test/verify')
 const PASSED_FILE = join(ROOT, 'build/verified.txt')
 /** These scripts have tight bounds on times, so no other runs beside them. */
 const TIMED = [
+  'balance',
   'console',
   'failover',
   'hostile',

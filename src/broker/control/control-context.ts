@@ -1,14 +1,17 @@
 // The part of the context of control-thread handlers that does not depend on the request.
 //
 // Owner: the control thread.
+import { type ConnectionList, joinLists } from '../../api/connection-list.ts'
 import type { ControlContext, PartitionName } from '../../api/define-api.ts'
 import type { Gate } from '../../api/gate.ts'
 import { Sealer } from '../../backup/sealed-keys.ts'
+import { CORDONED, isCordoned, validateCordoned } from '../../config/cordoned-directories.ts'
 import { describeSettings } from '../../config/describe.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ApiError } from '../../controller/commands.ts'
 import { type Allocate, ProducerIdPool } from '../../controller/producer-id-pool.ts'
 import type { Env } from '../../lib/env.ts'
+import { dynamicSetting } from '../../metadata/topic-defaults.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { randomUuid } from '../../model/uuid.ts'
 import type { ChangeVotersResponse } from '../../raft/machine/quorum-messages.ts'
@@ -22,10 +25,12 @@ import type { ControlPlane } from './control-plane.ts'
 /** The queries that admin requests send to the shards. */
 interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
   readonly fullShards: Iterable<number>
+  connections(): Promise<ConnectionList[]>
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
 }
 
-export interface ControlContextOptions extends Pick<ControlContext, 'load' | 'tier' | 'store' | 'queueNotices'> {
+export interface ControlContextOptions
+  extends Pick<ControlContext, 'load' | 'tier' | 'store' | 'queueNotices' | 'balancer'> {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -72,6 +77,11 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
+    addressProblems: () => plane.quorum.addressProblems(),
+    balancer: options.balancer,
+    connections: async () => joinLists((await shards?.connections()) ?? []),
+    isCordoned: (path) => isCordoned(dynamicSetting(plane.image.configs, settings, CORDONED), path),
+    validateCordoned: (text) => validateCordoned(text, settings, plane.image.features.get('metadata.version')),
     load: options.load,
     tier: options.tier,
     store: options.store,

@@ -21,6 +21,7 @@ import { advertisedOf, type BoundListener, cannotListen } from '../listeners.ts'
 import type { NodeConnector } from '../node-connector.ts'
 import { featureRanges, registeredListeners } from '../registration.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
+import { BalanceDriver } from './balance-driver.ts'
 import type { ControlPlane } from './control-plane.ts'
 import type { ControlRequests } from './control-requests.ts'
 import { ControllerChannel } from './controller-channel.ts'
@@ -58,6 +59,8 @@ export interface ControllerListenersOptions {
 
 export class ControllerListeners {
   readonly bound: BoundListener[] = []
+  /** It is null until the listeners serve. */
+  balancer: BalanceDriver | null = null
   readonly #options: ControllerListenersOptions
   readonly #ports: ControllerPort[] = []
   readonly #active: ActiveController
@@ -137,6 +140,7 @@ export class ControllerListeners {
     })
     await this.#rivals.start()
     this.#reached = new ReachedBrokers({ clock: env.clock, image: plane.image, reach: connector.reach })
+    this.balancer = new BalanceDriver({ clock: env.clock, settings, plane, log: this.#options.log })
     this.#served = { plane, requests }
     this.#beginServing(this.#served)
     this.#registrar = new ControllerRegistrar({
@@ -156,6 +160,7 @@ export class ControllerListeners {
 
   /** Call this after closing the control plane, whose last messages need the listeners. */
   async close(): Promise<void> {
+    this.balancer?.close()
     this.#rivals?.close()
     this.#registrar?.close()
     this.#channel.close()

@@ -81,6 +81,7 @@ function controllerSettings(
             clusterId,
             nodeId: settings['node.id'],
             ...(incarnationId !== undefined && { incarnationId }),
+            hasBalancer: true,
             sessionTimeoutMs: settings['broker.session.timeout.ms'],
             balanceIntervalMs: settings['auto.leader.rebalance.enable']
               ? settings['leader.imbalance.check.interval.seconds'] * 1000

@@ -101,7 +101,7 @@ function metricsOf(node: ServingNode, { options, certificates }: NodeSecurity, t
     minIsrOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
     failure,
     ...(settings.cluster !== null && {
-      quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller')),
+      quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller'), node.balancer),
     }),
     security: () =>
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),

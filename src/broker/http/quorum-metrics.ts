@@ -1,7 +1,9 @@
 // The metrics of the metadata quorum and of the registered brokers. Thread: control.
 import { counter, type Family, gauge, type Sample } from '../../observe/prometheus.ts'
 import type { QuorumDescription } from '../../raft/machine/quorum-description.ts'
+import type { BalanceDriver } from '../control/balance-driver.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
+import { balanceMetrics } from './balance-metrics.ts'
 import { faultGauge } from './partition-metrics.ts'
 
 /** A live node fetches metadata at least every half second. */
@@ -14,7 +16,11 @@ export interface QuorumMetrics {
 }
 
 /** `isController` is true if this node has the controller role. */
-export function quorumMetrics(plane: ControlPlane, isController: boolean): QuorumMetrics {
+export function quorumMetrics(
+  plane: ControlPlane,
+  isController: boolean,
+  balancer: BalanceDriver | null,
+): QuorumMetrics {
   const { quorum, image, isActive, electionCount, uncleanElections } = plane
   const description = quorum.describe()
   const { leaderId, isLeaderHeard, isVoter, epoch, highWatermark, voters, observers } = description
@@ -71,6 +77,7 @@ export function quorumMetrics(plane: ControlPlane, isController: boolean): Quoru
       brokers.filter((each) => each.fenced).length,
       isLeaderHeard,
     ),
+    ...balanceMetrics(balancer),
   ]
   return { isLeaderHeard, families }
 }

@@ -42,6 +42,8 @@ export type LifecycleEvent =
   | { readonly type: 'directory-lost'; readonly directoryId: Uuid }
   /** The disk has run out of space for records, or has space again. */
   | { readonly type: 'disk'; readonly isFull: boolean }
+  /** The controller is a new one, or has to hear of a slow broker. */
+  | { readonly type: 'news' }
   /** A controlled shutdown begins: other brokers are to take over the leaderships. */
   | { readonly type: 'stop' }
 
@@ -52,8 +54,8 @@ export interface Heartbeat {
   readonly wantShutDown: boolean
   /** Every directory that has failed so far (KIP-858). */
   readonly offlineLogDirs: readonly Uuid[]
-  /** Null until the logs are recovered, because the broker knows its directories only then. */
-  readonly cordonedLogDirs: readonly Uuid[] | null
+  /** The logs are recovered. Only then does the broker know its directories and its load. */
+  readonly isReady: boolean
 }
 
 export type LifecycleEffect =
@@ -185,6 +187,11 @@ export class BrokerLifecycle {
         this.#isDiskFull = event.isFull
         this.#hasChanged = true
         break
+      case 'news':
+        this.#hasChanged = true
+        this.#sendAtMs = nowMs
+        this.#attempts = 0
+        break
       case 'stop':
         this.#isStopping = true
         this.#hasChanged = true
@@ -297,7 +304,7 @@ export class BrokerLifecycle {
       wantFence: !this.#isReady || this.#wantsFenceForDisk,
       wantShutDown: this.#isStopping,
       offlineLogDirs: [...this.#offlineLogDirs],
-      cordonedLogDirs: this.#isReady ? [] : null,
+      isReady: this.#isReady,
     }
   }
 

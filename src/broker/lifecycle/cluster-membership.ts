@@ -23,6 +23,7 @@ import type { Registration } from '../registration.ts'
 import { AlterPartitionManager, type IsrRequester } from './alter-partition-manager.ts'
 import { setClusterMinIsr } from './cluster-min-isr.ts'
 import { LifecycleDriver } from './lifecycle-driver.ts'
+import { LoadReporter, type LoadReporterOptions } from './load-reporter.ts'
 import type { Membership } from './membership.ts'
 import { areOthersInSync } from './others-in-sync.ts'
 import { ReplicaPlacement } from './replica-placement.ts'
@@ -36,6 +37,7 @@ export interface ClusterMembershipOptions {
   readonly connect: NodeConnector['connect']
   /** The registration, which is complete once the listeners are bound. */
   readonly registration: () => Registration
+  readonly ledTraffic: LoadReporterOptions['ledTraffic']
   readonly log: Log
   /** Called if the cluster does not accept this broker. */
   readonly onFatal: (error: Error) => void
@@ -47,6 +49,7 @@ export class ClusterMembership implements Membership {
   readonly #controller: ActiveController
   readonly #channel: ControllerChannel
   #lifecycle: LifecycleDriver | null = null
+  #reporter: LoadReporter | null = null
   #placement: ReplicaPlacement | null = null
   #alterPartitions: AlterPartitionManager | null = null
   #image: MetadataImage | null = null
@@ -84,7 +87,9 @@ export class ClusterMembership implements Membership {
     // A node that rejects the metadata leaves no registration in it.
     const ready = plane.current.then(() => this.#readyRegistration(registration, image, directories))
     const controller = this.#controller
+    this.#reporter = new LoadReporter({ ...this.#options, clock: env.clock, image, directories })
     const lifecycle = new LifecycleDriver({
+      reporter: this.#reporter,
       clock: env.clock,
       controller,
       connect,
@@ -156,6 +161,10 @@ export class ClusterMembership implements Membership {
 
   onDisk(isFull: boolean): void {
     this.#lifecycle?.onDisk(isFull)
+  }
+
+  onSlowBroker(brokerId: number): void {
+    if (this.#reporter?.onSlowBroker(brokerId)) this.#lifecycle?.onNews()
   }
 
   /** Called when the metadata is current. Rejects if that metadata does not belong to this broker's partitions. */

@@ -21,6 +21,7 @@ import {
   type LifecycleEffect,
   type LifecycleEvent,
 } from './broker-lifecycle.ts'
+import type { LoadReporter } from './load-reporter.ts'
 
 /** The longest delay that `setTimeout` accepts. */
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -34,6 +35,7 @@ export interface LifecycleDriverOptions {
   readonly registration: Promise<Registration>
   /** Whether every partition would still have a leader without this broker. */
   readonly areOthersInSync: () => boolean
+  readonly reporter: Pick<LoadReporter, 'slowBroker' | 'cordonedLogDirs' | 'loads'>
   readonly log: Log
   /** Called if the cluster does not accept this broker. */
   readonly onFatal: (error: Error) => void
@@ -69,6 +71,7 @@ export class LifecycleDriver {
       directoryFailureMs: settings['log.dir.failure.timeout.ms'],
     }
     this.#lifecycle = new BrokerLifecycle(times, clock.nowMs(), options.areOthersInSync)
+    controller.onChange(() => this.onNews())
   }
 
   /** The broker epoch of the latest registration, or -1. */
@@ -111,6 +114,10 @@ export class LifecycleDriver {
 
   onDisk(isFull: boolean): void {
     this.#step({ type: 'disk', isFull })
+  }
+
+  onNews(): void {
+    this.#step({ type: 'news' })
   }
 
   #step(event: LifecycleEvent): void {
@@ -170,12 +177,15 @@ export class LifecycleDriver {
 
   async #heartbeat(heartbeat: Heartbeat): Promise<LifecycleEvent> {
     const brokerId = this.#options.settings['node.id']
-    const { offlineLogDirs, cordonedLogDirs } = heartbeat
+    const { reporter } = this.#options
+    const { offlineLogDirs, isReady, wantShutDown, currentMetadataOffset } = heartbeat
     const { errorCode, isFenced, shouldShutDown } = await this.#channel.request(brokerHeartbeatApi, {
       ...heartbeat,
       brokerId,
       offlineLogDirs: [...offlineLogDirs],
-      cordonedLogDirs: cordonedLogDirs === null ? null : [...cordonedLogDirs],
+      cordonedLogDirs: isReady ? reporter.cordonedLogDirs : null,
+      slowBroker: reporter.slowBroker,
+      loads: isReady && !wantShutDown ? reporter.loads(currentMetadataOffset) : [],
     })
     return { type: 'heartbeat-response', error: errorCode as ErrorCode, isFenced, shouldShutDown }
   }

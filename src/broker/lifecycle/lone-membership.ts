@@ -67,6 +67,8 @@ export class LoneMembership implements Membership {
 
   onDisk(): void {}
 
+  onSlowBroker(): void {}
+
   onDirectoryLost(_lost: Uuid, logDirs: readonly Uuid[]): void {
     if (this.#brokerEpoch === NO_EPOCH) return
     const { brokerId } = this.#registration()

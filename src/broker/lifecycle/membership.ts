@@ -33,4 +33,5 @@ export interface Membership {
   onDirectoryLost(lost: Uuid, left: readonly Uuid[]): void
   /** The disk has run out of space for records, or has space again. */
   onDisk(isFull: boolean): void
+  onSlowBroker(brokerId: number): void
 }

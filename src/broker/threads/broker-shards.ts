@@ -3,6 +3,7 @@
 // Thread: control. All shards finish a step of the start before any begins the next: they recover from the files of every shard
 // of the last run, write a checkpoint, and open their journals.
 
+import type { ConnectionList } from '../../api/connection-list.ts'
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
 import { brokerApis } from '../../api/table.ts'
 import { CleanerPool } from '../../cleaner/cleaner-pool.ts'
@@ -15,6 +16,7 @@ import { packMetadata } from '../../raft/packed-metadata.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
+import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { PartitionOffset } from '../../storage/disk/offset-checkpoint.ts'
@@ -56,6 +58,7 @@ export interface BrokerShardsOptions {
   alterIsr: (changes: readonly IsrChange[], shard: Pick<ShardApi, 'onIsrAltered'>) => void
   /** Called with true while any log directory has no space for records, and with false when all have space again. */
   onDisk: (isFull: boolean) => void
+  onSlowBroker: (brokerId: number) => void
   log: Log
 }
 
@@ -199,6 +202,14 @@ export class BrokerShards {
     return Promise.all(this.all.map((shard) => shard.shared.logSizes()))
   }
 
+  ledTraffic(): Promise<LedTraffic[]> {
+    return Promise.all(this.all.map((shard) => shard.call.ledTraffic()))
+  }
+
+  connections(): Promise<ConnectionList[]> {
+    return Promise.all(this.all.map((shard) => shard.shared.connections()))
+  }
+
   /** Resolves to one list for each of `partitions`. */
   async activeProducers(partitions: readonly PartitionName[]): Promise<ActiveProducer[][]> {
     const found = await Promise.all(this.all.map((shard) => shard.call.activeProducers(partitions)))
@@ -293,6 +304,7 @@ export class BrokerShards {
         cleanLog: (job, port) => this.#cleaners.clean(job, port),
         onApplied: (offset) => applied.advance(shardIndex, offset),
         alterIsr: (changes) => alterIsr(changes, shard.notify),
+        onSlowBroker: this.#options.onSlowBroker,
         onDisk: (isFull) => {
           if (isFull) fullShards.add(shardIndex)
           else fullShards.delete(shardIndex)

@@ -32,10 +32,12 @@ import { unpackMetadata } from '../../raft/packed-metadata.ts'
 import { BackgroundPool } from '../../shard/background-pool.ts'
 import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
+import { ledTraffic } from '../../shard/reports/led-traffic.ts'
 import { Shard } from '../../shard/shard.ts'
 import { GradualRemovals } from '../../storage/disk/gradual-removals.ts'
 import { tierPort } from '../../tier/tier-port.ts'
 import { consumerGroupHeartbeatApi } from '../../wire/generated/68-consumer-group-heartbeat.ts'
+import { followLogLevel } from '../log-level.ts'
 import { threadSecurity } from '../security/thread-security.ts'
 import { cleanOnOtherThread } from './cleaning-port.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
@@ -161,6 +163,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     tier: tier.call,
     createDeadLetterTopic: control.call.createDeadLetterTopic,
     onDisk: control.notify.onDisk,
+    onSlowBroker: control.notify.onSlowBroker,
     alterIsr: control.notify.alterIsr,
     arenas,
     doorbell: loop.doorbell,
@@ -192,6 +195,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
 
   shard.image.begin(data.image)
   control.notify.onApplied(data.image.offset)
+  followLogLevel(log, shard.image, settings)
 
   function shardApi(): ShardApi {
     return {
@@ -218,6 +222,8 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       groupLags: () => shard.reports.groupLags(LIMITS.groupLagsMax),
       clientMetrics: () => shard.telemetry.report(),
       partitionOffsets: () => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax),
+      connections: () => loop.connections.list(),
+      ledTraffic: () => ledTraffic(shard.logs.manager.logs),
       logSizes: () => shard.reports.logSizes(),
       activeProducers: (partitions) => activeProducers(shard.routes, partitions),
 

@@ -5,6 +5,7 @@
 // of `ControlApi`, implemented in broker-shards.ts. An error that a method throws ends the broker, unless its comment says "Rejects".
 
 import type { MessagePort } from 'node:worker_threads'
+import type { ConnectionList } from '../../api/connection-list.ts'
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
 import type { CleaningReport } from '../../cleaner/clean-log.ts'
 import type { CleaningJob } from '../../cleaner/cleaning-job.ts'
@@ -19,6 +20,7 @@ import type { JwtVerdict } from '../../sasl/server/exchange.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { GroupLags } from '../../shard/reports/group-lags.ts'
+import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 import type { AllPartitionOffsets } from '../../shard/reports/partition-offsets.ts'
 import type { ShardState } from '../../shard/reports/shard-state.ts'
@@ -85,6 +87,9 @@ export interface ShardApi {
   groupLags(): Promise<GroupLags>
   clientMetrics(): ClientMetrics
   partitionOffsets(): AllPartitionOffsets
+  connections(): ConnectionList
+  /** It has the traffic since the last call. */
+  ledTraffic(): Promise<LedTraffic>
   /** For DescribeLogDirs. */
   logSizes(): readonly LogSize[]
   /** For DescribeProducers: one list for each partition, empty if another shard owns it. */
@@ -136,6 +141,8 @@ export interface ControlApi extends ControlThreadRequests {
   onTimeTrusted(wallMs: number): void
   /** The shard's log directory has run out of space for records, or has space again. */
   onDisk(isFull: boolean): void
+  /** That broker's replicas, or this one's own, are far slower than the others of the partitions that the shard leads. */
+  onSlowBroker(brokerId: number): void
   /** The shard's log directory has failed, and the shard goes on without it. */
   onDirectoryLost(error: Error): void
   /** The broker cannot go on. `disk` carries the members of a `DiskError`, which a structured clone drops. */

@@ -1,4 +1,4 @@
-// `millrace cluster spread`, `remove`, `moves` and `rescue`: reassigns partitions, decommissions nodes, and recovers a lost quorum.
+// The commands of `millrace cluster` for a real cluster: they reassign partitions, drain and decommission nodes, and recover a lost quorum.
 //
 // Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is on stderr. The commands
 // can be run again at any time, and resume.
@@ -13,9 +13,11 @@ import type { SettingsError } from '../../config/settings.ts'
 import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
 import { collect } from '../arguments.ts'
 import { type Amount, showingProgress } from '../progress.ts'
-import { CLIENT, type RemoteOptions, type Result, remote, runRemote, usingCluster } from '../remote.ts'
+import { CLIENT, type RemoteOptions, type Result, remote, runInView, runRemote, usingCluster } from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
+import { drain, showBalance, undrain } from './balance.ts'
+import { listConnections } from './connections.ts'
 import { type FoundPartition, findCopied, findPlacement, isReassigning } from './placement.ts'
 import { detailOf, type RunOptions, runReassignments } from './reassignment-run.ts'
 import { removeNode } from './remove-node.ts'
@@ -30,6 +32,30 @@ export interface ReassignOptions extends RemoteOptions {
 }
 
 export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
+  remote(
+    cluster
+      .command('balance')
+      .description("Show each broker's load, the balancer's moves with their reasons, and what blocks it."),
+  ).action((options: RemoteOptions) => runRemote(options, terminal, showBalance))
+  remote(
+    cluster
+      .command('drain')
+      .description(
+        'Move all leaderships off a broker, for maintenance. It keeps its replicas, and never counts as lost.',
+      ),
+  )
+    .argument('<node>', 'its node.id', parseNode)
+    .action((node: number, options: RemoteOptions) =>
+      runRemote(options, terminal, () => drain(node, failingOver(options.bootstrap, node, terminal))),
+    )
+  remote(cluster.command('undrain').description('End the drain or the removal of a broker.'))
+    .argument('<node>', 'its node.id', parseNode)
+    .action((node: number, options: RemoteOptions) => runRemote(options, terminal, (client) => undrain(node, client)))
+  remote(
+    cluster
+      .command('connections')
+      .description('List the connections to the brokers, with their client, user and traffic.'),
+  ).action((options: RemoteOptions) => runInView(options, terminal, listConnections))
   withReassignOptions(
     cluster
       .command('spread')

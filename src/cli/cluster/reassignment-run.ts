@@ -37,6 +37,8 @@ export interface RunOptions {
   readonly goal: Goal
   /** The number of partitions that are reassigned at a time. */
   readonly atOnce: number
+  /** Has the controller do the work. Resolves to what blocks it, or to null if this run has to do it. */
+  delegate?(client: Client): Promise<readonly string[] | null>
   /** Prints a line for the user. */
   print(line: string): void
   /** It gets null when no reassignment is left. */
@@ -88,7 +90,7 @@ export async function runReassignments(options: RunOptions): Promise<RunResult> 
 }
 
 /** Finds what is left to do, and starts as many reassignments as may run at a time. A run that is refused starts none. */
-async function poll(client: Client, { goal, atOnce }: RunOptions, isFirst: boolean): Promise<Poll> {
+async function poll(client: Client, { goal, atOnce, delegate }: RunOptions, isFirst: boolean): Promise<Poll> {
   const placement = await findPlacement(client)
   const { brokers, partitions } = placement
   const reassignments = planReassignments(brokers, partitions, goal)
@@ -97,7 +99,9 @@ async function poll(client: Client, { goal, atOnce }: RunOptions, isFirst: boole
   const reassigning = pending.filter(isReassigning)
   const offline = new Set(partitions.filter(({ leader }) => leader === null).map(nameOf))
   const shortage = brokerShortage(brokers, pending, goal)
-  const begun = (isFirst && shortage.length > 0 ? [] : reassignments)
+  const isRefused = isFirst && shortage.length > 0
+  const obstacles = isRefused ? null : ((await delegate?.(client)) ?? null)
+  const begun = (isRefused || obstacles !== null ? [] : reassignments)
     .filter((reassignment) => !offline.has(nameOf(reassignment)))
     .slice(0, Math.max(0, atOnce - reassigning.length))
   const errors = await begin(client, begun)
@@ -106,7 +110,7 @@ async function poll(client: Client, { goal, atOnce }: RunOptions, isFirst: boole
     pending,
     reassigning: reassigning.length + begun.length - errors.length,
     copied: await usingCluster(client, NO_TIMEOUT, (cluster) => findCopied(cluster, reassigning)),
-    hindrances: [...errors, ...shortage, ...hindrancesOf(placement, pending, goal)],
+    hindrances: [...errors, ...shortage, ...hindrancesOf(placement, pending, goal), ...(obstacles ?? [])],
     hasTooFewBrokers: shortage.length > 0,
   }
 }
@@ -136,10 +140,11 @@ async function begin(client: Client, reassignments: readonly Reassignment[]): Pr
 }
 
 /** Elects the preferred leaders that are in sync. The controller would do so too, but minutes later. */
-async function electPreferredLeaders(client: Client): Promise<void> {
+export async function electPreferredLeaders(client: Client, only?: number): Promise<void> {
   const { partitions } = await findPlacement(client)
   const led = partitions.filter(
-    ({ leader, replicas, inSync }) => leader !== replicas[0] && inSync.includes(replicas[0]!),
+    ({ leader, replicas, inSync }) =>
+      leader !== replicas[0] && (only ?? replicas[0]) === replicas[0] && inSync.includes(replicas[0]!),
   )
   if (led.length === 0) return
   await client.request(electLeadersApi, {

@@ -8,10 +8,12 @@ import type { Terminal } from '../terminal.ts'
 import { clusterFindings } from './cluster-findings.ts'
 import { factsOf } from './facts.ts'
 import { type Finding, findingsOf } from './findings.ts'
+import { hostFindings } from './host-findings.ts'
 import { securityFindings } from './security-findings.ts'
 
 interface DoctorOptions {
   readonly override?: readonly string[]
+  readonly measure: boolean
   readonly json?: boolean
 }
 
@@ -21,15 +23,18 @@ export function addDoctorCommand(parent: Command, terminal: Terminal): void {
     .description('Check this machine for settings that slow a broker down. Exits with 1 if data is at risk.')
     .argument('[server.properties]', 'the settings file of the broker, whose log directories are checked')
     .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect)
+    .option('--no-measure', 'do not measure the disks, which writes up to 512 MiB to each and slows a running broker')
     .option('--json', 'print JSON')
-    .action(async (file: string | undefined, { override = [], json = false }: DoctorOptions) => {
+    .action(async (file: string | undefined, { override = [], json = false, measure }: DoctorOptions) => {
       try {
         const sources = { ...(file !== undefined && { file }), overrides: override, environment: process.env }
         const { settings } = loadSettings(sources)
         const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir } = settings
         const directories = new Set([...paths, metadataLogDir ?? paths[0]!])
+        const facts = factsOf(thisMachine(), [...directories], measure)
         const findings = [
-          ...findingsOf(factsOf(thisMachine(), [...directories])),
+          ...findingsOf(facts),
+          ...hostFindings(facts),
           ...securityFindings(settings, Date.now()),
           ...(await clusterFindings(settings)),
         ]

@@ -1,16 +1,30 @@
 // Collects facts about the machine that a broker is to run on.
 import { execFileSync } from 'node:child_process'
-import { closeSync, existsSync, fdatasyncSync, openSync, readFileSync, rmSync, statfsSync, writeSync } from 'node:fs'
+import { randomBytes } from 'node:crypto'
+import {
+  closeSync,
+  existsSync,
+  fdatasyncSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statfsSync,
+  writeSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Machine } from '../../lib/machine.ts'
-import type { DirectoryFacts, Facts } from './findings.ts'
+import type { DirectoryFacts, Facts, Mount } from './findings.ts'
+import { interruptsIn } from './host-findings.ts'
 
 const SYNCS = 50
 const SYNCED_BYTES = 4096
 /** A slow disk is recognized without waiting for all fsyncs. */
 const SYNCING_MS_MAX = 2000
+const [CHUNK_BYTES, WRITTEN_BYTES_MAX, WRITING_MS_MAX] = [4 << 20, 512 << 20, 2000]
 
-export function factsOf(machine: Machine, directories: readonly string[]): Facts {
+/** With `measures` it writes to each directory as fast as it can, for a moment. */
+export function factsOf(machine: Machine, directories: readonly string[], measures: boolean): Facts {
   const controls = textOf('/proc/sys/net/ipv4/tcp_available_congestion_control')
   const swappiness = textOf('/proc/sys/vm/swappiness')
   const ring = textOf('/proc/sys/kernel/io_uring_disabled')
@@ -22,8 +36,10 @@ export function factsOf(machine: Machine, directories: readonly string[]): Facts
     congestionControls: controls?.split(' ') ?? null,
     swappiness: swappiness === null ? null : Number(swappiness),
     governor: textOf('/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor'),
+    interrupts: interruptsIn(textOf('/proc/interrupts')),
+    backlogMax: Number(textOf('/proc/sys/net/core/somaxconn')) || null,
     isRingAllowed: ring === null ? null : ring === '0',
-    directories: directories.map(directoryFacts),
+    directories: directories.map((path) => directoryFacts(path, measures)),
   }
 }
 
@@ -50,42 +66,45 @@ function isClockSynced(): boolean | null {
 }
 
 /** A directory that does not exist yet is judged by its nearest existing parent. */
-function directoryFacts(path: string): DirectoryFacts {
+function directoryFacts(path: string, measures: boolean): DirectoryFacts {
   let there = path
   while (!existsSync(there)) there = dirname(there)
+  const mount = mountOf(realpathSync(there))
   const { bavail, blocks, bsize } = statfsSync(there)
   return {
     path,
-    fileSystem: fileSystemOf(there),
+    fileSystem: mount?.type ?? null,
+    mount,
     freeBytes: bavail * bsize,
     totalBytes: blocks * bsize,
-    ...syncsIn(there),
+    ...syncsIn(there, measures && bavail * bsize > 8 * WRITTEN_BYTES_MAX),
   }
 }
 
-function fileSystemOf(path: string): string | null {
-  let best: { point: string; type: string } | null = null
+function mountOf(path: string): Mount | null {
+  let best: Mount | null = null
   for (const line of (textOf('/proc/self/mounts') ?? '').split('\n')) {
-    const [, escaped = '', type = ''] = line.split(' ')
+    const [, escaped = '', type = '', options = ''] = line.split(' ')
     const point = escaped.replace(/\\(\d{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8)))
     const isAbove = path === point || path.startsWith(point.endsWith('/') ? point : `${point}/`)
-    if (isAbove && point.length >= (best?.point.length ?? 0)) best = { point, type }
+    if (isAbove && point.length >= (best?.point.length ?? 0)) best = { point, type, options: options.split(',') }
   }
-  return best?.type ?? null
+  return best
 }
 
-function syncsIn(directory: string): Pick<DirectoryFacts, 'syncsMs' | 'problem'> {
+function syncsIn(directory: string, measures: boolean): Pick<DirectoryFacts, 'syncsMs' | 'bytesPerSecond' | 'problem'> {
   const file = join(directory, `.millrace-doctor-${process.pid}`)
   try {
     const descriptor = openSync(file, 'wx')
     try {
-      return { syncsMs: timedSyncs(descriptor), problem: null }
+      // Without a name, the file's space returns however this process ends.
+      rmSync(file)
+      return { syncsMs: timedSyncs(descriptor), bytesPerSecond: measures ? writeRate(descriptor) : null, problem: null }
     } finally {
       closeSync(descriptor)
-      rmSync(file)
     }
   } catch (error) {
-    return { syncsMs: [], problem: (error as Error).message }
+    return { syncsMs: [], bytesPerSecond: null, problem: (error as Error).message }
   }
 }
 
@@ -100,4 +119,16 @@ function timedSyncs(descriptor: number): number[] {
     syncsMs.push(performance.now() - beganMs)
   }
   return syncsMs
+}
+
+/** The bytes are random, so that no layer can compress them. */
+function writeRate(descriptor: number): number {
+  const chunk = randomBytes(CHUNK_BYTES)
+  const startMs = performance.now()
+  let bytes = 0
+  while (bytes < WRITTEN_BYTES_MAX && performance.now() < startMs + WRITING_MS_MAX) {
+    bytes += writeSync(descriptor, chunk)
+    fdatasyncSync(descriptor)
+  }
+  return (bytes * 1000) / (performance.now() - startMs)
 }

@@ -11,12 +11,24 @@ export interface Facts {
   readonly swappiness: number | null
   readonly governor: string | null
   readonly isRingAllowed: boolean | null
+  /** By core, the interrupts of devices since the boot. */
+  readonly interrupts: readonly number[] | null
+  readonly backlogMax: number | null
   readonly directories: readonly DirectoryFacts[]
+}
+
+export interface Mount {
+  readonly point: string
+  readonly type: string
+  readonly options: readonly string[]
 }
 
 export interface DirectoryFacts {
   readonly path: string
   readonly fileSystem: string | null
+  readonly mount: Mount | null
+  /** The rate of large fsynced writes. */
+  readonly bytesPerSecond: number | null
   readonly freeBytes: number
   readonly totalBytes: number
   /** The durations of 4 KiB writes with fsync, in order. It is empty if the directory is not writable. */
@@ -189,7 +201,7 @@ function syncing({ path, syncsMs, problem }: DirectoryFacts): Finding {
   }
 }
 
-function unknown(name: string): Finding {
+export function unknown(name: string): Finding {
   return { name, found: 'cannot be determined here', state: 'unknown' }
 }
 

@@ -1,6 +1,6 @@
 // Hides the secrets of metadata records, which the metadata log holds in the clear. Pure.
+import { changeableDefaults } from '../../config/changeable-defaults.ts'
 import { factsOf } from '../../config/given.ts'
-import { replicationRates } from '../../config/replication-rates.ts'
 import { RESOURCE_BROKER } from '../../metadata/configs.ts'
 import { DecodeError } from '../../wire/errors.ts'
 import { type AnyMetadataRecord, readMetadataRecord } from '../../wire/metadata-record.ts'
@@ -15,7 +15,8 @@ export function withoutSecrets(record: AnyMetadataRecord): object {
   if (record.type === 'UserScramCredentialRecord')
     return { ...record, salt: HIDDEN, storedKey: HIDDEN, serverKey: HIDDEN }
   if (record.type !== 'ConfigRecord' || record.resourceType !== RESOURCE_BROKER || record.value === null) return record
-  const { type = 'PASSWORD' } = factsOf(record.name) ?? replicationRates.get(record.name) ?? {}
+  if (record.name.startsWith('millrace.balance.')) return record
+  const { type = 'PASSWORD' } = factsOf(record.name) ?? changeableDefaults.get(record.name) ?? {}
   return type === 'PASSWORD' ? { ...record, value: HIDDEN } : record
 }
 

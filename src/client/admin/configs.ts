@@ -7,7 +7,7 @@ import { errorLines, type Outcome } from './errors.ts'
 
 /** Kafka's config resource types. */
 export const TOPIC = 2
-const BROKER = 4
+export const BROKER = 4
 const GROUP = 32
 
 /** The names of Kafka's config sources. */

@@ -1,6 +1,7 @@
-// Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only topic defaults and
+// Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only `changeableDefaults` and
 // stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
 // only be deleted. Pure.
+import { validateBalanceScope } from '../../config/balance-definitions.ts'
 import { changeableDefaults } from '../../config/changeable-defaults.ts'
 import { parseValue } from '../../config/values.ts'
 import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts'
@@ -35,6 +36,8 @@ function alter(
   }
   const changed = [...configRecords(RESOURCE_BROKER, resourceName, before, after)]
   for (const { name, value } of changed) {
+    const message = value === null ? null : validateBalanceScope(name, resourceName)
+    if (message !== null) return { code: ErrorCode.InvalidConfig, message }
     const error = validateValue(name, value) ?? validateMinIsr(state, resourceName, name, value)
     if (error !== null) return error
   }

@@ -8,7 +8,7 @@ import type {
   LogBatch,
 } from './quorum-messages.ts'
 import type { QuorumNode } from './quorum-node.ts'
-import { isSameEndpoints, isSameReplica, type Voter } from './replicas.ts'
+import { isSameEndpoints, isSameReplica, type Voter, WRONG_ADDRESS } from './replicas.ts'
 import type { Follower } from './roles.ts'
 import type { SnapshotId } from './snapshot-id.ts'
 
@@ -139,6 +139,7 @@ export class Following {
 
   /** The leader has accepted this node's UpdateRaftVoter, or is too old to know that API. */
   onIntroduced(role: Follower, error: ErrorCode): void {
+    if (error === ErrorCode.None || error === WRONG_ADDRESS) this.#node.isAddressRefused = error === WRONG_ADDRESS
     role.isIntroduced ||= error === ErrorCode.None || error === ErrorCode.UnsupportedVersion
   }
 

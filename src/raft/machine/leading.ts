@@ -22,7 +22,7 @@ export class Leading {
     const { self, log, options, nowMs } = node
     const { endOffset: baseOffset, voters } = log
     node.persist({ ...node.election, leaderId: self.id })
-    node.leaderEndpoints = options.endpoints
+    node.leaderEndpoints = node.ownEndpoints
     node.requests.forget()
     const { epoch } = node
     const named = this.#votersToName()
@@ -39,11 +39,10 @@ export class Leading {
   /** Returns false if the leader must resign: a majority has stopped fetching, or this node is no longer a voter. */
   run({ term }: Leader): boolean {
     const node = this.#node
-    const { self, options, epoch, nowMs, log, otherVoters } = node
+    const { self, epoch, nowMs, log, otherVoters, ownEndpoints: leaderEndpoints } = node
     const isRemoved = !node.isVoter && log.votersOffset < node.committedTo
     if (isRemoved || term.hasLostQuorum(log.voters, nowMs)) return false
     for (const voter of term.votersNeedingBeginEpoch(otherVoters, nowMs)) {
-      const { endpoints: leaderEndpoints } = options
       node.send(voter, { type: 'begin-epoch', epoch, leaderId: self.id, leaderEndpoints, voter })
     }
     this.completeFetches(term)
@@ -125,8 +124,7 @@ export class Leading {
 
   /** Returns null if the quorum is static, or if a record already names the voters with this node's current address. */
   #votersToName(): readonly Voter[] | null {
-    const { log, self, options } = this.#node
-    const { endpoints } = options
+    const { log, self, ownEndpoints: endpoints } = this.#node
     if (!log.hasDynamicVoters) return null
     const local = log.voters.find((voter) => isSameReplica(voter, self))
     const isMoved = local !== undefined && !isSameEndpoints(local.endpoints, endpoints)

@@ -62,6 +62,10 @@ export class QuorumMachine {
     return this.#node.epoch
   }
 
+  get ownEndpoints(): readonly Endpoint[] {
+    return this.#node.ownEndpoints
+  }
+
   get leaderId(): number {
     return this.#node.leaderId
   }
@@ -237,8 +241,7 @@ export class QuorumMachine {
   }
 
   #sendEndEpoch(preferred: readonly ReplicaKey[], notified: ReadonlySet<number>): void {
-    const { self, epoch, options, otherVoters } = this.#node
-    const { endpoints: leaderEndpoints } = options
+    const { self, epoch, otherVoters, ownEndpoints: leaderEndpoints } = this.#node
     for (const voter of otherVoters) {
       if (notified.has(voter.id)) continue
       this.#node.send(voter, { type: 'end-epoch', epoch, leaderId: self.id, leaderEndpoints, preferred })

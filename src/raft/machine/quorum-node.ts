@@ -55,6 +55,8 @@ export class QuorumNode {
   syncedEnd: number
   /** Everything before this offset is committed. */
   committedTo: number
+  /** A leader has reached this node at its address in the log, and not at the one that it advertises. */
+  isAddressRefused = false
   /** A stopping node starts no election. */
   isStopping = false
   nowMs = 0
@@ -107,6 +109,12 @@ export class QuorumNode {
   silenceDeadlineMs(): number {
     const { times, chance } = this.options
     return this.nowMs + times.fetchTimeoutMs * (1 + SILENCE_SPREAD * chance())
+  }
+
+  /** The endpoints that this node names as its own when it leads. */
+  get ownEndpoints(): readonly Endpoint[] {
+    const logged = this.isAddressRefused ? this.log.voters.find(({ id }) => id === this.self.id) : undefined
+    return (logged ?? this.options).endpoints
   }
 
   persist(state: ElectionState): void {

@@ -1,4 +1,5 @@
 // The replicas of the metadata log, which of them vote, and where they listen. Plain data.
+import { ErrorCode } from '../../model/error-codes.ts'
 import { type Uuid, ZERO_UUID } from '../../model/uuid.ts'
 
 /** Identifies a node's copy of the metadata log. After its disk is replaced, the node is another replica (KIP-853). */
@@ -78,3 +79,6 @@ export function majorityOf(voterCount: number): number {
 export function majorityEnd(ends: readonly number[]): number {
   return ends.toSorted((a, b) => b - a)[majorityOf(ends.length) - 1]!
 }
+
+/** With this error a leader says that it reaches a voter at its old address, and not at the new one. */
+export const WRONG_ADDRESS = ErrorCode.ListenerNotFound

@@ -70,8 +70,7 @@ export class PartitionReads {
     if (result.isThrottled) return true
     if (fetchOffset < log.localStartOffset) this.#readEvicted(log, fetch, bytesMax, result)
     else if (!this.#readHere(log, fetch, bytesMax, result)) return false
-    if (fetch.replicaId >= 0)
-      this.#options.replication?.throttles.onSent(log.identity, fetch.replicaId, result.byteLength)
+    this.#onSent(log, fetch.replicaId, result.byteLength)
     return true
   }
 
@@ -87,12 +86,12 @@ export class PartitionReads {
     replicaId: number,
     onTable: (tables: SliceTables) => void,
   ): Promise<boolean> {
-    const { aborted, counters, reader, replication } = this.#options
+    const { aborted, counters, reader } = this.#options
     const isSearched = kind === TXN_COMMITTED && log.transactions !== null
     const limit = isSearched ? await aborted.load(log, offset) : kind
     return reader.readFile(log, offset, bytesMax, limit, (tables) => {
       counters.add(COUNTER.fetchedFileBytes, tables.byteLength)
-      if (replicaId >= 0) replication?.throttles.onSent(log.identity, replicaId, tables.byteLength)
+      this.#onSent(log, replicaId, tables.byteLength)
       onTable(tables)
     })
   }
@@ -102,6 +101,15 @@ export class PartitionReads {
     if (failure instanceof CorruptSegmentError) return ErrorCode.CorruptMessage
     this.#options.onReadFailure(failure)
     return ErrorCode.KafkaStorageError
+  }
+
+  #onSent(log: PartitionLog, replicaId: number, bytes: number): void {
+    const { replication } = this.#options
+    if (replicaId < 0) log.outBytes += bytes
+    else {
+      replication?.throttles.onSent(log.identity, replicaId, bytes)
+      replication?.slowReplicas.onSent(log)
+    }
   }
 
   #readEvicted(

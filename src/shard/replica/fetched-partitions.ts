@@ -8,6 +8,7 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import { backoffMs } from '../../replication/follower.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import type { FetchRequest } from '../../wire/generated/01-fetch.ts'
+import type { CopyThrottle } from './copy-throttle.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 
 /** The longest wait of a fetch at the leader while a log is being changed, because that log is to be fetched again soon. */
@@ -25,6 +26,7 @@ export interface FetchedPartitionsOptions {
   readonly backoffMsMax: number
   /** Returns how long the partition is throttled; 0 if it is not. */
   readonly throttleMs: (partition: FollowedPartition) => number
+  readonly copies: Pick<CopyThrottle, 'applies' | 'waitMs' | 'bytesFor'>
   /** Whether the disk has room for the partition's records. */
   readonly hasRoom: (partition: FollowedPartition) => boolean
   /** The time of this tick. */
@@ -37,6 +39,8 @@ export class FetchedPartitions {
   readonly #options: FetchedPartitionsOptions
   readonly #all = new Map<PartitionRoute, FollowedPartition>()
   #suspendedCount = 0
+  /** The throttled copies in the request that is being filled. */
+  #copyCount = 0
   readonly #dirty = new List<FollowedPartition>()
   /** The partitions that may have records which are not durable yet. */
   readonly #unsafe = new List<FollowedPartition>()
@@ -142,6 +146,7 @@ export class FetchedPartitions {
 
   /** Adds the partitions to the request. With `isNew` it is a full request, which lists all that may be fetched. */
   fill(request: FetchRequest, isFull: boolean): void {
+    this.#copyCount = 0
     if (isFull) {
       for (const partition of this.#all.values()) this.#addTo(partition, request)
       return
@@ -175,7 +180,9 @@ export class FetchedPartitions {
       if (!partition.isGone && !partition.isSuspended) this.backOff(partition, ErrorCode.NotLeaderOrFollower)
       return
     }
-    const throttleMs = this.#options.throttleMs(partition)
+    const { copies, bytesMax } = this.#options
+    const isCopy = copies.applies(partition)
+    const throttleMs = isCopy ? copies.waitMs(partition) : this.#options.throttleMs(partition)
     if (throttleMs > 0) {
       this.#throttle(partition, throttleMs)
       return
@@ -196,7 +203,8 @@ export class FetchedPartitions {
     requested.lastFetchedEpoch = log.lastRecordEpoch
     requested.logStartOffset = log.logStartOffset
     partition.isRequestedWithoutRoom = !this.#options.hasRoom(partition)
-    requested.partitionMaxBytes = partition.isRequestedWithoutRoom ? WITHOUT_ROOM_BYTES : this.#options.bytesMax
+    const wantedBytes = isCopy ? Math.min(bytesMax, copies.bytesFor(partition, this.#copyCount++)) : bytesMax
+    requested.partitionMaxBytes = partition.isRequestedWithoutRoom ? WITHOUT_ROOM_BYTES : wantedBytes
     partition.isRead = !log.waits.consumers.isEmpty || this.#options.nowMs() - partition.readAtMs < READ_MS
     if (partition.isRead) requested.highWatermark = log.highWatermark
     partition.requestedEpoch = log.partition.leaderEpoch

@@ -3,6 +3,7 @@
 // Owner: its ReplicaFetcher.
 import type { Timed } from '../../lib/deadlines.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
+import type { CopyProgress } from '../../replication/copy-progress.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 
 export class FollowedPartition implements Timed {
@@ -35,6 +36,8 @@ export class FollowedPartition implements Timed {
   requestedOffset = -1
   /** The disk was full, so the last request was only for the leader's offsets. */
   isRequestedWithoutRoom = false
+  /** It is null unless the copy of this replica has been throttled. */
+  copy: CopyProgress | null = null
   /** The end of the backoff. */
   deadlineMs = 0
   heapIndex = -1

@@ -5,6 +5,8 @@
 
 import { GrowthWatcher } from '../../log/growth-watchers.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
+import { slowBrokerOf } from '../../metadata/balance-state.ts'
+import { NO_BROKER } from '../../model/ids.ts'
 import {
   type IsrChange,
   type IsrChangeResponse,
@@ -36,6 +38,8 @@ export class IsrChanges implements IsrContext {
   readonly #behind = new Set<PartitionLog>()
   /** Logs whose high watermark waits for a replica outside the ISR. */
   readonly #joining = new Set<PartitionLog>()
+  /** The logs whose ISR may lack the slow broker. It fetches an idle one no more, so nothing else would let it join again. */
+  readonly #spared = new Set<PartitionLog>()
   /** The epoch of each broker that may join an ISR, as of the last metadata; -1 if it may not. Empty while no replica is joining. */
   readonly #eligibleEpochs = new Map<number, number>()
   /** The logs of the current round that are still to be checked. */
@@ -43,6 +47,9 @@ export class IsrChanges implements IsrContext {
   #checkAtMs = Number.POSITIVE_INFINITY
   #proposals: IsrChange[] = []
   readonly #checkMs: number
+  /** The logs that may wait for the slow broker. An idle log keeps it in its ISR. */
+  #slowed: PartitionLog[] = []
+  slowId = NO_BROKER
   /** The time of this tick. */
   nowMs: number
 
@@ -67,6 +74,10 @@ export class IsrChanges implements IsrContext {
 
   /** A replica that the high watermark waits for may be on a broker that is down. */
   onMetadataApplied(): void {
+    const slowId = slowBrokerOf(this.#options.image)
+    if (slowId !== this.slowId) this.#slowed = [...this.#behind, ...this.#joining, ...this.#spared]
+    if (slowId !== this.slowId) this.#spared.clear()
+    this.slowId = slowId
     if (this.#joining.size === 0) this.#eligibleEpochs.clear()
     else if (this.#haveBrokersChanged()) this.#decideAll()
   }
@@ -85,6 +96,9 @@ export class IsrChanges implements IsrContext {
   /** Runs once a tick. */
   run(nowMs: number): void {
     if (nowMs >= this.#checkAtMs) this.#check()
+    if (this.#slowed.length > 0)
+      for (const log of this.#slowed.splice(-CHECKS_PER_TICK))
+        if (log.partition.isr !== null) this.#decide(log, log.partition.isr)
     if (this.#proposals.length === 0) return
     const proposals = this.#proposals
     this.#proposals = []
@@ -93,7 +107,7 @@ export class IsrChanges implements IsrContext {
 
   /** The latest time at which `run` must be called; Infinity for never. */
   nextDeadlineMs(): number {
-    return this.#checkAtMs
+    return this.#slowed.length > 0 ? this.nowMs : this.#checkAtMs
   }
 
   mayJoin(replica: number, brokerEpoch: number): boolean {
@@ -146,6 +160,7 @@ export class IsrChanges implements IsrContext {
   #decide(log: PartitionLog, tracker: IsrTracker): void {
     // The log's next shard would not know of the proposal, and so not wait for a replica that joins.
     if (log.isMoving || log.isClosed) return
+    if (tracker.others.all.includes(this.slowId)) this.#spared.add(log)
     const members = tracker.propose(log, this)
     if (members !== null) {
       this.#proposals.push(this.#changeOf(log, tracker, members))
@@ -171,6 +186,7 @@ export class IsrChanges implements IsrContext {
 
   #checkLater(log: PartitionLog): void {
     this.#behind.add(log)
+    if (this.slowId !== NO_BROKER) this.#slowed.push(log)
     if (this.#checkAtMs === Number.POSITIVE_INFINITY) this.#checkAtMs = this.nowMs + this.#checkMs
   }
 

@@ -10,6 +10,7 @@ import type { PartitionRoute } from '../../storage/routes.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { BrokerLinks } from '../inter-broker/broker-links.ts'
 import type { ShardCore } from '../shard-core.ts'
+import type { CopyThrottle } from './copy-throttle.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import { FollowerChanges, type FollowerChangesOptions } from './follower-changes.ts'
 import { type FetchSettings, ReplicaFetcher } from './replica-fetcher.ts'
@@ -21,6 +22,7 @@ const REOPEN_MS = 50
 export interface ReplicaFetcherManagerOptions extends ShardCore, FollowerChangesOptions {
   links: BrokerLinks
   throttles: ReplicationThrottles
+  copies: CopyThrottle
 }
 
 export class ReplicaFetcherManager implements ImageListener {
@@ -213,7 +215,7 @@ export class ReplicaFetcherManager implements ImageListener {
   #fetcherOf(leaderId: number): ReplicaFetcher {
     const known = this.#fetchers.get(leaderId)
     if (known !== undefined) return known
-    const { nodeId, image, routes, links, followerAppends, throttles, log, nowMs, wake } = this.#options
+    const { nodeId, image, routes, links, followerAppends, throttles, copies, log, nowMs, wake } = this.#options
     const fetcher = new ReplicaFetcher({
       nodeId,
       leaderId,
@@ -227,6 +229,7 @@ export class ReplicaFetcherManager implements ImageListener {
       followerAppends,
       changes: this.#changes,
       throttles,
+      copies,
       log,
       nowMs,
       wake,

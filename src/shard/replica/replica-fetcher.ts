@@ -29,6 +29,7 @@ import {
 import type { Reader } from '../../wire/reader.ts'
 import type { Writer } from '../../wire/writer.ts'
 import type { BrokerLink, BrokerLinks, LinkUser } from '../inter-broker/broker-links.ts'
+import type { CopyThrottle } from './copy-throttle.ts'
 import { FetchedPartitions } from './fetched-partitions.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerAppends } from './follower-appends.ts'
@@ -70,6 +71,7 @@ export interface ReplicaFetcherOptions {
   readonly followerAppends: Pick<FollowerAppends, 'append'>
   readonly changes: FollowerChanges
   readonly throttles: ReplicationThrottles
+  readonly copies: CopyThrottle
   readonly log: Log
   /** The time of this tick. */
   readonly nowMs: () => number
@@ -104,10 +106,10 @@ export class ReplicaFetcher implements LinkUser {
   constructor(options: ReplicaFetcherOptions) {
     this.#options = options
     this.reader = options.reader
-    const { settings, throttles, hasRoom, nowMs, wake } = options
+    const { settings, throttles, copies, hasRoom, nowMs, wake } = options
     const throttleMs = ({ log }: FollowedPartition) => throttles.followerThrottleMs(log.identity)
     const { partitionBytesMax: bytesMax, backoffMsMax } = settings
-    this.#partitions = new FetchedPartitions({ bytesMax, backoffMsMax, throttleMs, hasRoom, nowMs, wake })
+    this.#partitions = new FetchedPartitions({ bytesMax, backoffMsMax, throttleMs, copies, hasRoom, nowMs, wake })
   }
 
   get isEmpty(): boolean {
@@ -200,6 +202,7 @@ export class ReplicaFetcher implements LinkUser {
     this.#fillRequest()
     const { isFull } = this.#session
     this.#partitions.fill(this.#request, isFull)
+    this.#request.maxWaitMs = Math.min(this.#options.settings.waitMs, this.#partitions.resumeInMs)
     if (isFull && this.#request.topics.count === 0) return
     if (!link.send(fetchApi.key, this.#version, this.#writeFetch)) {
       this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
@@ -217,7 +220,6 @@ export class ReplicaFetcher implements LinkUser {
     request.replicaId = nodeId
     request.replicaState.replicaId = nodeId
     request.replicaState.replicaEpoch = brokerEpoch()
-    request.maxWaitMs = Math.min(settings.waitMs, this.#partitions.resumeInMs)
     request.minBytes = 1
     request.maxBytes = settings.bytesMax
     request.sessionId = this.#session.id
@@ -271,6 +273,7 @@ export class ReplicaFetcher implements LinkUser {
         ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block)
         : (ErrorCode.None as ErrorCode)
     this.#options.throttles.onReceived(log.identity, recordsLength)
+    this.#options.copies.onFetched(partition, recordsLength, highWatermark)
     if (highWatermark > requestedOffset) log.markLate()
     log.partition.onLeaderHighWatermark(highWatermark)
     partition.leaderStartOffset = Math.max(

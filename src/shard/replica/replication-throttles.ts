@@ -49,6 +49,10 @@ export class ReplicationThrottles implements ImageListener {
     return this.#waitMs(this.#follower, partition, this.#options.nodeId)
   }
 
+  throttlesFollower(partition: LogIdentity): boolean {
+    return this.#isThrottled(this.#follower, partition, this.#options.nodeId)
+  }
+
   onReceived(partition: LogIdentity, bytes: number): void {
     this.#count(this.#follower, partition, this.#options.nodeId, bytes)
   }

@@ -1,11 +1,13 @@
 // Assembles a shard's parts for replication, as a leader and as a follower. A single node has none of them.
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
+import { CopyThrottle } from './copy-throttle.ts'
 import type { FollowedLogs } from './follower-changes.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LowWatermarkWaits } from './low-watermark-waits.ts'
 import { ReplicaFetcherManager } from './replica-fetcher-manager.ts'
 import { ReplicationThrottles } from './replication-throttles.ts'
+import { SlowReplicas } from './slow-replicas.ts'
 
 export type Replication = Readonly<ReturnType<typeof assembleReplication>>
 
@@ -13,14 +15,18 @@ export function assembleReplication(
   core: ShardCore,
   logs: FollowedLogs,
   alterIsr: ShardOptions['alterIsr'] = () => undefined,
+  onSlowBroker: ShardOptions['onSlowBroker'] = () => undefined,
 ) {
   const { links, settings } = core
   const throttles = new ReplicationThrottles(core)
+  const copies = new CopyThrottle(core, throttles)
   return {
     throttles,
+    copies,
+    slowReplicas: new SlowReplicas({ ...core, onSlowBroker }),
     isrChanges: new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], alterIsr }),
     lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain }),
     /** Null without connections to other brokers. */
-    followers: links === undefined ? null : new ReplicaFetcherManager({ ...core, ...logs, links, throttles }),
+    followers: links === undefined ? null : new ReplicaFetcherManager({ ...core, ...logs, links, throttles, copies }),
   }
 }

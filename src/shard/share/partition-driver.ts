@@ -204,6 +204,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     }
     this.#reports.onAcquired(part)
     this.#log.writes.onRead()
+    this.#log.outBytes += part.byteLength
     return part
   }
 

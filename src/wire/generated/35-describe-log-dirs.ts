@@ -7,6 +7,7 @@
 // With `probe` it says whether the broker's store has that object, which `millrace tier restore` has just written.
 // `tiers` has the state of tiered storage.
 // `queueNotices` says what holds up share groups, and what they have lost.
+// With `onlyConnections` it returns the busiest connections, and how many there are.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -27,6 +28,7 @@ export interface DescribeLogDirsRequest {
   topics: DescribableLogDirTopic[] | null
   onlyLoad: boolean
   probe?: string
+  onlyConnections?: boolean
 }
 
 export function readDescribeLogDirsRequest(reader: Reader, version: number): DescribeLogDirsRequest {
@@ -45,6 +47,8 @@ export function readDescribeLogDirsRequest(reader: Reader, version: number): Des
         into.onlyLoad = reader.readBool()
       } else if (tag === 10010) {
         into.probe = reader.readString(true)
+      } else if (tag === 10013) {
+        into.onlyConnections = reader.readBool()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -70,6 +74,12 @@ export function writeDescribeLogDirsRequest(writer: Writer, version: number, val
     if (value.probe !== undefined) {
       const mark = writer.beginTag(10010)
       writer.writeString(value.probe, true)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.onlyConnections !== undefined) {
+      const mark = writer.beginTag(10013)
+      writer.writeBool(value.onlyConnections)
       writer.endTag(mark)
       tags++
     }
@@ -111,6 +121,8 @@ export interface DescribeLogDirsResponse {
   seesProbe?: boolean
   tierAdvice?: string[]
   queueNotices: string[]
+  connectionCount?: number
+  connections?: ListedConnection[]
 }
 
 export function readDescribeLogDirsResponse(reader: Reader, version: number): DescribeLogDirsResponse {
@@ -142,6 +154,10 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
         into.tierAdvice = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
       } else if (tag === 10012) {
         into.queueNotices = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+      } else if (tag === 10013) {
+        into.connectionCount = reader.readInt32()
+      } else if (tag === 10014) {
+        into.connections = readItems(reader, version, reader.readArrayCount(true, 38, 176), readListedConnection)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -200,6 +216,19 @@ export function writeDescribeLogDirsResponse(
       const mark = writer.beginTag(10012)
       writer.writeArrayCount(value.queueNotices.length, true)
       writer.writeStrings(value.queueNotices, true)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.connectionCount !== undefined) {
+      const mark = writer.beginTag(10013)
+      writer.writeInt32(value.connectionCount)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.connections !== undefined) {
+      const mark = writer.beginTag(10014)
+      writer.writeArrayCount(value.connections.length, true)
+      for (const item of value.connections) writeListedConnection(writer, version, item)
       writer.endTag(mark)
       tags++
     }
@@ -405,5 +434,58 @@ function writeBrokerTier(writer: Writer, _version: number, value: BrokerTier): v
   writer.view.setInt32(at + 24, value.failures)
   writer.writeNullableString(value.problem, true)
   writer.writeNullableString(value.waitsFor, true)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface ListedConnection {
+  peer: string
+  listener: string
+  principal: string
+  clientId: string | null
+  software: string | null
+  requests: number
+  receivedBytes: number
+  sentBytes: number
+  countedMs: number
+}
+
+function readListedConnection(reader: Reader, _version: number): ListedConnection {
+  const into: ListedConnection = {
+    peer: '',
+    listener: '',
+    principal: '',
+    clientId: '',
+    software: '',
+    requests: 0,
+    receivedBytes: 0,
+    sentBytes: 0,
+    countedMs: 0,
+  }
+  const { view } = reader
+  into.peer = reader.readString(true)
+  into.listener = reader.readString(true)
+  into.principal = reader.readString(true)
+  into.clientId = reader.readNullableString(true)
+  into.software = reader.readNullableString(true)
+  const at = reader.take(32)
+  into.requests = getInt64(view, at)
+  into.receivedBytes = getInt64(view, at + 8)
+  into.sentBytes = getInt64(view, at + 16)
+  into.countedMs = getInt64(view, at + 24)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeListedConnection(writer: Writer, _version: number, value: ListedConnection): void {
+  writer.writeString(value.peer, true)
+  writer.writeString(value.listener, true)
+  writer.writeString(value.principal, true)
+  writer.writeNullableString(value.clientId, true)
+  writer.writeNullableString(value.software, true)
+  const at = writer.reserve(32)
+  setInt64(writer.view, at, value.requests)
+  setInt64(writer.view, at + 8, value.receivedBytes)
+  setInt64(writer.view, at + 16, value.sentBytes)
+  setInt64(writer.view, at + 24, value.countedMs)
   writer.writeUnsignedVarint(0)
 }

@@ -1,6 +1,9 @@
 // Generated from schema/46-list-partition-reassignments.schema by scripts/generate-codecs.mjs: change that.
 // ListPartitionReassignments: the reassignments in progress.
+//
+// The tags from 10000 on are millrace's own. In the balancer's report, a figure of -1 is unknown.
 
+import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
@@ -18,6 +21,7 @@ export const listPartitionReassignmentsCodec = /* @__PURE__ */ codecOf(
 export interface ListPartitionReassignmentsRequest {
   timeoutMs: number
   topics: ListPartitionReassignmentsTopics[] | null
+  withBalance?: boolean
 }
 
 export function readListPartitionReassignmentsRequest(
@@ -31,7 +35,14 @@ export function readListPartitionReassignmentsRequest(
   into.timeoutMs = reader.readInt32()
   const topicsCount = reader.readNullableArrayCount(true, 3, 88)
   into.topics = topicsCount < 0 ? null : readItems(reader, version, topicsCount, readListPartitionReassignmentsTopics)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.withBalance = reader.readBool()
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -45,7 +56,15 @@ export function writeListPartitionReassignmentsRequest(
   if (value.topics !== null) {
     for (const item of value.topics) writeListPartitionReassignmentsTopics(writer, version, item)
   }
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.withBalance !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeBool(value.withBalance)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface ListPartitionReassignmentsTopics {
@@ -80,6 +99,7 @@ export interface ListPartitionReassignmentsResponse {
   errorCode: number
   errorMessage: string | null
   topics: OngoingTopicReassignment[]
+  balances?: BalanceReport[]
 }
 
 export function readListPartitionReassignmentsResponse(
@@ -98,7 +118,14 @@ export function readListPartitionReassignmentsResponse(
   into.errorCode = view.getInt16(at + 4)
   into.errorMessage = reader.readNullableString(true)
   into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readOngoingTopicReassignment)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.balances = readItems(reader, version, reader.readArrayCount(true, 15, 232), readBalanceReport)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -114,7 +141,16 @@ export function writeListPartitionReassignmentsResponse(
   writer.writeArrayCount(value.topics.length, true)
   for (const item of value.topics) writeOngoingTopicReassignment(writer, version, item)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.balances !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeArrayCount(value.balances.length, true)
+    for (const item of value.balances) writeBalanceReport(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface OngoingTopicReassignment {
@@ -174,5 +210,162 @@ function writeOngoingPartitionReassignment(
   writer.writeInt32s(value.addingReplicas)
   writer.writeArrayCount(value.removingReplicas.length, true)
   writer.writeInt32s(value.removingReplicas)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface BalanceReport {
+  mode: string
+  restraint: string | null
+  runningCount: number
+  waitingCount: number
+  obstacles: string[]
+  notices: string[]
+  brokers: BalancedBroker[]
+  moves: BalanceMove[]
+}
+
+function readBalanceReport(reader: Reader, version: number): BalanceReport {
+  const into: BalanceReport = {
+    mode: '',
+    restraint: '',
+    runningCount: 0,
+    waitingCount: 0,
+    obstacles: [],
+    notices: [],
+    brokers: [],
+    moves: [],
+  }
+  const { view } = reader
+  into.mode = reader.readString(true)
+  into.restraint = reader.readNullableString(true)
+  const at = reader.take(8)
+  into.runningCount = view.getInt32(at)
+  into.waitingCount = view.getInt32(at + 4)
+  into.obstacles = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+  into.notices = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+  into.brokers = readItems(reader, version, reader.readArrayCount(true, 43, 160), readBalancedBroker)
+  into.moves = readItems(reader, version, reader.readArrayCount(true, 19, 184), readBalanceMove)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeBalanceReport(writer: Writer, version: number, value: BalanceReport): void {
+  writer.writeString(value.mode, true)
+  writer.writeNullableString(value.restraint, true)
+  const at = writer.reserve(8)
+  writer.view.setInt32(at, value.runningCount)
+  writer.view.setInt32(at + 4, value.waitingCount)
+  writer.writeArrayCount(value.obstacles.length, true)
+  writer.writeStrings(value.obstacles, true)
+  writer.writeArrayCount(value.notices.length, true)
+  writer.writeStrings(value.notices, true)
+  writer.writeArrayCount(value.brokers.length, true)
+  for (const item of value.brokers) writeBalancedBroker(writer, version, item)
+  writer.writeArrayCount(value.moves.length, true)
+  for (const item of value.moves) writeBalanceMove(writer, version, item)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface BalancedBroker {
+  id: number
+  rack: string | null
+  state: string
+  replicaCount: number
+  leaderCount: number
+  sizeBytes: number
+  inRate: number
+  outRate: number
+  diskPercent: number
+}
+
+function readBalancedBroker(reader: Reader, _version: number): BalancedBroker {
+  const into: BalancedBroker = {
+    id: 0,
+    rack: '',
+    state: '',
+    replicaCount: 0,
+    leaderCount: 0,
+    sizeBytes: 0,
+    inRate: 0,
+    outRate: 0,
+    diskPercent: 0,
+  }
+  const { view } = reader
+  into.id = reader.readInt32()
+  into.rack = reader.readNullableString(true)
+  into.state = reader.readString(true)
+  const at = reader.take(36)
+  into.replicaCount = view.getInt32(at)
+  into.leaderCount = view.getInt32(at + 4)
+  into.sizeBytes = getInt64(view, at + 8)
+  into.inRate = getInt64(view, at + 16)
+  into.outRate = getInt64(view, at + 24)
+  into.diskPercent = view.getInt32(at + 32)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeBalancedBroker(writer: Writer, _version: number, value: BalancedBroker): void {
+  writer.writeInt32(value.id)
+  writer.writeNullableString(value.rack, true)
+  writer.writeString(value.state, true)
+  const at = writer.reserve(36)
+  writer.view.setInt32(at, value.replicaCount)
+  writer.view.setInt32(at + 4, value.leaderCount)
+  setInt64(writer.view, at + 8, value.sizeBytes)
+  setInt64(writer.view, at + 16, value.inRate)
+  setInt64(writer.view, at + 24, value.outRate)
+  writer.view.setInt32(at + 32, value.diskPercent)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface BalanceMove {
+  topic: string
+  partition: number
+  kind: string
+  from: number[]
+  to: number[]
+  sizeBytes: number
+  state: string
+  reason: string
+}
+
+function readBalanceMove(reader: Reader, _version: number): BalanceMove {
+  const into: BalanceMove = {
+    topic: '',
+    partition: 0,
+    kind: '',
+    from: [],
+    to: [],
+    sizeBytes: 0,
+    state: '',
+    reason: '',
+  }
+  const { view } = reader
+  into.topic = reader.readString(true)
+  into.partition = reader.readInt32()
+  into.kind = reader.readString(true)
+  into.from = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.to = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  const at = reader.take(8)
+  into.sizeBytes = getInt64(view, at)
+  into.state = reader.readString(true)
+  into.reason = reader.readString(true)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeBalanceMove(writer: Writer, _version: number, value: BalanceMove): void {
+  writer.writeString(value.topic, true)
+  writer.writeInt32(value.partition)
+  writer.writeString(value.kind, true)
+  writer.writeArrayCount(value.from.length, true)
+  writer.writeInt32s(value.from)
+  writer.writeArrayCount(value.to.length, true)
+  writer.writeInt32s(value.to)
+  const at = writer.reserve(8)
+  setInt64(writer.view, at, value.sizeBytes)
+  writer.writeString(value.state, true)
+  writer.writeString(value.reason, true)
   writer.writeUnsignedVarint(0)
 }

@@ -2,6 +2,9 @@
 // DescribeQuorum: the voters and observers of the metadata log, and their progress.
 //
 // v1 fetch timestamps   v2 directory ids, and where the controllers listen
+//
+// The tags from 10000 on are millrace's own.
+// With `withAddresses` the leader names the voters' addresses that it does not reach.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -21,6 +24,7 @@ export const describeQuorumCodec = /* @__PURE__ */ codecOf(
 
 export interface DescribeQuorumRequest {
   topics: DescribedQuorumTopic[]
+  withAddresses?: boolean
 }
 
 export function readDescribeQuorumRequest(reader: Reader, version: number): DescribeQuorumRequest {
@@ -28,14 +32,29 @@ export function readDescribeQuorumRequest(reader: Reader, version: number): Desc
     topics: [],
   }
   into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readDescribedQuorumTopic)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.withAddresses = reader.readBool()
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
 export function writeDescribeQuorumRequest(writer: Writer, version: number, value: DescribeQuorumRequest): void {
   writer.writeArrayCount(value.topics.length, true)
   for (const item of value.topics) writeDescribedQuorumTopic(writer, version, item)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.withAddresses !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeBool(value.withAddresses)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface DescribedQuorumTopic {
@@ -84,6 +103,7 @@ export interface DescribeQuorumResponse {
   errorMessage: string | null
   topics: TopicData[]
   nodes: Node[]
+  addressProblems?: string[]
 }
 
 export function readDescribeQuorumResponse(reader: Reader, version: number): DescribeQuorumResponse {
@@ -97,7 +117,14 @@ export function readDescribeQuorumResponse(reader: Reader, version: number): Des
   if (version >= 2) into.errorMessage = reader.readNullableString(true)
   into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readTopicData)
   if (version >= 2) into.nodes = readItems(reader, version, reader.readArrayCount(true, 6, 88), readNode)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.addressProblems = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -111,7 +138,16 @@ export function writeDescribeQuorumResponse(writer: Writer, version: number, val
     writer.writeArrayCount(value.nodes.length, true)
     for (const item of value.nodes) writeNode(writer, version, item)
   }
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.addressProblems !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeArrayCount(value.addressProblems.length, true)
+    writer.writeStrings(value.addressProblems, true)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface TopicData {

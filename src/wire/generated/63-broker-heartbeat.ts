@@ -2,10 +2,14 @@
 // BrokerHeartbeat: renews a broker's session, and reports its metadata offset.
 //
 // v1 offline log directories   v2 cordoned log directories
+//
+// The tags from 10000 on are millrace's own, for the balancer.
+// The size and rates of a report are the means of its unlisted partitions.
 
+import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
-import type { Reader } from '../reader.ts'
+import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const brokerHeartbeatApi = {
@@ -26,6 +30,8 @@ export interface BrokerHeartbeatRequest {
   wantShutDown: boolean
   offlineLogDirs: string[]
   cordonedLogDirs: string[] | null
+  slowBroker?: number
+  loads?: LoadReport[]
 }
 
 export function readBrokerHeartbeatRequest(reader: Reader, version: number): BrokerHeartbeatRequest {
@@ -53,6 +59,10 @@ export function readBrokerHeartbeatRequest(reader: Reader, version: number): Bro
     } else if (tag === 1 && version >= 2) {
       const cordonedLogDirsCount = reader.readNullableArrayCount(true, 16, 16)
       into.cordonedLogDirs = cordonedLogDirsCount < 0 ? null : reader.readUuids(cordonedLogDirsCount)
+    } else if (tag === 10000) {
+      into.slowBroker = reader.readInt32()
+    } else if (tag === 10001) {
+      into.loads = readItems(reader, version, reader.readArrayCount(true, 43, 240), readLoadReport)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -82,7 +92,133 @@ export function writeBrokerHeartbeatRequest(writer: Writer, version: number, val
     writer.endTag(mark)
     tags++
   }
+  if (value.slowBroker !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeInt32(value.slowBroker)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.loads !== undefined) {
+    const mark = writer.beginTag(10001)
+    writer.writeArrayCount(value.loads.length, true)
+    for (const item of value.loads) writeLoadReport(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
   writer.endTags(tagsMark, tags)
+}
+
+export interface LoadReport {
+  fromOffset: number
+  toOffset: number
+  sizeBytes: number
+  inRate: number
+  outRate: number
+  disks: ReportedDisk[]
+  partitions: PartitionTraffic[]
+}
+
+function readLoadReport(reader: Reader, version: number): LoadReport {
+  const into: LoadReport = {
+    fromOffset: 0,
+    toOffset: 0,
+    sizeBytes: 0,
+    inRate: 0,
+    outRate: 0,
+    disks: [],
+    partitions: [],
+  }
+  const { view } = reader
+  const at = reader.take(40)
+  into.fromOffset = getInt64(view, at)
+  into.toOffset = getInt64(view, at + 8)
+  into.sizeBytes = getInt64(view, at + 16)
+  into.inRate = getInt64(view, at + 24)
+  into.outRate = getInt64(view, at + 32)
+  into.disks = readItems(reader, version, reader.readArrayCount(true, 33, 96), readReportedDisk)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 45, 128), readPartitionTraffic)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeLoadReport(writer: Writer, version: number, value: LoadReport): void {
+  const at = writer.reserve(40)
+  setInt64(writer.view, at, value.fromOffset)
+  setInt64(writer.view, at + 8, value.toOffset)
+  setInt64(writer.view, at + 16, value.sizeBytes)
+  setInt64(writer.view, at + 24, value.inRate)
+  setInt64(writer.view, at + 32, value.outRate)
+  writer.writeArrayCount(value.disks.length, true)
+  for (const item of value.disks) writeReportedDisk(writer, version, item)
+  writer.writeArrayCount(value.partitions.length, true)
+  for (const item of value.partitions) writePartitionTraffic(writer, version, item)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface ReportedDisk {
+  id: string
+  totalBytes: number
+  usedBytes: number
+}
+
+function readReportedDisk(reader: Reader, _version: number): ReportedDisk {
+  const into: ReportedDisk = {
+    id: ZERO_UUID,
+    totalBytes: 0,
+    usedBytes: 0,
+  }
+  const { view } = reader
+  into.id = reader.readUuid()
+  const at = reader.take(16)
+  into.totalBytes = getInt64(view, at)
+  into.usedBytes = getInt64(view, at + 8)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeReportedDisk(writer: Writer, _version: number, value: ReportedDisk): void {
+  writer.writeUuid(value.id)
+  const at = writer.reserve(16)
+  setInt64(writer.view, at, value.totalBytes)
+  setInt64(writer.view, at + 8, value.usedBytes)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface PartitionTraffic {
+  topicId: string
+  partition: number
+  sizeBytes: number
+  inRate: number
+  outRate: number
+}
+
+function readPartitionTraffic(reader: Reader, _version: number): PartitionTraffic {
+  const into: PartitionTraffic = {
+    topicId: ZERO_UUID,
+    partition: 0,
+    sizeBytes: 0,
+    inRate: 0,
+    outRate: 0,
+  }
+  const { view } = reader
+  into.topicId = reader.readUuid()
+  const at = reader.take(28)
+  into.partition = view.getInt32(at)
+  into.sizeBytes = getInt64(view, at + 4)
+  into.inRate = getInt64(view, at + 12)
+  into.outRate = getInt64(view, at + 20)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writePartitionTraffic(writer: Writer, _version: number, value: PartitionTraffic): void {
+  writer.writeUuid(value.topicId)
+  const at = writer.reserve(28)
+  writer.view.setInt32(at, value.partition)
+  setInt64(writer.view, at + 4, value.sizeBytes)
+  setInt64(writer.view, at + 12, value.inRate)
+  setInt64(writer.view, at + 20, value.outRate)
+  writer.writeUnsignedVarint(0)
 }
 
 export interface BrokerHeartbeatResponse {

@@ -18,7 +18,7 @@ const targetsOf = (reassignments: readonly Reassignment[]) => reassignments.map(
 
 test('the partitions of a single node are replicated to three nodes, with balanced preferred leaders', () => {
   const partitions = [0, 1, 2].map((i) => partition('orders', i, 1))
-  expect(targetsOf(planReassignments(three, partitions, spreadTo(3)))).toEqual(['1,2,3', '2,1,3', '3,1,2'])
+  expect(targetsOf(planReassignments(three, partitions, spreadTo(3)))).toEqual(['2,1,3', '3,1,2', '1,2,3'])
 })
 
 test('replicas go to other racks first', () => {

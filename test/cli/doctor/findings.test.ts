@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest'
 import { type DirectoryFacts, type Facts, findingsOf } from '../../../src/cli/doctor/findings.ts'
+import { hostFindings, interruptsIn } from '../../../src/cli/doctor/host-findings.ts'
 
 const disk: DirectoryFacts = {
   path: '/data',
   fileSystem: 'ext4',
+  mount: { point: '/', type: 'ext4', options: ['rw'] },
+  bytesPerSecond: 230e6,
   freeBytes: 50e9,
   totalBytes: 100e9,
   syncsMs: [0.2, 0.1, 9],
@@ -18,6 +21,8 @@ const machine: Facts = {
   swappiness: 1,
   governor: 'performance',
   isRingAllowed: true,
+  interrupts: [1e6, 1e6, 1e6, 1e6],
+  backlogMax: 4096,
   directories: [disk],
 }
 
@@ -55,4 +60,25 @@ test('volatile, remote, full, slow and read-only directories are reported', () =
 
 test('a fact that cannot be determined is reported as unknown', () => {
   expect(wrong({ isClockSynced: null })).toEqual(['time of day unknown: cannot be determined here'])
+})
+
+test('interrupts, the listen queue and mount options get their commands, and a disk its capacity', () => {
+  expect(hostFindings(machine).map(({ state }) => state)).toEqual(Array(4).fill('good'))
+  expect(hostFindings(machine).at(-1)!.why).toMatch(/about 200 MB\/s .* or 105 MB\/s/)
+  const interrupts = interruptsIn(
+    'CPU0 CPU1 CPU2 CPU3\n 24: 9000000 1 2 3 PCI-MSI eth0\nLOC: 1 9000000 9000000 9000000 timer',
+  )
+  const mount = { point: "/it's", type: 'ext4', options: ['rw', 'discard', 'nobarrier'] }
+  const findings = hostFindings({
+    ...machine,
+    interrupts,
+    backlogMax: 128,
+    directories: [{ ...disk, mount, bytesPerSecond: null }],
+  })
+  expect(findings.map(({ state, mend }) => `${state} ${mend}`)).toEqual([
+    'slow systemctl enable --now irqbalance',
+    'slow sysctl -w net.core.somaxconn=4096',
+    "bad mount -o remount,barrier,nodiscard '/it'\\''s'    # and in /etc/fstab",
+    'unknown undefined',
+  ])
 })

@@ -418,12 +418,12 @@ class BrokerProcess {
         })
         break
       case 'heartbeat': {
-        const { offlineLogDirs, cordonedLogDirs, ...heartbeat } = effect.heartbeat
+        const { offlineLogDirs, ...heartbeat } = effect.heartbeat
         const request = {
           ...heartbeat,
           brokerId,
           offlineLogDirs: [...offlineLogDirs],
-          cordonedLogDirs: cordonedLogDirs === null ? null : [...cordonedLogDirs],
+          cordonedLogDirs: null,
         }
         this.#request('heartbeat', request).then((response) => {
           if (response === null) return this.#step({ type: 'no-response' })

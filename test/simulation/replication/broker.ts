@@ -348,12 +348,12 @@ export class Broker implements ShardHost {
         break
       }
       case 'heartbeat': {
-        const { offlineLogDirs, cordonedLogDirs } = effect.heartbeat
+        const { offlineLogDirs } = effect.heartbeat
         const heartbeat = {
           ...effect.heartbeat,
           brokerId: this.id,
           offlineLogDirs: [...offlineLogDirs],
-          cordonedLogDirs: cordonedLogDirs === null ? null : [...cordonedLogDirs],
+          cordonedLogDirs: null,
         }
         this.#send<LifecycleEvent>(
           (respond) =>

@@ -13,8 +13,9 @@ import type { PartitionData, ReplicaState } from '../../../wire/generated/55-des
 import { describeQuorum } from '../../apis.ts'
 import { type Client, throwIfError } from '../../client.ts'
 import { type Unknown, unknownOf } from '../../routing/brokers.ts'
+import { balanceIn } from '../balance.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Quorum, Replica } from './report.ts'
+import type { Balance, Quorum, Replica } from './report.ts'
 
 const POLL_MS = 50
 /** Nodes get this share of the timeout to fetch. The rest is left for the last response. */
@@ -23,6 +24,8 @@ const FETCH_SHARE = 0.75
 export interface Controllers {
   readonly quorum: Quorum
   readonly reassignments: ListPartitionReassignmentsResponse['topics']
+  readonly balance?: Balance | null
+  readonly addressProblems?: readonly string[]
 }
 
 /** Waits for a fetch of every voter, and of the observers among `brokerIds`. */
@@ -35,8 +38,13 @@ export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]
     !brokerIds.some((id) => isAwaited([...voters, ...observers].find(({ node }) => node === id)))
 
   const survey = async (broker: Client): Promise<Controllers> => {
-    let first = await quorumFrom(broker)
-    const reassigning = await broker.request(listPartitionReassignmentsApi, { timeoutMs, topics: null })
+    let first = await quorumFrom(broker, true)
+    const { addressProblems } = first
+    const reassigning = await broker.request(listPartitionReassignmentsApi, {
+      timeoutMs,
+      topics: null,
+      withBalance: true,
+    })
     throwIfError(reassigning.errorCode, reassigning.errorMessage)
     let quorum = quorumOf(first, first)
     while (!isSettled(quorum) && realClock.nowMs() < endMs) {
@@ -46,19 +54,28 @@ export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]
       if (last.leaderEpoch !== first.leaderEpoch) first = last
       quorum = quorumOf(last, first)
     }
-    return { quorum, reassignments: reassigning.topics }
+    return { quorum, reassignments: reassigning.topics, balance: balanceIn(reassigning.balances), addressProblems }
   }
   return cluster.callController(survey).catch(unknownOf)
 }
 
-export async function quorumFrom(broker: Client): Promise<PartitionData> {
-  const { errorCode, errorMessage, topics } = await broker.request(describeQuorum, {
+export async function quorumFrom(
+  broker: Client,
+  withAddresses = false,
+): Promise<PartitionData & { addressProblems: string[] }> {
+  const {
+    errorCode,
+    errorMessage,
+    topics,
+    addressProblems = [],
+  } = await broker.request(describeQuorum, {
+    ...(withAddresses && { withAddresses }),
     topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: METADATA_PARTITION }] }],
   })
   throwIfError(errorCode, errorMessage)
   const partition = topics[0]!.partitions[0]!
   throwIfError(partition.errorCode, partition.errorMessage)
-  return partition
+  return { ...partition, addressProblems }
 }
 
 function quorumOf(last: PartitionData, first: PartitionData): Quorum {

@@ -9,7 +9,7 @@ import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
 import { queueAdvice } from './queues.ts'
-import type { NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
+import type { Balance, NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
 import { judgeTier, tierAdvice } from './tier.ts'
 import { DENIED, type StuckTransaction } from './transactions.ts'
 import { summaryOf, unhealthyTopics } from './unhealthy-partitions.ts'
@@ -45,6 +45,7 @@ export function judge(survey: Survey): Status {
   const problems = [
     ...('unknown' in controllers ? [noControllerProblem(controllers)] : []),
     ...judged.flatMap(({ problem }) => problem ?? []),
+    ...(known?.addressProblems ?? []),
     ...(lacking.length > 0 ? [`partitions: ${summaryOf(lacking)}`] : []),
     ...(hiddenTopics > 0
       ? [`this user may not describe ${hiddenTopics} of the topics, so their state is unknown`]
@@ -53,6 +54,7 @@ export function judge(survey: Survey): Status {
     ...tierProblems,
   ]
   const advice = [
+    ...(known?.balance ? balanceAdvice(known.balance) : []),
     ...queueAdvice(brokers),
     ...openListenerAdvice(brokers),
     ...tierAdvice(brokers),
@@ -68,6 +70,7 @@ export function judge(survey: Survey): Status {
     moving: known === null ? null : partitionCountOf(known.reassignments),
     lacking,
     ...unhealthyTopics(lacking, topics),
+    ...(known?.balance && { balance: known.balance }),
     ...(tier && { tier }),
   }
 }
@@ -161,6 +164,19 @@ function transactionProblems(transactions: readonly StuckTransaction[] | Unknown
   })
   const left = transactions.length - named.length
   return left > 0 ? [...named, `${left} more transactions are stuck`] : named
+}
+
+/** These are advice and no problems, because they must not stop a rolling restart. */
+function balanceAdvice({ obstacles, brokers }: Balance): string[] {
+  const effects: Record<string, string> = {
+    slow: 'is far slower than its peers, and leads nothing until that ends',
+    drained: 'is drained, and leads nothing until millrace cluster undrain',
+    leaving: 'is leaving the cluster: see millrace cluster balance',
+  }
+  return [
+    ...brokers.flatMap(({ node, state }) => (Object.hasOwn(effects, state) ? `node ${node} ${effects[state]}` : [])),
+    ...obstacles.map((text) => `the balancer is blocked: ${text}`),
+  ]
 }
 
 function openListenerAdvice(brokers: readonly SurveyedBroker[]): string[] {

@@ -21,6 +21,8 @@ export interface Status {
   /** These are the first of the `lackingTopicCount` topics in `lacking`: the user's worst ones, and then all internal ones. */
   readonly lackingTopics: readonly UnhealthyTopic[]
   readonly lackingTopicCount: number
+  /** It is missing unless the active controller has a balancer. */
+  readonly balance?: Balance
   /** The sums over the brokers that responded. It is missing without tiered topics. */
   readonly tier?: {
     readonly tieredBytes: number
@@ -28,6 +30,44 @@ export interface Status {
     readonly pendingMs: number
     readonly waitsFor: string | null
   }
+}
+
+export interface Balance {
+  readonly mode: string
+  /** Why nothing moves unasked, or null. */
+  readonly restraint: string | null
+  readonly runningCount: number
+  readonly waitingCount: number
+  readonly obstacles: readonly string[]
+  readonly notices: readonly string[]
+  readonly brokers: readonly BrokerLoad[]
+  /** The first of the running moves, and then of the waiting ones. */
+  readonly moves: readonly Move[]
+}
+
+/** A figure is null if it is unknown. The rates include replication. */
+export interface BrokerLoad {
+  readonly node: number
+  readonly rack: string | null
+  readonly state: string
+  readonly replicaCount: number
+  readonly leaderCount: number
+  readonly sizeBytes: number | null
+  readonly bytesInPerSecond: number | null
+  readonly bytesOutPerSecond: number | null
+  /** That of its fullest disk. */
+  readonly diskPercent: number | null
+}
+
+export interface Move {
+  readonly topic: string
+  readonly partition: number
+  readonly kind: string
+  readonly from: readonly number[]
+  readonly to: readonly number[]
+  readonly sizeBytes: number
+  readonly state: string
+  readonly reason: string
 }
 
 export interface Quorum {

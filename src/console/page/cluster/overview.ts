@@ -6,6 +6,7 @@ import { element, facts, fill, linkTo, problemList } from '../dom.ts'
 import { bytes, count, NONE, plural, UNKNOWN } from '../format.ts'
 import { table } from '../table.ts'
 import { keepPolling, type ViewContext } from '../view.ts'
+import { balanceParts } from './balance.ts'
 import { LoadPlots } from './load-plots.ts'
 
 const POLL_MS = 5000
@@ -96,7 +97,7 @@ function unhealthyTable({ lackingCount, lackingTopics, lackingTopicCount }: Stat
   ]
 }
 
-function drawNodes(section: HTMLElement, { quorum, brokers, nodes }: Status): void {
+function drawNodes(section: HTMLElement, { quorum, brokers, nodes, balance }: Status): void {
   const brokerOf = (id: number) => brokers.find(({ node }) => node === id)
   const rolesOf = ({ node, roles }: NodeStatus) =>
     roles.map((role) => (role === 'controller' && node === quorum?.leader ? 'active controller' : role)).join(', ')
@@ -118,6 +119,7 @@ function drawNodes(section: HTMLElement, { quorum, brokers, nodes }: Status): vo
       ],
       nodes,
     ),
+    ...(balance !== undefined && balance.brokers.length > 1 ? balanceParts(balance) : []),
   )
 }
 

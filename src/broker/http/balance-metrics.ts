@@ -1,0 +1,36 @@
+// The metrics of the balancer. Only the active controller has its gauges. Thread: control.
+import { counter, type Family, gauge } from '../../observe/prometheus.ts'
+import type { BalanceDriver } from '../control/balance-driver.ts'
+
+export function balanceMetrics(balancer: BalanceDriver | null): Family[] {
+  const reports = [balancer?.lastReport ?? []].flat()
+  return [
+    gauge(
+      'balance_obstacles',
+      'Reasons why the balancer cannot repair, empty or relieve a broker. `millrace cluster balance` names them.',
+      reports.map(({ obstacles }) => ({ value: obstacles.length })),
+    ),
+    gauge(
+      'balance_running_moves',
+      "Moves in progress, an operator's reassignments included.",
+      reports.map(({ runningCount }) => ({ value: runningCount })),
+    ),
+    gauge(
+      'balance_waiting_moves',
+      'Moves that are planned and have not begun.',
+      reports.map(({ waitingCount }) => ({ value: waitingCount })),
+    ),
+    gauge(
+      'balance_slow_broker',
+      '1 if the broker is routed around because it is far slower than its peers, else 0.',
+      reports.flatMap(({ brokers }) =>
+        brokers.map(({ id, state }) => ({ labels: { node: id }, value: Number(state === 'slow') })),
+      ),
+    ),
+    counter(
+      'balance_moves_total',
+      'Moves that this controller has begun, by their reason. A slow broker counts once.',
+      Array.from(balancer?.begunCounts ?? [], ([reason, value]) => ({ labels: { reason }, value })),
+    ),
+  ]
+}

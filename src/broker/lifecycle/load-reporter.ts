@@ -1,0 +1,124 @@
+// Gathers what this broker's heartbeats tell the balancer: its disks, the partitions that it leads, and a slow peer.
+//
+// Owner: the control thread. A heartbeat never waits for a shard or a disk: it takes the last report, and starts the next.
+
+import { FreedSpace } from '../../balance/freed-space.ts'
+import { isCordoned } from '../../config/cordoned-directories.ts'
+import { diskReserveBytes } from '../../config/limits.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { Clock } from '../../lib/env.ts'
+import { statfs } from '../../lib/node-files.ts'
+import { balanceSettings } from '../../metadata/balance-state.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { dynamicSetting } from '../../metadata/topic-defaults.ts'
+import { NO_BROKER } from '../../model/ids.ts'
+import type { Uuid } from '../../model/uuid.ts'
+import type { Log } from '../../observe/log.ts'
+import { joinTraffic, type LedTraffic } from '../../shard/reports/led-traffic.ts'
+import type { LoadReport } from '../../wire/generated/63-broker-heartbeat.ts'
+import type { DataDirectories } from '../directories/data-directories.ts'
+
+const INTERVAL_MS_MIN = 1000
+/** A report visits every partition, so a large cluster makes fewer. */
+const INTERVAL_MS_PER_PARTITION = 0.2
+/** A shard repeats its finding every few rounds, for as long as it holds. */
+const SUSPICION_ROUNDS = 10
+
+export interface LoadReporterOptions {
+  readonly clock: Clock
+  readonly settings: Settings
+  readonly image: MetadataImage
+  readonly directories: DataDirectories
+  readonly log: Log
+  /** Resolves to a report for each shard. */
+  readonly ledTraffic: () => Promise<LedTraffic[]>
+}
+
+export class LoadReporter {
+  readonly #options: LoadReporterOptions
+  readonly #freed: readonly FreedSpace[]
+  #report: LoadReport | null = null
+  #last: { readonly atMs: number; readonly offset: number } | null = null
+  #isMeasuring = false
+  #suspect = { id: NO_BROKER, untilMs: 0 }
+
+  constructor(options: LoadReporterOptions) {
+    this.#options = options
+    this.#freed = options.directories.all.map(() => new FreedSpace())
+  }
+
+  /** Returns whether that is news, which must not wait for the next heartbeat. */
+  onSlowBroker(id: number): boolean {
+    const { clock, image, settings } = this.#options
+    const isNews = this.slowBroker === NO_BROKER
+    this.#suspect = { id, untilMs: clock.nowMs() + SUSPICION_ROUNDS * balanceSettings(image, settings).slowMs }
+    return isNews
+  }
+
+  get slowBroker(): number {
+    return this.#options.clock.nowMs() < this.#suspect.untilMs ? this.#suspect.id : NO_BROKER
+  }
+
+  get cordonedLogDirs(): Uuid[] {
+    const { image, settings, directories } = this.#options
+    const cordoned = dynamicSetting(image.configs, settings, 'cordoned.log.dirs')
+    return directories.all.flatMap(({ path, identity }) =>
+      identity !== null && isCordoned(cordoned, path) ? identity.directoryId : [],
+    )
+  }
+
+  /** The shards must be open, and have the metadata up to `offset`. */
+  loads(offset: number): LoadReport[] {
+    const { clock, image, settings, log } = this.#options
+    const intervalMs = Math.max(INTERVAL_MS_MIN, INTERVAL_MS_PER_PARTITION * image.topics.partitionCount)
+    if (balanceSettings(image, settings).mode === 'off') this.#report = this.#last = null
+    else if (!this.#isMeasuring && (this.#last === null || clock.nowMs() - this.#last.atMs >= intervalMs)) {
+      this.#isMeasuring = true
+      void this.#measure(offset)
+        .catch((error) => log.debug({ err: error }, 'the load could not be measured'))
+        .then(() => (this.#isMeasuring = false))
+    }
+    return this.#report === null ? [] : [this.#report]
+  }
+
+  async #measure(offset: number): Promise<void> {
+    const { clock, image, settings, ledTraffic } = this.#options
+    const [before, atMs] = [this.#last, clock.nowMs()]
+    this.#last = { atMs, offset }
+    const shards = await ledTraffic()
+    const { listed, rest } = joinTraffic(shards)
+    let restCount = -listed.length
+    for (const { partitions } of image.topics.all())
+      for (const { leader } of partitions) if (leader === settings['node.id']) restCount++
+    const seconds = before === null ? Number.POSITIVE_INFINITY : (atMs - before.atMs) / 1000
+    const meansOf = ({ sizeBytes, inBytes, outBytes }: typeof rest, count: number) => ({
+      sizeBytes: Math.round(sizeBytes / count),
+      inRate: Math.round(inBytes / seconds / count),
+      outRate: Math.round(outBytes / seconds / count),
+    })
+    this.#report = {
+      ...{ fromOffset: before?.offset ?? -1, toOffset: offset, ...meansOf(rest, Math.max(1, restCount)) },
+      partitions: listed.map((each) => ({ topicId: each.topicId, partition: each.partition, ...meansOf(each, 1) })),
+      disks: await this.#disks(shards, atMs),
+    }
+  }
+
+  async #disks(shards: readonly LedTraffic[], nowMs: number): Promise<LoadReport['disks']> {
+    const { directories, settings } = this.#options
+    const reserveBytes = diskReserveBytes(settings['millrace.journal.bytes'], shards.length)
+    const disks: LoadReport['disks'] = []
+    for (const [i, directory] of directories.all.entries()) {
+      if (directory.failure !== null) continue
+      const id = directory.identity!.directoryId
+      const { blocks, bfree, bavail, bsize } = await statfs(directory.path)
+      const logBytes = shards.reduce(
+        (sum, each, shard) => sum + (directories.ofShard(shard) === directory ? each.logBytes : 0),
+        0,
+      )
+      const usedBytes = this.#freed[i]!.measure((blocks - bfree) * bsize, logBytes, nowMs)
+      // A disk is full where it refuses records, so neither root's blocks nor the journals' reserve count.
+      disks.push({ id, totalBytes: Math.max(1, (blocks - bfree + bavail) * bsize - reserveBytes), usedBytes })
+    }
+    return disks
+  }
+}
