@@ -2,7 +2,7 @@
 //
 // Invariant: no move but a repair fills a disk up to the limit, so what has left one never has to move on at once.
 import type { Durations } from './durations.ts'
-import { type Broker, type Disk, type Steps, UNFIT } from './layout.ts'
+import { type Broker, type Disk, percentOf, type Steps, UNFIT } from './layout.ts'
 import type { Plan } from './plan.ts'
 
 /** These shares of a disk count down from `millrace.balance.disk.percent`: for a relief's target, for its end, and for all evening out. */
@@ -28,7 +28,7 @@ export function* relieveDisks(plan: Plan, durations: Durations): Steps {
 function* relieve(plan: Plan, from: Broker, disk: Disk): Steps {
   const { diskShare } = plan.settings
   const { usedBytes, totalBytes } = disk
-  const reason = `a disk of broker ${from.id} is ${Math.round((100 * usedBytes) / totalBytes)} % full`
+  const reason = `a disk of broker ${from.id} is ${percentOf(disk)} % full`
   const bytesAbove = (share: number) => usedBytes - disk.leavingBytes - share * totalBytes
   const largestFirst = yield* plan.heaviestFirst((each) =>
     each.replicas.includes(from) && each.diskOn(from) === disk && !each.isExcluded && each.state.leader >= 0

@@ -19,6 +19,11 @@ export interface Disk {
   leavingBytes: number
 }
 
+/** Other files may also fill the reserve, which is no part of the total. */
+export function percentOf({ usedBytes, totalBytes }: Disk): number {
+  return Math.min(100, Math.round((100 * usedBytes) / totalBytes))
+}
+
 export class Broker {
   readonly id: number
   readonly rack: string | null
@@ -66,7 +71,7 @@ export class Partition {
   readonly topic: string
   readonly partition: number
   replicas: readonly Broker[] = []
-  /** It leads if the first replica is not open. */
+  /** It leads if the first replica is not open, for as long as it is a replica. */
   standIn: Broker | undefined
   sizeBytes = 0
   /** The bytes a second from producers, and to consumers. */
@@ -82,7 +87,9 @@ export class Partition {
   }
 
   get leader(): Broker | undefined {
-    return this.replicas[0]?.isOpen ? this.replicas[0] : (this.standIn ?? this.replicas[0])
+    const { replicas, standIn } = this
+    if (replicas[0]?.isOpen || standIn === undefined) return replicas[0]
+    return replicas.includes(standIn) ? standIn : (replicas.find(({ isOpen }) => isOpen) ?? replicas[0])
   }
 
   /** The leader has this much more load than a follower. */

@@ -1,7 +1,7 @@
 // Describes a round for `millrace cluster balance`, the console and the metrics. Pure. Its size is bounded.
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { BalancedBroker, BalanceReport } from '../wire/generated/46-list-partition-reassignments.ts'
-import type { Steps } from './layout.ts'
+import { percentOf, type Steps } from './layout.ts'
 import type { Move, Plan } from './plan.ts'
 import type { Survey } from './survey.ts'
 
@@ -15,10 +15,7 @@ export function* brokerRows(plan: Plan, survey: Survey, recovering: readonly num
   for (const { id, rack, isServing, disks } of plan.brokers.sort((a, b) => a.id - b.id)) {
     const state =
       avoidanceOf(plan.image, id) ?? (recovering.includes(id) ? 'recovering' : isServing ? 'serves' : 'fenced')
-    const diskPercent = Math.max(
-      UNKNOWN,
-      ...disks.map(({ usedBytes, totalBytes }) => Math.round((100 * usedBytes) / totalBytes)),
-    )
+    const diskPercent = Math.max(UNKNOWN, ...disks.map(percentOf))
     rows.set(id, { id, rack, state, diskPercent, replicaCount: 0, leaderCount: 0, sizeBytes: 0, inRate: 0, outRate: 0 })
   }
   const unmeasured = new Set<BalancedBroker>()
@@ -57,29 +54,10 @@ export function reportOf(
   ]
   return {
     ...{ mode: plan.settings.mode, restraint, brokers, runningCount: running.length, waitingCount: waiting.length },
-    moves: shown.map(
-      ([
-        {
-          of: { topic, partition, sizeBytes },
-          kind,
-          from,
-          to,
-          reason,
-        },
-        state,
-      ]) => {
-        return {
-          topic,
-          partition,
-          kind,
-          from: [...from],
-          to: [...to],
-          sizeBytes: kind === 'replica' ? sizeBytes : 0,
-          state,
-          reason,
-        }
-      },
-    ),
+    moves: shown.map(([{ of, kind, from, to, reason }, state]) => {
+      const sizeBytes = kind === 'replica' ? of.sizeBytes : 0
+      return { topic: of.topic, partition: of.partition, kind, from: [...from], to: [...to], sizeBytes, state, reason }
+    }),
     obstacles: plan.obstacles.slice(0, LINES_MAX),
     notices: [...plan.notices].slice(0, LINES_MAX),
   }
