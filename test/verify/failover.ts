@@ -136,8 +136,9 @@ await verify('failover', options, async ({ small, seed, ...flags }, report) => {
     await world.end()
   }
 
+  /** This checks the sessions. The balancer would take such a node's leaderships on purpose: see `verify balance`. */
   async function slow(report: Report) {
-    const world = await World.begin(report, random)
+    const world = await World.begin(report, random, { settings: { 'millrace.balance.mode': 'plan' } })
     const before = await leaderEpochs(world)
     const id = 1 + Math.floor(random() * NODES)
     world.beginGap()
