@@ -36,7 +36,8 @@ export class Opening {
   ): Promise<TopicLeaders> {
     const leaders = new TopicLeaders(this.#router, topic, role)
     await this.retry(topic, () => {
-      return leaders.open(onLost).catch((cause) => {
+      // A program may consume a topic in the turn in which it has created it.
+      return leaders.open(onLost, true).catch((cause) => {
         if (hasCode(cause, ErrorCode.UnknownTopicOrPartition))
           throw new TopicNotFoundError(`there is no topic ${topic}`)
         throw hasCode(cause, ErrorCode.InvalidTopicException) ? new InvalidTopicError(cause.message, { cause }) : cause

@@ -12,7 +12,7 @@ const REFRESH_MS = 2000
 const SERVICE_REFRESH_MS = 10_000
 /** A leader that has not responded for this long may have been replaced. */
 export const OVERDUE_MS = 1500
-/** Apache Kafka reports a topic as unknown while it creates it. */
+/** A broker or shard reports a new topic as unknown until it has the metadata. */
 const CREATION_MS = 3000
 
 export class TopicLeaders {
@@ -41,9 +41,9 @@ export class TopicLeaders {
   }
 
   /** Looks the topic up. From then until the router closes, `onLost` is called if the caller cannot continue. */
-  async open(onLost: (error: unknown) => void): Promise<void> {
+  async open(onLost: (error: unknown) => void, mayBeNew = this.#isProducer): Promise<void> {
     const failures = new Failures(this.topic, this.router.notify)
-    const createdByMs = realClock.nowMs() + (this.#isProducer ? CREATION_MS : 0)
+    const createdByMs = realClock.nowMs() + (mayBeNew ? CREATION_MS : 0)
     for (;;) {
       try {
         this.#isWanted = true
