@@ -6,7 +6,7 @@ import { type Broker, type Disk, percentOf, type Steps, UNFIT } from './layout.t
 import type { Plan } from './plan.ts'
 
 /** These shares of a disk count down from `millrace.balance.disk.percent`: for a relief's target, for its end, and for all evening out. */
-export const [TARGET_MARGIN, RELIEVED_MARGIN, EVENING_MARGIN] = [0.05, 0.1, 0.15]
+export const [TARGET_MARGIN, RELIEVED_MARGIN, LOAD_MOVE_MARGIN] = [0.05, 0.1, 0.15]
 /** Smaller replicas stay, so that other files on the disk do not empty its broker. */
 const REPLICA_SHARE_MIN = 1e-5
 
@@ -43,7 +43,7 @@ function* relieve(plan: Plan, from: Broker, disk: Disk): Steps {
         if (
           isMoving ||
           bytesAbove(diskShare - RELIEVED_MARGIN) <= 0 ||
-          (isFitting && sizeBytes > bytesAbove(diskShare - EVENING_MARGIN))
+          (isFitting && sizeBytes > bytesAbove(diskShare - LOAD_MOVE_MARGIN))
         )
           return
         const to = plan.equalTargetFor(partition, from, (each) => {

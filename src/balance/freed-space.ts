@@ -12,7 +12,7 @@ export class FreedSpace {
   /** Returns the bytes that stay in use. */
   measure(usedBytes: number, logBytes: number, nowMs: number): number {
     const otherBytes = usedBytes - logBytes
-    // What the logs have lost and the other files have gained is deleted, and what those lose again is freed.
+    // Deleted logs count as other files until their space is freed, so the pending bytes rise and fall with those.
     const change = Math.min(otherBytes - this.#otherBytes, Math.max(0, this.#logBytes - logBytes))
     if (change > 0) this.#deletedMs = nowMs
     this.#pendingBytes = nowMs - this.#deletedMs > DELETION_MS_MAX ? 0 : Math.max(0, this.#pendingBytes + change)

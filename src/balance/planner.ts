@@ -11,8 +11,8 @@ import type { BrokerHeartbeatRequest } from '../wire/generated/63-broker-heartbe
 import { Admission } from './admission.ts'
 import { relieveDisks, TARGET_MARGIN } from './disks.ts'
 import { Durations } from './durations.ts'
-import { Evening } from './evening.ts'
 import type { Broker, Goal, Steps } from './layout.ts'
+import { LoadGoals } from './load-goals.ts'
 import { byCountWithin, type Move, type Plan } from './plan.ts'
 import { cancelStuckMoves, emptyLeaving, isWideOutage, moveAvoidedLeaders, rebuildLost } from './repairs.ts'
 import { brokerRows, reportOf } from './report.ts'
@@ -42,7 +42,7 @@ export class Planner {
   readonly #image: MetadataImage
   readonly #survey: Survey
   readonly #durations = new Durations()
-  readonly #evening = new Evening(this.#durations)
+  readonly #loadGoals = new LoadGoals(this.#durations)
   readonly #heard = new Map<number, { readonly atMs: number; readonly isForeign: boolean }>()
   /** By broker, the epoch in which it has been in all its ISRs since it was last open. */
   readonly #recovered = new Map<number, number>()
@@ -193,7 +193,7 @@ export class Planner {
       if (move !== null) plan.reassign(partition, partition.replacing(...move), 'racks', 'its replicas share a rack')
     })
     // The layout must not count on moves that are yet to be admitted.
-    if (plan.moves.length === 0) yield* this.#evening.run(plan)
+    if (plan.moves.length === 0) yield* this.#loadGoals.run(plan)
   }
 
   *#admit(plan: Plan, restraint: string | null): Steps<{ begun: Move[]; waiting: [Move, string][] }> {

@@ -20,7 +20,7 @@ export class CopyProgress {
     return this.#freeOffsets * this.#bytesPerOffset
   }
 
-  /** What a response takes beyond the fastest one is time in queues, where the producers' records wait too. */
+  /** A response's latency above the lowest one is queueing delay, which the producers suffer too. */
   yieldAfterResponse(nowMs: number): void {
     const tookMs = nowMs - this.requestedMs
     this.#fastestMs = Math.min(this.#fastestMs, tookMs)

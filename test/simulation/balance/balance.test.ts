@@ -1,4 +1,4 @@
-import { Evening } from '../../../src/balance/evening.ts'
+import { LoadGoals } from '../../../src/balance/load-goals.ts'
 import { Plan } from '../../../src/balance/plan.ts'
 import { ClusterPlay } from '../../controller/cluster-play.ts'
 import { testCanaries, testHistories } from '../histories.ts'
@@ -30,7 +30,7 @@ testCanaries(
             : move,
         ),
     ),
-    'counts are evened out whatever the traffic': canary(/rest/, Evening.prototype, 'keepsTrafficEven', () => true),
+    'counts are evened out whatever the traffic': canary(/rest/, LoadGoals.prototype, 'keepsTrafficEven', () => true),
     'an obstacle is not reported': canary(/no obstacle is named/, Plan.prototype, 'block', () => {}),
     'a stale move is carried out': canary(
       /operator's reassignment|lowered/,

@@ -3,7 +3,7 @@
 // Invariant: a move for traffic brings the loads closer to a band around their mean, and a move for counts takes them no further from
 // it. So the two never undo each other.
 import { areCountsUneven, type Counted, copyOf, evenCounts, handoverOf, meanOf } from './counts.ts'
-import { EVENING_MARGIN } from './disks.ts'
+import { LOAD_MOVE_MARGIN } from './disks.ts'
 import type { Durations } from './durations.ts'
 import type { Broker, Steps } from './layout.ts'
 import type { Plan, TrackedPartition } from './plan.ts'
@@ -12,21 +12,21 @@ import type { Plan, TrackedPartition } from './plan.ts'
 const [STRAYED_SHARE, BAND_SHARE] = [0.2, 0.1]
 /** A move must narrow the gap between its brokers by more than the noise of its own load, and of theirs. */
 const [OWN_NOISE, MEAN_NOISE] = [0.4, 0.1]
-/** A layout that has just changed must meet this share of each threshold. So it never comes to rest just below one, for noise to cross. */
-const NEW_LAYOUT_BAR = 0.6
-/** From the first load of a broker on, the counts respect the traffic. Only from the second on does it move anything. */
+/** This is the hysteresis: a changed layout must meet this share of each threshold, so it never rests where noise crosses one. */
+const NEW_LAYOUT_SHARE = 0.6
+/** Traffic constrains the moves for counts once a broker has the first rate, and causes moves once one has the second. */
 const [BUSY_BYTES_PER_SECOND, MOVING_BYTES_PER_SECOND] = [250e3, 1e6]
 /** A partition stays for this many times `millrace.balance.imbalance.ms`. */
 const REST_FACTOR = 6
 /** A cluster that was busy this recently keeps the layout for its traffic, as over a weekend. */
 const LULL_MS = 72 * 3_600_000
 
-export class Evening {
+export class LoadGoals {
   readonly #durations: Durations
   #busyMs = Number.NEGATIVE_INFINITY
   #plan!: Plan
   #mean = 0
-  #bar = 1
+  #thresholdShare = 1
 
   constructor(durations: Durations) {
     this.#durations = durations
@@ -36,11 +36,11 @@ export class Evening {
     const { open, nowMs, settings } = plan
     this.#plan = plan
     this.#mean = meanOf(plan, 'load')
-    this.#bar = this.#isLayoutNew() ? NEW_LAYOUT_BAR : 1
+    this.#thresholdShare = this.#isLayoutNew() ? NEW_LAYOUT_SHARE : 1
     const loadMax = Math.max(...open.map(({ load }) => load))
     if (loadMax >= BUSY_BYTES_PER_SECOND) this.#busyMs = nowMs
     const strayed = new Set(
-      open.filter((broker) => loadMax >= this.#bar * MOVING_BYTES_PER_SECOND && this.#hasStrayed(broker)),
+      open.filter((broker) => loadMax >= this.#thresholdShare * MOVING_BYTES_PER_SECOND && this.#hasStrayed(broker)),
     )
     const isSettled = () => plan.moves.length === 0 && plan.advancing.length === 0
     if (settings.movesLeaders) yield* this.#evenTraffic(strayed, 'leaderCount')
@@ -74,7 +74,7 @@ export class Evening {
       each.replicaCount,
       each.leaderCount,
       each.takesReplicas,
-      each.hasRoom(0, settings.diskShare - EVENING_MARGIN),
+      each.hasRoom(0, settings.diskShare - LOAD_MOVE_MARGIN),
     ])
     return this.#durations.holds(`shape ${settings.movesLeaders} ${shape}`) <= (REST_FACTOR + 2) * settings.imbalanceMs
   }
@@ -86,14 +86,16 @@ export class Evening {
     const wasBusy = nowMs - this.#busyMs < LULL_MS
     if (plannedMs >= settings.imbalanceMs) return true
     if (wasBusy && !this.#isBusy && open.every(({ replicaCount }) => replicaCount > 0)) return false
-    return (this.#bar < 1 || !wasBusy || plannedMs >= 0) && (yield* areCountsUneven(this.#plan))
+    return (this.#thresholdShare < 1 || !wasBusy || plannedMs >= 0) && (yield* areCountsUneven(this.#plan))
   }
 
   #hasStrayed({ id, load }: Broker): boolean {
     const { imbalanceMs } = this.#plan.settings
     const condition = `${load > this.#mean ? 'above' : 'below'} ${id}`
     const share =
-      this.#bar < 1 && this.#durations.held(condition) >= imbalanceMs ? BAND_SHARE : this.#bar * STRAYED_SHARE
+      this.#thresholdShare < 1 && this.#durations.held(condition) >= imbalanceMs
+        ? BAND_SHARE
+        : this.#thresholdShare * STRAYED_SHARE
     return Math.abs(load - this.#mean) > share * this.#mean && this.#durations.holds(condition) >= imbalanceMs
   }
 
@@ -117,12 +119,12 @@ export class Evening {
       const fits = (from: Broker, to: Broker) => {
         if (!isAbove(from) && !isBelow(to)) return false
         // A layout at rest is not disturbed for two brokers on the same side of the mean.
-        if (this.#bar === 1 && (from.load < mean || to.load > mean)) return false
+        if (this.#thresholdShare === 1 && (from.load < mean || to.load > mean)) return false
         const load = isCopy ? partition.loadOn(from) : partition.leaderLoad
         // A partition with far less than the usual traffic is not worth its move.
-        if (load < (this.#bar * MEAN_NOISE * mean) / Math.max(1, from.replicaCount)) return false
+        if (load < (this.#thresholdShare * MEAN_NOISE * mean) / Math.max(1, from.replicaCount)) return false
         const noise = OWN_NOISE * load + MEAN_NOISE * Math.max(mean, from.load + to.load - mean)
-        return from.load - to.load > load + this.#bar * noise && (!isCopy || this.#takes(to, partition))
+        return from.load - to.load > load + this.#thresholdShare * noise && (!isCopy || this.#takes(to, partition))
       }
       const [from, to] = (isCopy ? copyOf(plan, partition, rankOf, fits) : handoverOf(partition, rankOf, fits)) ?? []
       if (from === undefined || to === undefined) return
@@ -151,7 +153,7 @@ export class Evening {
   }
 
   #takes(broker: Broker, { sizeBytes }: TrackedPartition): boolean {
-    const share = this.#plan.settings.diskShare - EVENING_MARGIN
+    const share = this.#plan.settings.diskShare - LOAD_MOVE_MARGIN
     if (broker.hasRoom(sizeBytes, share)) return true
     this.#plan.notices.add(`evening out fills no disk of broker ${broker.id} beyond ${Math.round(100 * share)} %`)
     return false
