@@ -5,6 +5,7 @@ import type { Disk } from '../../src/lib/env.ts'
 import { imageRecords } from '../../src/metadata/image-records.ts'
 import { makeSnapshot } from '../../src/raft/store/make-snapshot.ts'
 import { MetadataDecoder } from '../../src/raft/store/record-codec.ts'
+import { recoverMetadata } from '../../src/raft/store/recovery.ts'
 import { readLatestSnapshot, snapshotName, writeSnapshot } from '../../src/raft/store/snapshot.ts'
 import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
@@ -174,4 +175,23 @@ test('a long snapshot gives its records at each walk, and holds no partition as 
   expect(snapshot).toMatchObject({ offset: 8999, epoch: 2, outline: topics })
   expect([...snapshot.records]).toEqual(records)
   expect([...snapshot.records]).toEqual(records)
+})
+
+test("the snapshot of Kafka's format step need not name voters, and its records reach no later snapshot", async () => {
+  const disk = new FakeDisk()
+  const plane = await start(disk, 1 << 30)
+  const id = { endOffset: plane.image.offset + 1, epoch: 1 }
+  await plane.close()
+  await writeSnapshot(
+    disk,
+    FOLDER,
+    { endOffset: 0, epoch: 0 },
+    { records: [topicRecord('stray', 9)], voters: null },
+    crc32c,
+    0,
+  )
+  await makeSnapshot(disk, crc32c, { directory: FOLDER, id, wallMs: 0 })
+  const recovered = await recoverMetadata({ disk, logDirectory: '/data', crc32c })
+  expect(recovered).toMatchObject({ isFormatted: true, isFormattedWithVoters: false })
+  expect(recovered.snapshot!.outline.map(({ type }) => type)).not.toContain('TopicRecord')
 })

@@ -71,6 +71,7 @@ async function loadInto(
   const path = join(directory, snapshotName(id))
   const { endOffset, epoch } = id
   await readSnapshot(disk, path, epoch, crc32c, decoder, (records) => {
-    image.apply({ offset: endOffset - 1, epoch, records, isPart: true })
+    // The records of the format step count only once a controller has appended them to the log.
+    if (endOffset > 0) image.apply({ offset: endOffset - 1, epoch, records, isPart: true })
   })
 }

@@ -9,12 +9,12 @@ import type { MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
 import { batchBaseOffset } from '../../wire/record-batch.ts'
 import type { VoterSet } from '../machine/log-outline.ts'
 import type { Voter } from '../machine/replicas.ts'
-import { BOOTSTRAP_CHECKPOINT } from './bootstrap-checkpoint.ts'
+import { BOOTSTRAP_CHECKPOINT, readFormatSnapshot } from './bootstrap-checkpoint.ts'
 import { finishTaking } from './fetched-snapshot.ts'
 import { MetadataLog, metadataDirectory } from './metadata-log.ts'
 import { readQuorumState, type StoredElection } from './quorum-state.ts'
 import { MetadataDecoder } from './record-codec.ts'
-import { listSnapshots, readLatestSnapshot } from './snapshot.ts'
+import { readLatestSnapshot } from './snapshot.ts'
 
 /** This empty file beside the log says that the node has run without other controllers by its settings. */
 export const SINGLE_NODE = 'single-node'
@@ -68,8 +68,8 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
   const decoder = new MetadataDecoder()
   const snapshot = await readLatestSnapshot(disk, directory, crc32c, decoder)
   const firstVoters = decoder.voterSets.splice(0).at(-1)?.voters ?? null
-  const isFormattedWithVoters = (await listSnapshots(disk, directory))[0]?.endOffset === 0
-  const isFormatted = await disk.exists(join(logDirectory, BOOTSTRAP_CHECKPOINT))
+  const { records, hasVoters: isFormattedWithVoters } = await readFormatSnapshot(disk, logDirectory, crc32c)
+  const isFormatted = records.length > 0 || (await disk.exists(join(logDirectory, BOOTSTRAP_CHECKPOINT)))
   const isMarkedSingle = isFormatted && (await disk.exists(join(directory, SINGLE_NODE)))
   const batches: FoundBatch[] = []
   const log = await MetadataLog.open(

@@ -88,7 +88,7 @@ function* recordsIn(batches: readonly Uint8Array[]): Generator<AnyMetadataRecord
 }
 
 /**
- * Returns the latest snapshot, or null. The format step leaves one that ends at 0: it has no metadata, but `decoder`
+ * Returns the latest snapshot, or null. The format step leaves one that ends at 0: it has no committed metadata, but `decoder`
  * learns the voters from it.
  */
 export async function readLatestSnapshot(
