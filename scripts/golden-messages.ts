@@ -1,4 +1,4 @@
-// Adds the messages that test/wire/golden lacks. Apache Kafka's classes encode each of them, in every version and with random values.
+// Adds the messages and versions that test/wire/golden lacks. Apache Kafka's classes encode each of them with random values.
 // Needs a JDK, and Maven once.
 //
 //   node --import ./scripts/typescript.mjs scripts/golden-messages.ts
@@ -20,14 +20,16 @@ const known = new Set(
   readFileSync(goldens, 'utf8')
     .trim()
     .split('\n')
-    .map((line) => JSON.parse(line).message),
+    .map((line) => JSON.parse(line))
+    .map(({ message, version }) => `${message} ${version}`),
 )
-const missing = (await loadCodecs()).filter(({ message }) => !known.has(message.name))
-const lines = missing.flatMap(({ message, randomValue }) =>
-  versionsOf(message).map((version) => {
-    const value = withoutOwnTags(message, randomValue(version, new Random(version + 1)))
-    return `${JSON.stringify({ message: message.name, version, value })}\n`
-  }),
+const lines = (await loadCodecs()).flatMap(({ message, randomValue }) =>
+  versionsOf(message)
+    .filter((version) => !known.has(`${message.name} ${version}`))
+    .map((version) => {
+      const value = withoutOwnTags(message, randomValue(version, new Random(version + 1)))
+      return `${JSON.stringify({ message: message.name, version, value })}\n`
+    }),
 )
 if (lines.length > 0) {
   const { stdout, status } = spawnSync('java', ['-cp', kafkaClassPath(), encoder], {
@@ -39,7 +41,7 @@ if (lines.length > 0) {
   if (status !== 0) process.exit(1)
   appendFileSync(goldens, stdout)
 }
-process.stdout.write(`${lines.length} added, of ${missing.length} messages\n`)
+process.stdout.write(`${lines.length} added\n`)
 
 function withoutOwnTags({ fields }: Struct, value: Plain): Plain {
   for (const { name, tag = 0, struct } of fields) {

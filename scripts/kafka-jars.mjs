@@ -2,7 +2,7 @@
 // files and answers against theirs. The jars go to a cache outside git; what is there already is not fetched again.
 //
 //   node scripts/kafka-jars.mjs          prints the class path:  java -cp "$(node scripts/kafka-jars.mjs)" CLASS …
-//   node scripts/kafka-jars.mjs 4.4.0    the same for another version than that of the tests
+//   node scripts/kafka-jars.mjs 4.3.1    the same for another version than that of the tests
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'

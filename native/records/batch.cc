@@ -92,6 +92,7 @@ static int32_t validate_records(const uint8_t* batch, size_t length, int32_t lim
   if (!is_header_right) flags |= BATCH_HAS_LATER_RECORD;
   if (seen.has_null_key) flags |= BATCH_HAS_NULL_KEY;
   row[BATCH_FLAGS] = flags;
+  row[BATCH_DECOMPRESSED_RECORD_MAX] = codec == 0 ? 0 : seen.length_max;
   put64(row, BATCH_MAX_TIMESTAMP, is_header_right ? declared : seen.timestamp_max);
   put64(row, BATCH_MIN_TIMESTAMP, seen.timestamp_min);
   return RUN_OK;
@@ -252,6 +253,7 @@ void register_batch(Napi::Env env, Napi::Object exports) {
     {"BATCH_FLAGS", BATCH_FLAGS},
     {"BATCH_BASE_OFFSET", BATCH_BASE_OFFSET},
     {"BATCH_MIN_TIMESTAMP", BATCH_MIN_TIMESTAMP},
+    {"BATCH_DECOMPRESSED_RECORD_MAX", BATCH_DECOMPRESSED_RECORD_MAX},
     {"BATCH_HAS_NULL_KEY", BATCH_HAS_NULL_KEY},
     {"BATCH_HAS_LATER_RECORD", BATCH_HAS_LATER_RECORD},
     {"BATCH_IS_UNCHECKED", BATCH_IS_UNCHECKED},

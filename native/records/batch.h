@@ -27,7 +27,7 @@ inline constexpr int32_t RUN_TOO_MANY = 5;
 inline constexpr int32_t RUN_TABLE_FULL = 6;
 inline constexpr int32_t RUN_TOO_LONG = 7;
 
-inline constexpr int32_t BATCH_WORDS = 18;
+inline constexpr int32_t BATCH_WORDS = 19;
 inline constexpr int32_t BATCH_OFFSET = 0;
 inline constexpr int32_t BATCH_LENGTH = 1;
 inline constexpr int32_t BATCH_RECORD_COUNT = 2;
@@ -42,6 +42,7 @@ inline constexpr int32_t BATCH_LEADER_EPOCH = 12;
 inline constexpr int32_t BATCH_FLAGS = 13;
 inline constexpr int32_t BATCH_BASE_OFFSET = 14;
 inline constexpr int32_t BATCH_MIN_TIMESTAMP = 16;
+inline constexpr int32_t BATCH_DECOMPRESSED_RECORD_MAX = 18;
 
 inline constexpr int32_t BATCH_HAS_NULL_KEY = 1;
 inline constexpr int32_t BATCH_HAS_LATER_RECORD = 2;

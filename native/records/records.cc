@@ -179,13 +179,14 @@ static bool are_plain_headers(const uint8_t* at, const uint8_t* end) {
 // varint needs a bounds check. The record that stops the loop is never rejected here: the slow path checks it.
 //
 // The loop works on copies. A byte may alias anything, so the compiler would store the originals before each load.
-static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t count_max, bool& has_null_key, Deltas& times) {
+static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t count_max, SeenRecords& found, Deltas& times) {
   if (cursor.left() <= PLAIN_SLACK_BYTES) return 0;
   const uint8_t* const limit = cursor.end - PLAIN_SLACK_BYTES;
   const uint8_t* record = cursor.at;
   Deltas seen = times;
   uint32_t last_timestamp = NOT_SHORT;
   bool is_any_key_null = false;
+  uint32_t length_max = 0;
   int32_t count = 0;
   for (; count < count_max; count++) {
     const uint8_t* at = record;
@@ -199,12 +200,14 @@ static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t coun
     if (!skip_short_field(at, end, key) || !skip_short_field(at, end, value)) [[unlikely]] break;
     if ((at + 1 != end || *at != 0) && !are_plain_headers(at, end)) break;
     is_any_key_null |= key == ZIGZAG_NULL;
+    length_max = std::max(length_max, length);
     if (timestamp != last_timestamp) seen.add(static_cast<int32_t>((timestamp >> 1) ^ (0 - (timestamp & 1))));
     last_timestamp = timestamp;
     record = end;
   }
   cursor.at = record;
-  has_null_key |= is_any_key_null;
+  found.has_null_key |= is_any_key_null;
+  found.length_max = std::max(found.length_max, static_cast<int32_t>(length_max >> 1));
   times = seen;
   return count;
 }
@@ -216,12 +219,13 @@ static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& see
   for (int32_t index = 0; index < rules.count; index++) {
     const int64_t deltas_left = rules.last_offset_delta - delta_min + 1;
     const int32_t count_max = static_cast<int32_t>(std::min<int64_t>(rules.count - index, deltas_left));
-    const int32_t plain = accept_plain_records(cursor, static_cast<uint32_t>(delta_min), count_max, seen.has_null_key, times);
+    const int32_t plain = accept_plain_records(cursor, static_cast<uint32_t>(delta_min), count_max, seen, times);
     index += plain;
     delta_min += plain;
     if (index == rules.count) break;
     const int32_t length = cursor.varint();
     if (cursor.failed || length < 0) return false;
+    seen.length_max = std::max(seen.length_max, length);
     const uint64_t end = cursor.position() + static_cast<uint64_t>(length);
     cursor.skip(1);  // attributes, of which none is defined
     const int64_t timestamp_delta = cursor.varlong();

@@ -26,6 +26,8 @@ struct RecordRules {
 
 struct SeenRecords {
   bool has_null_key = false;
+  // The length field of the longest record.
+  int32_t length_max = 0;
   // NO_TIMESTAMP if no record has one. Both are clamped to ±TIME_MAX.
   int64_t timestamp_max = NO_TIMESTAMP;
   int64_t timestamp_min = NO_TIMESTAMP;

@@ -45,6 +45,7 @@ public class GoldenMessages {
       }
       final ObjectNode value = golden.get("value").deepCopy();
       if (value.has("metadataHash")) value.put("metadataHash", Long.parseUnsignedLong(value.get("metadataHash").asText(), 16));
+      if (value.has("generationId")) value.set("generationIdOrMemberEpoch", value.get("generationId"));
       final Message message = (Message) converterOf(golden.get("message").asText()).getMethod("read", JsonNode.class, short.class)
           .invoke(null, value, version);
       final ObjectSerializationCache cache = new ObjectSerializationCache();

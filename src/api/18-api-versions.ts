@@ -1,7 +1,8 @@
-// ApiVersions (key 18), versions 0-4: the supported APIs, versions and features. It is the first request of most
+// ApiVersions (key 18), versions 0-5: the supported APIs, versions and features. It is the first request of most
 // clients, and the only one that may come in an unknown version: see `writeUnsupportedApiVersions`.
 //
 //   v3  flexible encoding, client software, features       v4  features whose lowest version is 0 are no longer left out
+//   v5  the cluster and the node that the client expects (KIP-1242)
 //
 // The response header is never flexible (see responseHeaderVersion), so that a client can read it in any version.
 import { servedFeatures } from '../controller/features.ts'
@@ -13,7 +14,7 @@ import {
   apiVersionsCodec,
 } from '../wire/generated/18-api-versions.ts'
 import type { Writer } from '../wire/writer.ts'
-import { type AdvertisedApi, defineShardApi } from './define-api.ts'
+import { type AdvertisedApi, defineShardApi, type ShardContext } from './define-api.ts'
 
 const SOFTWARE_VERSION = 3
 const SOFTWARE_CHARACTERS_MAX = 200
@@ -25,6 +26,8 @@ export type Features = Pick<ApiVersionsResponse, 'supportedFeatures' | 'finalize
 export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) => {
   const { apiVersion, advertisedApis, supportedFeatures, image } = context
   if (apiVersion >= SOFTWARE_VERSION && !isClientSoftware(request)) return emptyResponse(ErrorCode.InvalidRequest)
+  const error = validateTarget(request, context)
+  if (error !== ErrorCode.None) return emptyResponse(error)
   const response = apiVersionsResponse(apiVersion, advertisedApis, {
     supportedFeatures: [...supportedFeatures],
     finalizedFeaturesEpoch: image.offset,
@@ -36,6 +39,13 @@ export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) =
   })
   return { ...response, conditionalAppend: request.clientSoftwareName === 'millrace' }
 })
+
+/** Another node may have taken over the address in a client's metadata. As in Kafka, a controller listener does not check that. */
+function validateTarget({ clusterId, nodeId }: ApiVersionsRequest, self: ShardContext): ErrorCode {
+  if ((clusterId === null) !== (nodeId === -1)) return ErrorCode.InvalidRequest
+  const isRight = clusterId === null || (clusterId === self.clusterId && nodeId === self.nodeId)
+  return isRight ? ErrorCode.None : ErrorCode.RebootstrapRequired
+}
 
 export function apiVersionsResponse(
   apiVersion: number,

@@ -1,8 +1,9 @@
-// TxnOffsetCommit (key 28), versions 0-5: commits a group's offsets within a transaction; they take effect when it
+// TxnOffsetCommit (key 28), versions 0-6: commits a group's offsets within a transaction; they take effect when it
 // commits. Runs on the connection's shard, which rejects unknown partitions and sends the rest to the group
 // coordinator.
 //
 //   v2  leader epoch   v3  member and generation   v4  TRANSACTION_ABORTABLE   v5  adds the group to the transaction
+//   v6  topic ids, and the errors of OffsetCommit (KIP-1319)
 
 import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
@@ -13,12 +14,13 @@ import { isGroupAllowed } from './permissions.ts'
 
 /** Before this version, producers may treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
 const LOADING_FROM = 2
+const TOPIC_IDS_FROM = 6
 
 export const txnOffsetCommit = defineShardApi(txnOffsetCommitCodec, async (request, context) => {
   const authorizationError = authorize(request, context)
   const localErrors =
     authorizationError === ErrorCode.None
-      ? validatePartitions(request.topics, context, false)
+      ? validatePartitions(request.topics, context, context.apiVersion >= TOPIC_IDS_FROM)
       : request.topics.map(({ partitions }) => partitions.map(() => authorizationError))
   const topics = withoutInvalid(request.topics, localErrors)
   const validRequest = { ...request, topics }
@@ -28,8 +30,9 @@ export const txnOffsetCommit = defineShardApi(txnOffsetCommitCodec, async (reque
   const errors = result?.response?.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   let next = 0
   return {
-    topics: request.topics.map(({ name, partitions }, topic) => ({
+    topics: request.topics.map(({ name, topicId, partitions }, topic) => ({
       name,
+      topicId,
       partitions: partitions.map(({ partitionIndex }, i) => {
         const localError = localErrors[topic]![i]!
         const errorCode = localError === ErrorCode.None ? (result?.error ?? errors![next++]!) : localError

@@ -2,6 +2,7 @@
 //
 //   v4  total and usable bytes       v5  cordoned directories
 
+import { metadataNotices } from '../metadata/notices.ts'
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import {
@@ -29,6 +30,8 @@ export const describeLogDirs = defineControlApi(
       usableBytes,
       isCordoned: context.isCordoned(path),
     }))
+    // `millrace status` names no topic, and other callers should not pay for a pass over all configs.
+    const notices = request.topics?.length === 0 ? metadataNotices(context.image) : []
     const [tier, tierAdvice = []] = [await context.tier(), context.store?.advice()]
     return {
       errorCode: ErrorCode.None,
@@ -38,6 +41,7 @@ export const describeLogDirs = defineControlApi(
       ),
       loads: null,
       ...(tierAdvice.length > 0 && { tierAdvice }),
+      ...(notices.length > 0 && { metadataNotices: notices.map((text) => text.slice(0, PROBLEM_LENGTH_MAX)) }),
       ...(request.probe !== undefined && { seesProbe: (await context.store?.seesProbe(request.probe)) ?? false }),
       tiers: tier && [
         { ...tier, pendingMs: Math.round(tier.pendingMs), problem: tier.problem?.slice(0, PROBLEM_LENGTH_MAX) ?? null },

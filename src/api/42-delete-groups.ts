@@ -1,4 +1,4 @@
-// DeleteGroups (key 42), versions 0-2: deletes empty groups and their offsets. Runs on the connection's shard, which
+// DeleteGroups (key 42), versions 0-3: deletes empty groups and their offsets. Runs on the connection's shard, which
 // calls each group's coordinator.
 import { Operation } from '../model/acl.ts'
 import { deleteGroupsCodec } from '../wire/generated/42-delete-groups.ts'
@@ -11,7 +11,7 @@ export const deleteGroups = defineShardApi(deleteGroupsCodec, async (request, co
     const { response, error } = await callGroupCoordinator(context, Operation.Delete, deleteGroupsCodec, groupId, {
       groupsNames: [groupId],
     })
-    return response?.results[0] ?? { groupId, errorCode: error! }
+    return response?.results[0] ?? { groupId, errorCode: error!, errorMessage: null }
   })
   return { results }
 })

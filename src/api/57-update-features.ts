@@ -22,7 +22,8 @@ export const updateFeatures = defineControlApi(
     }))
     // A single node's controller has no listeners and does not register.
     const voterIds = context.quorum().voters.flatMap(({ id, endpoints }) => (endpoints.length === 0 ? [] : id))
-    const { error } = await update({ updates, validateOnly, voterIds }, context)
+    const observerIds = context.quorum().observers.map(({ id }) => id)
+    const { error } = await update({ updates, validateOnly, voterIds, observerIds }, context)
     if (error !== null) {
       const message = `The update failed for all features since the following feature had an error: ${error.message}`
       return { ...errorFields({ code: error.code, message }), results: [] }

@@ -1,4 +1,4 @@
-// StreamsGroupHeartbeat (key 88), version 0: joins, keeps and leaves a streams group (KIP-1071). Runs on the connection's shard, which
+// StreamsGroupHeartbeat (key 88), versions 0-1: joins, keeps and leaves a streams group (KIP-1071). Runs on the connection's shard, which
 // calls the group coordinator, and creates the missing internal topics in the caller's name.
 import { STREAMS_FEATURE } from '../controller/features.ts'
 import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'

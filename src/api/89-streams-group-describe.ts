@@ -1,4 +1,4 @@
-// StreamsGroupDescribe (key 89), version 0: streams groups, their topologies and their members (KIP-1071). Runs on the connection's
+// StreamsGroupDescribe (key 89), versions 0-1: streams groups, their topologies and their members (KIP-1071). Runs on the connection's
 // shard, which calls each group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
 import { STREAMS_FEATURE } from '../controller/features.ts'
 import { undescribedStreams } from '../coordinator/groups/streams/descriptions.ts'
@@ -15,6 +15,9 @@ import { callForEach } from './coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { callGroupCoordinator, HIDDEN_TOPICS, validateFeature } from './group-calls.ts'
 import { isTopicAllowed } from './permissions.ts'
+
+/** Only a plugin stores topology descriptions (KIP-1331). */
+const NOT_STORED = 1
 
 export const streamsGroupDescribe = defineShardApi(streamsGroupDescribeCodec, async (request, context) => ({
   groups: await callForEach([...new Set(request.groupIds)], (groupId) => describe(groupId, request, context)),
@@ -38,6 +41,12 @@ async function describe(
   const group = response?.groups[0] ?? undescribedStreams(groupId, error!, null)
   if (topicsOf(group.topology?.subtopologies ?? []).some((name) => !isTopicAllowed(context, Operation.Describe, name)))
     return undescribedStreams(groupId, ErrorCode.TopicAuthorizationFailed, HIDDEN_TOPICS)
-  if (!request.includeAuthorizedOperations || group.errorCode !== ErrorCode.None) return group
-  return { ...group, authorizedOperations: authorizedOperations(context, ResourceType.Group, groupId) }
+  if (group.errorCode !== ErrorCode.None) return group
+  return {
+    ...group,
+    ...(request.includeTopologyDescription && { topologyDescriptionStatus: NOT_STORED }),
+    ...(request.includeAuthorizedOperations && {
+      authorizedOperations: authorizedOperations(context, ResourceType.Group, groupId),
+    }),
+  }
 }

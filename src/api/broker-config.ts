@@ -39,8 +39,8 @@ export function effectiveConfigs({ brokerConfigs, image, nodeId }: ConfigSources
 }
 
 /** Returns the settings that group configs depend on, by name. */
-export function groupSettingsOf({ brokerConfigs }: Pick<ConfigSources, 'brokerConfigs'>): Record<string, string> {
-  const settings = brokerConfigs.filter(({ name }) => isGroupSetting(name))
+export function groupSettingsOf(sources: ConfigSources): Record<string, string> {
+  const settings = [...effectiveConfigs(sources).values()].filter(({ name }) => isGroupSetting(name))
   return Object.fromEntries(settings.map(({ name, value }) => [name, value ?? '']))
 }
 

@@ -18,10 +18,11 @@ import { Writer } from '../wire/writer.ts'
 /**
  * The requests that any broker accepts and only the active controller serves: CreateTopics, DeleteTopics, CreateAcls, DeleteAcls,
  * AlterConfigs, CreatePartitions, Create-, Renew- and ExpireDelegationToken, ElectLeaders, IncrementalAlterConfigs, Alter- and ListPartitionReassignments,
- * AlterClientQuotas, AlterUserScramCredentials, DescribeQuorum, UpdateFeatures, UnregisterBroker, AddRaftVoter, RemoveRaftVoter.
+ * AlterClientQuotas, AlterUserScramCredentials, DescribeQuorum, UpdateFeatures, UnregisterBroker, AddRaftVoter, RemoveRaftVoter,
+ * UnregisterController.
  */
 const FORWARDED: ReadonlySet<number> = new Set([
-  19, 20, 30, 31, 33, 37, 38, 39, 40, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81,
+  19, 20, 30, 31, 33, 37, 38, 39, 40, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81, 94,
 ])
 
 export function isForwarded(apiKey: number): boolean {

@@ -68,6 +68,8 @@ import { streamsGroupDescribe } from './89-streams-group-describe.ts'
 import { describeShareGroupOffsets } from './90-describe-share-group-offsets.ts'
 import { alterShareGroupOffsets } from './91-alter-share-group-offsets.ts'
 import { deleteShareGroupOffsets } from './92-delete-share-group-offsets.ts'
+import { streamsGroupTopologyDescriptionUpdate } from './93-topology-description-update.ts'
+import { unregisterController } from './94-unregister-controller.ts'
 import { createAcls, deleteAcls, describeAcls } from './acls.ts'
 import type { AdvertisedApi, ColdApi, QuorumApi } from './define-api.ts'
 import {
@@ -129,6 +131,7 @@ const coldOfBroker: readonly ColdApi[] = [
   consumerGroupDescribe,
   streamsGroupHeartbeat,
   streamsGroupDescribe,
+  streamsGroupTopologyDescriptionUpdate,
   describeShareGroupOffsets,
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
@@ -139,6 +142,7 @@ const coldOfBroker: readonly ColdApi[] = [
   listPartitionReassignments,
   updateFeatures,
   unregisterBroker,
+  unregisterController,
   describeClientQuotas,
   describeQuorum,
   describeProducers,
@@ -166,6 +170,7 @@ const coldOfController: readonly ColdApi[] = [
   brokerRegistration,
   brokerHeartbeat,
   unregisterBroker,
+  unregisterController,
   allocateProducerIds,
   controllerRegistration,
   assignReplicasToDirs,

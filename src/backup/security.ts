@@ -1,5 +1,5 @@
 // Saves and restores users, ACLs and quotas. A user or a quota that the cluster has stays as it is.
-import { allAcls, namedAcl } from '../client/admin/acls.ts'
+import { allAcls, namedAcl, requireHostRanges } from '../client/admin/acls.ts'
 import {
   alterClientQuotas,
   alterUserScramCredentials,
@@ -10,6 +10,7 @@ import {
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
 import { chunksOf } from '../lib/chunks.ts'
 import { groupBy } from '../lib/group-by.ts'
+import { isDeny } from '../metadata/acl-meaning.ts'
 import type { Acl } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { entityKey, formatEntity } from '../model/quota.ts'
@@ -69,9 +70,13 @@ export async function restoreAcls({ acls }: ClusterState, { client, report, isDr
   if (acls.length === 0) return
   const keyOf = (acl: Acl) => JSON.stringify(namedAcl(acl))
   const present = new Set((await allAcls(client)).map(keyOf))
-  // Deny has the lower number, and goes first, so that an interrupted restore allows nothing too much.
-  const missing = acls.filter((acl) => !present.has(keyOf(acl))).sort((a, b) => a.permissionType - b.permissionType)
-  for (const some of isDryRun ? [] : chunksOf(missing, PER_REQUEST)) {
+  const missing = acls.filter((acl) => !present.has(keyOf(acl)))
+  await requireHostRanges(client, missing)
+  // The denies go first, so that a restore that is interrupted or refused allows nothing too much.
+  const requests = [missing.filter(isDeny), missing.filter((acl) => !isDeny(acl))].flatMap((all) => [
+    ...chunksOf(all, PER_REQUEST),
+  ])
+  for (const some of isDryRun ? [] : requests) {
     const creations = some.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
     for (const { errorCode, errorMessage } of (await client.request(createAcls, { creations })).results)
       throwIfError(errorCode, errorMessage)

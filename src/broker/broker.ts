@@ -16,6 +16,7 @@ import { isWithoutRoom, PatientDisk } from '../lib/patient-disk.ts'
 import { ProcessHold } from '../lib/process-hold.ts'
 import { realClock, realEnvInTurns } from '../lib/real-env.ts'
 import type { ImageCopy, MetadataBatch, MetadataImage } from '../metadata/image.ts'
+import { isUnknownConfig } from '../metadata/notices.ts'
 import { ENGINE_LISTENER } from '../model/caller.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { randomUuid } from '../model/uuid.ts'
@@ -481,7 +482,7 @@ class LocalBroker implements EngineBroker {
     // Shards take the broker epoch and leaderships from their images, so they must never see those of a successor (KIP-903).
     if (this.#membership.endIfReplaced()) return
     this.#run!.onMetadata(image, batch.records)
-    if (needsValidation(batch)) this.#warnOfStored?.()
+    if (needsValidation(batch) || batch.records.some(isUnknownConfig)) this.#warnOfStored?.()
     this.#security.certificates.follow(image)
     this.#services.tier?.deletions?.onMetadata(batch.records)
     this.#shards.applyMetadata(batch)

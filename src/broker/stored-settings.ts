@@ -7,6 +7,7 @@ import { listenerOfStoreSetting } from '../config/security/stored-stores.ts'
 import type { Settings } from '../config/settings.ts'
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { metadataNotices } from '../metadata/notices.ts'
 import { type JudgedSettings, storedSettingsOf, tieredTopics } from '../metadata/protections.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
 import type { Log } from '../observe/log.ts'
@@ -39,6 +40,7 @@ function* warningsOf(
   }
   if (tier === null && tieredTopics(image).length > 0)
     yield 'the metadata has tiered topics, but millrace.tier.url is not set: this node uploads and evicts nothing'
+  yield* metadataNotices(image)
   const ignored: string[] = []
   for (const name of storedSettingsOf(image, nodeId).keys()) {
     const listener = listenerOfStoreSetting(name)?.toUpperCase()

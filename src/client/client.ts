@@ -26,7 +26,7 @@ import {
 import type { Throttle } from './throttle.ts'
 
 /** @internal */
-export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1' }
+export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1', clusterId: null, nodeId: -1 }
 /** @internal */
 export const DEFAULT_OPTIONS = { clientId: 'millrace', timeoutMs: 30_000 }
 
@@ -219,7 +219,8 @@ export class Client {
 
 /** A broker that does not support our version of ApiVersions responds in version 0, and lists the versions that it supports. */
 async function negotiate(connection: Connection): Promise<ApiVersionsResponse> {
-  let version: number = apiVersionsApi.maxVersion
+  // Version 5 adds nothing that this client uses, and would cost a second round trip to older brokers.
+  let version = 4
   for (;;) {
     const requested = version
     const reader = await connection.request(apiVersionsApi.key, requested, (writer) =>

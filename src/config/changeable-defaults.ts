@@ -18,6 +18,8 @@ export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map<string,
   ...Object.entries(BALANCE_DEFINITIONS),
   ...brokerStates,
   ['cordoned.log.dirs', KAFKA_KEYS['cordoned.log.dirs']],
+  ['errors.deadletterqueue.auto.create.topics.enable', KAFKA_KEYS['errors.deadletterqueue.auto.create.topics.enable']],
+  ['errors.deadletterqueue.topic.name.prefix', KAFKA_KEYS['errors.deadletterqueue.topic.name.prefix']],
   ['millrace.log.level', MILLRACE_DEFINITIONS['millrace.log.level']],
   ['producer.id.expiration.ms', KAFKA_KEYS['producer.id.expiration.ms']],
 ])

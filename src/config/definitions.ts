@@ -112,6 +112,9 @@ const KAFKA_DEFINITIONS = {
   },
   'delete.topic.enable': { documentation: 'Whether clients may delete topics.' },
   'message.max.bytes': { documentation: 'The largest record batch that is accepted.' },
+  'max.decompressed.message.bytes': {
+    documentation: 'The largest record that is accepted in a compressed batch, after decompression.',
+  },
   'socket.request.max.bytes': { documentation: 'The maximum size of a request. A larger one closes its connection.' },
   'max.connections': {
     default: '65536',
@@ -296,6 +299,19 @@ const KAFKA_DEFINITIONS = {
   'group.streams.max.standby.replicas': { documentation: "The maximum of a group's `streams.num.standby.replicas`." },
   'group.streams.initial.rebalance.delay.ms': {
     documentation: 'How long an empty streams group waits for more members before it assigns tasks.',
+  },
+  'group.streams.rack.aware.assignment.tags': {
+    documentation:
+      'The client tags that each member of a streams group should have. One that lacks any is told so. They do not affect the assignment.',
+  },
+  'group.streams.task.offset.interval.ms': {
+    documentation: 'How often the members of a streams group report the offsets of their tasks.',
+  },
+  'group.streams.min.task.offset.interval.ms': {
+    documentation: "The minimum of a group's `streams.task.offset.interval.ms`.",
+  },
+  'group.streams.acceptable.recovery.lag': {
+    documentation: 'The lag at which the members of a streams group take a task for caught up.',
   },
   'group.streams.max.size': { documentation: 'The maximum number of members in a streams group.' },
   ...SHARE_DEFINITIONS,

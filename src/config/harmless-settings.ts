@@ -41,6 +41,10 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: 'They time the requests to an identity provider. millrace has its own values.',
   },
   {
+    names: ['sasl.oauthbearer.allow.unverified.*'],
+    reason: 'They apply to a listener without an expected issuer or audience, and such a listener prevents startup.',
+  },
+  {
     names: ['sasl.oauthbearer.scope.claim.name'],
     reason: 'It names the scopes of a token, and no ACL depends on them.',
   },
@@ -68,8 +72,13 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
     reason: "They tune Kafka's tiering and its plugins. millrace has its own store, cache and manifests.",
   },
   {
-    names: ['group.share.assignors', 'group.share.persister.class.name'],
-    reason: 'They name Java classes. Share groups have the assignor `simple`, and their state is always stored.',
+    names: ['group.share.assignors', 'group.share.dlq.manager.class.name', 'group.share.persister.class.name'],
+    reason:
+      'They name Java classes. Share groups have the assignor `simple`, and their state and dead letters are always stored.',
+  },
+  {
+    names: ['group.streams.num.warmup.replicas', 'group.streams.max.warmup.replicas'],
+    reason: 'They limit warm-up tasks, and millrace assigns none.',
   },
   {
     names: ['group.coordinator.rebalance.protocols'],
@@ -91,6 +100,9 @@ export const HARMLESS_SETTINGS: readonly HarmlessSettings[] = [
       'group.coordinator.background.threads',
       'group.coordinator.cached.buffer.max.bytes',
       'group.coordinator.threads',
+      'group.consumer.assignor.offload.enable',
+      'group.share.assignor.offload.enable',
+      'group.streams.assignor.offload.enable',
       'share.coordinator.append.linger.ms',
       'share.coordinator.cached.buffer.max.bytes',
       'share.coordinator.threads',

@@ -1,5 +1,5 @@
-// Lists Apache Kafka's settings that protect data in a way that millrace cannot. A node refuses to run with them,
-// unless they are off.
+// Lists Apache Kafka's settings that protect data in a way that millrace cannot, or that need a Java plugin. A node refuses to
+// run with them, unless they are off.
 //
 // Pure. Each function returns the error text that follows "key=value", or null if the value may be ignored.
 import { changeableDefaults } from './changeable-defaults.ts'
@@ -10,6 +10,11 @@ import { canonicalText, parseValue } from './values.ts'
 export const PROTECTIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
   ['create.topic.policy.class.name', 'asks for a policy, which millrace cannot run: clients could create any topic'],
   ['alter.config.policy.class.name', 'asks for a policy, which millrace cannot run: clients could change any config'],
+  ['group.streams.assignors', 'asks for a Java class, which millrace cannot run: its only assignor is sticky'],
+  [
+    'group.streams.topology.description.plugin.class',
+    'asks for a plugin, which millrace cannot run: no topology description would be stored or deleted',
+  ],
 ])
 
 /** A limit of 0 on one of these keeps clients out, so it works as an access list. */

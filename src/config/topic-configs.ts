@@ -24,6 +24,7 @@ import {
   type TopicTiering,
   validateTiering,
 } from './tier/topic-tiering.ts'
+import { DECOMPRESSED_LIMIT, NO_DECOMPRESSED_LIMIT, TOPIC_LIMITS } from './topic-limits.ts'
 import { canonicalText } from './values.ts'
 
 export interface TopicConfig {
@@ -318,6 +319,7 @@ const definitions: readonly TopicConfig[] = [
     null,
     'log.preallocate',
   )('Has no effect. A segment grows as it is written.'),
+  ...TOPIC_LIMITS,
   define(
     'remote.log.copy.disable',
     'BOOLEAN',
@@ -472,6 +474,7 @@ export interface TopicSettings {
   readonly flushMs: number
   readonly indexIntervalBytes: number
   readonly maxCompactionLagMs: number
+  readonly maxDecompressedMessageBytes: number
   readonly maxMessageBytes: number
   readonly messageTimestampAfterMaxMs: number
   readonly messageTimestampBeforeMaxMs: number
@@ -509,16 +512,18 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
   const hasLevel = topicConfigs.has(`compression.${compressionType}.level`)
   return {
     // Compaction needs a key in every record, so a compacted topic is always validated in full.
-    checksRecords: compact || text('millrace.records.check') === 'full',
+    checksRecords:
+      compact || text('millrace.records.check') !== 'header' || number(DECOMPRESSED_LIMIT) < NO_DECOMPRESSED_LIMIT,
     cleanupPolicy: { compact, delete: policies.includes('delete') },
     codec: codecNamed(compressionType),
     compressionLevel: hasLevel ? number(`compression.${compressionType}.level`) : undefined,
     deleteRetentionMs: number('delete.retention.ms'),
-    durable: text('millrace.durability') === 'durable',
+    durable: text('millrace.durability') !== 'os',
     flushMessages: number('flush.messages'),
     flushMs: number('flush.ms'),
     indexIntervalBytes: number('index.interval.bytes'),
     maxCompactionLagMs: number('max.compaction.lag.ms'),
+    maxDecompressedMessageBytes: number(DECOMPRESSED_LIMIT),
     maxMessageBytes: number('max.message.bytes'),
     messageTimestampAfterMaxMs: number('message.timestamp.after.max.ms'),
     messageTimestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
@@ -546,6 +551,8 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
       mayTruncate: !isPaused && text('unclean.leader.election.enable') === 'true',
       localRetentionBytes: localLimit('retention.bytes'),
       localRetentionMs: localLimit('retention.ms'),
+      copyLagBytes: Math.min(limit('remote.copy.lag.bytes'), localLimit('retention.bytes')),
+      copyLagMs: Math.min(limit('remote.copy.lag.ms'), localLimit('retention.ms')),
       folder: text(TIER_FOLDER),
       firstEpoch: number(TIER_FIRST_EPOCH),
     },

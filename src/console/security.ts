@@ -1,5 +1,5 @@
 // The console's endpoints for SCRAM users, ACLs and quotas.
-import { allAcls, exactFilter, flawOfAcl, namedAcl, OPERATIONS } from '../client/admin/acls.ts'
+import { allAcls, exactFilter, flawOfAcl, namedAcl, OPERATIONS, requireHostRanges } from '../client/admin/acls.ts'
 import { errorLines, type Outcome } from '../client/admin/errors.ts'
 import { requireClusterRights } from '../client/admin/health/rights.ts'
 import { deleteUser, flawOfUserName, mechanismsOf, setPassword, usersOf } from '../client/admin/users.ts'
@@ -78,6 +78,7 @@ export async function addAcl({ client }: Link, body: Body): Promise<Outcome<obje
   const acl = aclIn(body)
   const flaw = flawOfAcl(acl)
   if (flaw !== null) throw new BadRequest(flaw)
+  await requireHostRanges(client, [acl])
   const { results } = await client.request(createAcls, {
     creations: [{ ...acl, resourcePatternType: acl.patternType }],
   })

@@ -148,6 +148,7 @@ export interface Commands {
     command: { readonly brokerId: number; readonly brokerEpoch: number }
     result: { readonly error: ApiError | null }
   }
+  'unregister-controller': { command: { readonly controllerId: number }; result: { readonly error: ApiError | null } }
   'unregister-broker': { command: { readonly brokerId: number }; result: { readonly error: ApiError | null } }
   'register-controller': {
     command: ControllerRegistrationRequest
@@ -262,6 +263,8 @@ export interface Commands {
       readonly validateOnly: boolean
       /** These controllers must support the new levels too. */
       readonly voterIds: readonly number[]
+      /** These fetch the metadata without a vote. If they are not given, every registered controller may be running. */
+      readonly observerIds?: readonly number[]
     }
     result: { readonly error: ApiError | null }
   }

@@ -31,7 +31,7 @@ import { asWhole } from './log-batches.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import { alterReassignments } from './reassignments.ts'
-import { registerBroker, registerController, unregisterBroker } from './registration.ts'
+import { registerBroker, registerController, unregisterBroker, unregisterController } from './registration.ts'
 import { createAcls, deleteAcls } from './security/acls.ts'
 import { alterClientQuotas } from './security/client-quotas.ts'
 import { changeTokenExpiry, createToken, removeExpiredTokens } from './security/delegation-tokens.ts'
@@ -59,6 +59,7 @@ const handlers: {
   heartbeat,
   'broker-died': brokerDied,
   'unregister-broker': unregisterBroker,
+  'unregister-controller': unregisterController,
   'register-controller': registerController,
   'alter-partition': alterPartition,
   'renew-leaderships': renewLeaderships,

@@ -11,15 +11,17 @@ import type { ControllerState, Outcome } from './state.ts'
 /**
  * These levels of metadata.version brought new records or fields, so a downgrade below one of them might lose metadata.
  */
-const VERSIONS_WITH_NEW_RECORDS = [30]
+const VERSIONS_WITH_NEW_RECORDS = [30, 32, 33]
+
+type Quorum = Pick<CommandOf<'update-features'>, 'voterIds' | 'observerIds'>
 
 export function updateFeatures(
   state: ControllerState,
-  { updates, validateOnly, voterIds }: CommandOf<'update-features'>,
+  { updates, validateOnly, ...quorum }: CommandOf<'update-features'>,
 ): Outcome<ResultOf<'update-features'>> {
   const records: MetadataRecord[] = []
   for (const update of updates) {
-    const error = validateUpdate(state, update, voterIds)
+    const error = validateUpdate(state, update, quorum)
     if (error !== null) return { records: [], result: { error } }
     const { name, level } = update
     // The quorum keeps this level in its own control records: see api/57-update-features.ts.
@@ -33,7 +35,7 @@ export function updateFeatures(
 function validateUpdate(
   state: ControllerState,
   { name, level, direction }: FeatureUpdate,
-  voterIds: readonly number[],
+  quorum: Quorum,
 ): ApiError | null {
   const invalid = (why: string): ApiError => ({
     code: ErrorCode.InvalidUpdateVersion,
@@ -42,7 +44,7 @@ function validateUpdate(
   if (direction === 'unknown') return invalid('The controller does not support the given upgrade type.')
   if (level < 0) return invalid('A feature version cannot be less than 0.')
   if (!registeredFeatures.some((each) => each.name === name)) return invalid(`Feature ${name} not found.`)
-  const unsupported = unsupportedReason(state, name, level, voterIds)
+  const unsupported = unsupportedReason(state, name, level, quorum)
   if (unsupported !== null) return invalid(unsupported)
   const current = name === 'kraft.version' ? (state.settings.kraftVersion ?? 0) : (state.image.features.get(name) ?? 0)
   if (level < current && direction === 'upgrade') {
@@ -73,7 +75,7 @@ function unsupportedReason(
   { image, settings }: ControllerState,
   name: string,
   level: number,
-  voterIds: readonly number[],
+  { voterIds, observerIds }: Quorum,
 ): string | null {
   const self = settings.cluster?.nodeId
   const local = registeredFeatures.map((each) => ({
@@ -83,7 +85,10 @@ function unsupportedReason(
   }))
   const nodes: [who: string, features: readonly Range[]][] = [[`Local controller ${self ?? ''}`.trim(), local]]
   for (const { id, features } of image.brokers.all()) nodes.push([`Broker ${id}`, features])
-  for (const [id, { features }] of image.controllers) if (id !== self) nodes.push([`Controller ${id}`, features])
+  // The registration of a removed controller would otherwise block the very level at which it can be unregistered.
+  const isGone = (id: number) => observerIds !== undefined && ![...voterIds, ...observerIds].includes(id)
+  for (const [id, { features }] of image.controllers)
+    if (id !== self && !isGone(id)) nodes.push([`Controller ${id}`, features])
   for (const [who, features] of nodes) {
     const { minSupportedVersion: min, maxSupportedVersion: max } = features.find((each) => each.name === name) ?? {
       minSupportedVersion: 0,

@@ -10,8 +10,9 @@ export interface SupportedFeature {
 export const VERSION_FEATURE = 'metadata.version'
 /** Our records are written for this level, 4.0-IV3. */
 export const METADATA_VERSION = 25
-/** 4.3-IV0 is the last level of which we read all records. */
-export const METADATA_VERSION_MAX = 30
+/** 4.4-IV2 is the last level of which we read all records. */
+export const METADATA_VERSION_MAX = 33
+export const UNREGISTER_CONTROLLER_VERSION = 33
 
 /** From level 2 on, every transaction bumps the epoch, and clients need not add its partitions (KIP-890). */
 export const TRANSACTION_FEATURE = 'transaction.version'
@@ -23,6 +24,8 @@ export const GROUP_FEATURE = 'group.version'
 export const STREAMS_FEATURE = 'streams.version'
 /** Level 1 enables share groups (KIP-932). */
 export const SHARE_FEATURE = 'share.version'
+/** From this level on, a pending dead letter is stored as archiving (KIP-1191). */
+export const SHARE_ARCHIVING_VERSION = 2
 /** A new cluster has each of these at level 1. */
 export const GROUP_FEATURES: readonly string[] = [GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE]
 
@@ -31,7 +34,11 @@ export const supportedFeatures: readonly SupportedFeature[] = [
   { name: VERSION_FEATURE, minVersion: METADATA_VERSION, maxVersion: METADATA_VERSION_MAX },
   { name: TRANSACTION_FEATURE, minVersion: 0, maxVersion: TRANSACTION_VERSION },
   { name: ELR_FEATURE, minVersion: 0, maxVersion: 1 },
-  ...GROUP_FEATURES.map((name) => ({ name, minVersion: 0, maxVersion: 1 })),
+  ...GROUP_FEATURES.map((name) => ({
+    name,
+    minVersion: 0,
+    maxVersion: name === SHARE_FEATURE ? SHARE_ARCHIVING_VERSION : 1,
+  })),
 ]
 
 /** Brokers and controllers register for these features. */

@@ -1,4 +1,4 @@
-// Decides BrokerRegistration, ControllerRegistration and UnregisterBroker. Pure.
+// Decides BrokerRegistration, ControllerRegistration, UnregisterBroker and UnregisterController. Pure.
 //
 // Invariant: a broker's epoch is the offset of its registration's first record, so a later incarnation has a higher one.
 import { brokerStates } from '../config/balance-definitions.ts'
@@ -11,6 +11,7 @@ import type { MetadataRecord, RegisterBrokerRecord } from '../wire/generated/met
 import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
 import { configRecords } from './configs/config-changes.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
+import { UNREGISTER_CONTROLLER_VERSION, VERSION_FEATURE } from './features.ts'
 import { registerLoneBroker } from './lone-broker.ts'
 import { updatePartitions } from './partition-updates.ts'
 import type { ClusterSettings, ControllerState, Outcome } from './state.ts'
@@ -195,4 +196,22 @@ export function registerController(
     features: [...features],
   }
   return { records: [record], result: { error: null } }
+}
+
+/** A controller that still runs registers again. */
+export function unregisterController(
+  { image, settings }: ControllerState,
+  { controllerId }: CommandOf<'unregister-controller'>,
+): Outcome<ResultOf<'unregister-controller'>> {
+  const rejected = (code: ErrorCode, message: string) => ({ records: [], result: { error: { code, message } } })
+  if (controllerId === settings.cluster?.nodeId)
+    return rejected(ErrorCode.InvalidRequest, `Controller ${controllerId} is the active one`)
+  if ((image.features.get(VERSION_FEATURE) ?? 0) < UNREGISTER_CONTROLLER_VERSION)
+    return rejected(
+      ErrorCode.UnsupportedVersion,
+      `Unregistering a controller needs ${VERSION_FEATURE}=${UNREGISTER_CONTROLLER_VERSION}`,
+    )
+  if (!image.controllers.has(controllerId))
+    return rejected(ErrorCode.ControllerIdNotRegistered, `Controller ${controllerId} is not registered`)
+  return { records: [{ type: 'UnregisterControllerRecord', controllerId }], result: { error: null } }
 }

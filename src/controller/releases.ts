@@ -8,6 +8,9 @@ const RELEASES: readonly (readonly [level: number, name: string])[] = [
   [28, '4.2-IV0'],
   [29, '4.2-IV1'],
   [30, '4.3-IV0'],
+  [31, '4.4-IV0'],
+  [32, '4.4-IV1'],
+  [33, '4.4-IV2'],
 ]
 
 const served = RELEASES.filter(([level]) => level >= METADATA_VERSION && level <= METADATA_VERSION_MAX)

@@ -1,4 +1,4 @@
-// Converts IP addresses between text and their 4 or 16 bytes. Pure.
+// Converts IP addresses between text and their 4 or 16 bytes, and matches them with ranges. Pure.
 import { isIPv4, isIPv6 } from 'node:net'
 
 const GROUPS = 8
@@ -34,4 +34,31 @@ export function javaAddress(text: string): string {
   const plain = text.replace(/^::ffff:(?=\d+\.)/i, '')
   const bytes = plain.includes(':') ? addressToBytes(plain) : null
   return bytes === null ? plain : addressFromBytes(bytes)!
+}
+
+export interface AddressRange {
+  readonly bytes: Uint8Array
+  readonly prefixBits: number
+}
+
+/**
+ * Parses CIDR notation as leniently as Apache Kafka: bits after the prefix do not count, and leading zeros are decimal. Returns null for
+ * any other text, and for an IPv4-mapped address, which no client is known by.
+ */
+export function parseRange(text: string): AddressRange | null {
+  const [, address = '', bits] =
+    /^((?:\d{1,3}\.){3}\d{1,3})\/(\d{1,2})$/.exec(text) ?? /^(?=.*:)([^/]+)\/\+?(\d+)$/.exec(text) ?? []
+  const bytes = addressToBytes(address.replace(/^\[(.*)\]$/, '$1').replace(/\b0+(?=\d)/g, ''))
+  if (bytes === null || Number(bits) > 8 * bytes.length || addressFromBytes(bytes)!.startsWith('0:0:0:0:0:ffff:'))
+    return null
+  return { bytes, prefixBits: Number(bits) }
+}
+
+/** A range has only addresses of its own family. */
+export function isInRange(address: string, { bytes, prefixBits }: AddressRange): boolean {
+  const own = addressToBytes(address)
+  return (
+    own?.length === bytes.length &&
+    own.every((byte, i) => 8 * i >= prefixBits || (byte ^ bytes[i]!) >> Math.max(0, 8 * i + 8 - prefixBits) === 0)
+  )
 }

@@ -4,10 +4,15 @@
 import { type Acl, PatternType, WILDCARD } from '../model/acl.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AccessControlEntryRecord } from '../wire/generated/metadata-records.ts'
+import { doubtOf, hasKnownPattern, hasKnownType, matchesName, matchesType } from './acl-meaning.ts'
 
 export class AclsImage {
   /** It rises with every change, so that a cache of verdicts can tell when it is stale. */
   version = 0
+  /** The ACLs that do not do what they say, each with the reason. */
+  readonly doubts = new Map<Acl, string>()
+  /** No lookup finds these, since their resource type or pattern type is unknown. */
+  private readonly unplaced = new Set<Acl>()
   private readonly byId = new Map<Uuid, AccessControlEntryRecord>()
   private readonly byPattern = new Map<string, Set<AccessControlEntryRecord>>()
   /** The number of prefixed ACLs with each length of prefix. */
@@ -30,6 +35,7 @@ export class AclsImage {
   *applyingTo(resourceType: number, name: string): Generator<Acl> {
     yield* this.withPattern(resourceType, PatternType.Literal, name)
     if (name !== WILDCARD) yield* this.withPattern(resourceType, PatternType.Literal, WILDCARD)
+    for (const acl of this.unplaced) if (matchesType(acl, resourceType) && matchesName(acl, name)) yield acl
     for (const length of this.prefixLengths.keys()) {
       if (length <= name.length) yield* this.withPattern(resourceType, PatternType.Prefixed, name.slice(0, length))
     }
@@ -40,6 +46,9 @@ export class AclsImage {
     const key = patternKey(acl.resourceType, acl.patternType, acl.resourceName)
     this.byId.set(acl.id, acl)
     this.byPattern.set(key, (this.byPattern.get(key) ?? new Set<AccessControlEntryRecord>()).add(acl))
+    const doubt = doubtOf(acl)
+    if (doubt !== null) this.doubts.set(acl, doubt)
+    if (!hasKnownType(acl) || !hasKnownPattern(acl)) this.unplaced.add(acl)
     this.onChanged(acl, 1)
   }
 
@@ -49,6 +58,8 @@ export class AclsImage {
     const key = patternKey(acl.resourceType, acl.patternType, acl.resourceName)
     const others = this.byPattern.get(key)!
     this.byId.delete(id)
+    this.doubts.delete(acl)
+    this.unplaced.delete(acl)
     others.delete(acl)
     if (others.size === 0) this.byPattern.delete(key)
     this.onChanged(acl, -1)

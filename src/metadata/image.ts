@@ -258,6 +258,9 @@ export class MetadataImage {
       case 'RegisterControllerRecord':
         this.registeredControllers.set(record.controllerId, record)
         break
+      case 'UnregisterControllerRecord':
+        this.registeredControllers.delete(record.controllerId)
+        break
       case 'NoOpRecord':
         break
       default:

@@ -86,6 +86,7 @@ function* removals(
   for (const record of outline) {
     if (record.type === 'ConfigRecord') present.add(configKey(record.resourceType, record.resourceName, record.name))
     else if (record.type === 'RegisterBrokerRecord') present.add(`broker ${record.brokerId}`)
+    else if (record.type === 'RegisterControllerRecord') present.add(`controller ${record.controllerId}`)
     else if (record.type === 'FeatureLevelRecord') present.add(`feature ${record.name}`)
   }
   for (const name of image.features.keys()) {
@@ -93,6 +94,9 @@ function* removals(
   }
   for (const { id, epoch } of image.brokers.all()) {
     if (!present.has(`broker ${id}`)) yield { type: 'UnregisterBrokerRecord', brokerId: id, brokerEpoch: epoch }
+  }
+  for (const controllerId of image.controllers.keys()) {
+    if (!present.has(`controller ${controllerId}`)) yield { type: 'UnregisterControllerRecord', controllerId }
   }
   for (const { type, name: resourceName, configs } of image.configs.all()) {
     if (isDeletedTopic(type, resourceName)) continue

@@ -15,7 +15,11 @@ export interface StoredDefault {
 }
 
 /** Returns undefined if the metadata has no value for this broker. */
-export function storedTopicDefault(configs: ConfigsImage, nodeId: number, name: string): StoredDefault | undefined {
+export function storedTopicDefault(
+  configs: Pick<ConfigsImage, 'of'>,
+  nodeId: number,
+  name: string,
+): StoredDefault | undefined {
   const facts = changeableDefaults.get(name)
   if (facts === undefined) return undefined
   // Kafka's controllers store any text, and its brokers skip a value that is not valid.
@@ -35,8 +39,8 @@ export function serverPropertyOf(configs: ConfigsImage, nodeId: number, file: Se
 
 /** Returns the effective value of a dynamic setting on the node that has these settings in its file. */
 export function dynamicSetting<Name extends SettingName & keyof Settings>(
-  configs: ConfigsImage,
-  file: Settings,
+  configs: Pick<ConfigsImage, 'of'>,
+  file: Pick<Settings, 'node.id' | NoInfer<Name>>,
   name: Name,
 ): Settings[Name] {
   const stored = storedTopicDefault(configs, file['node.id'], name)

@@ -34,6 +34,10 @@ export const CLUSTER_NAME = 'kafka-cluster'
 export const WILDCARD = '*'
 export const EVERY_USER = 'User:*'
 
+/** From this metadata.version on, every node matches a host that is an address range. */
+export const HOST_RANGES_VERSION = 32
+export const HOST_RANGES_NEED = `an address range needs a later metadata.version: millrace feature set metadata.version=${HOST_RANGES_VERSION}`
+
 export interface Acl {
   readonly resourceType: number
   readonly resourceName: string

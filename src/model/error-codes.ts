@@ -136,6 +136,9 @@ export const ErrorCode = {
   StreamsInvalidTopologyEpoch: 131,
   StreamsTopologyFenced: 132,
   ShareSessionLimitReached: 133,
+  GroupDeletionFailed: 134,
+  StreamsTopologyDescriptionUpdateFailed: 135,
+  ControllerIdNotRegistered: 136,
 } as const
 
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode]

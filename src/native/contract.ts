@@ -429,7 +429,7 @@ export const RUN_TABLE_FULL = 6
 export const RUN_TOO_LONG = 7
 
 /** Words of one row of `batches`. */
-export const BATCH_WORDS = 18
+export const BATCH_WORDS = 19
 export const BATCH_OFFSET = 0 // the arena offset of the batch's first byte
 export const BATCH_LENGTH = 1 // including the 12 bytes that its length field does not count
 export const BATCH_RECORD_COUNT = 2
@@ -449,6 +449,8 @@ export const BATCH_BASE_OFFSET = 14 // 64-bit, low word first, as it came
  * ±2^52.
  */
 export const BATCH_MIN_TIMESTAMP = 16
+/** The bytes of the longest record after its length field, or 0 unless the batch was decompressed. */
+export const BATCH_DECOMPRESSED_RECORD_MAX = 18
 
 /** Bit of BATCH_FLAGS: a record has a null key. */
 export const BATCH_HAS_NULL_KEY = 1

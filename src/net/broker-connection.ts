@@ -26,7 +26,7 @@ import { NoMemoryError, type Output } from './output.ts'
 
 /** Every broker that can be followed supports this version. */
 const API_VERSIONS_VERSION = 3
-const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1' }
+const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1', clusterId: null, nodeId: -1 }
 /** The timeout for a new connection's first response. */
 const OPEN_MS_MAX = 5000
 /** The reconnect backoff. It doubles each time, until a response arrives. */

@@ -3,6 +3,14 @@
 //
 // Each thread has one. It caches its verdicts by principal, host and resource, and drops them all when an ACL changes.
 import type { AuthorizerSettings } from '../config/security/security-settings.ts'
+import {
+  hasKnownOperation,
+  hasKnownPattern,
+  isDeny,
+  matchesEveryName,
+  matchesHost,
+  matchesType,
+} from '../metadata/acl-meaning.ts'
 import type { AclsImage } from '../metadata/acls.ts'
 import {
   type Acl,
@@ -12,7 +20,6 @@ import {
   PatternType,
   Permission,
   type ResourceType,
-  WILDCARD,
 } from '../model/acl.ts'
 import { type Caller, ENGINE_PRINCIPAL } from '../model/caller.ts'
 import type { Authorizer } from './authorizer.ts'
@@ -65,17 +72,16 @@ export class StandardAuthorizer implements Authorizer {
     // No ACL can name the empty resource, so this finds super users, wildcards and resources without ACLs.
     if (this.allows(caller, operation, type, '')) return true
     const relevant = [...(this.#acls()?.all() ?? [])].filter(
-      (acl) => acl.resourceType === type && isAbout(acl, caller) && (coveredBy(acl) & (1 << operation)) !== 0,
+      (acl) => matchesType(acl, type) && isAbout(acl, caller) && (coveredBy(acl) & (1 << operation)) !== 0,
     )
-    const denies = relevant.filter(({ permissionType }) => permissionType === Permission.Deny)
+    const denies = relevant.filter(isDeny)
     return relevant.some((acl) => acl.permissionType === Permission.Allow && !denies.some((deny) => hides(deny, acl)))
   }
 
   /** Returns the ACL that denies the operation, if any does. */
   denyOf(caller: Caller, operation: Operation, type: ResourceType, name: string): Acl | undefined {
     return [...(this.#acls()?.applyingTo(type, name) ?? [])].find(
-      (acl) =>
-        acl.permissionType === Permission.Deny && isAbout(acl, caller) && (coveredBy(acl) & (1 << operation)) !== 0,
+      (acl) => isDeny(acl) && isAbout(acl, caller) && (coveredBy(acl) & (1 << operation)) !== 0,
     )
   }
 
@@ -123,21 +129,18 @@ export class StandardAuthorizer implements Authorizer {
   }
 }
 
-/** Hosts are compared as text. */
-function isAbout({ principal, host }: Acl, caller: Caller): boolean {
-  const isPrincipal = principal === caller.principal || principal === EVERY_USER
-  return isPrincipal && (host === WILDCARD || `/${host}` === caller.clientHost)
+function isAbout(acl: Acl, { principal, clientHost }: Caller): boolean {
+  return (acl.principal === principal || acl.principal === EVERY_USER) && matchesHost(acl, clientHost.slice(1))
 }
 
-function coveredBy({ operation }: Acl): number {
-  return operation === ALL_OPERATIONS ? EVERY_OPERATION : bitsOf(operation)
+function coveredBy(acl: Acl): number {
+  if (!isDeny(acl) && !(hasKnownOperation(acl) && hasKnownPattern(acl))) return 0
+  return acl.operation === ALL_OPERATIONS || !hasKnownOperation(acl) ? EVERY_OPERATION : bitsOf(acl.operation)
 }
 
 /** Whether the deny applies to every resource that the allow does. */
 function hides(deny: Acl, allow: Acl): boolean {
-  const isWildcard = ({ patternType, resourceName }: Acl) =>
-    patternType === PatternType.Literal && resourceName === WILDCARD
-  if (isWildcard(deny) || isWildcard(allow)) return isWildcard(deny)
+  if (matchesEveryName(deny) || matchesEveryName(allow)) return matchesEveryName(deny)
   if (deny.patternType === PatternType.Prefixed) return allow.resourceName.startsWith(deny.resourceName)
   return allow.patternType === PatternType.Literal && allow.resourceName === deny.resourceName
 }

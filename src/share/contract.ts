@@ -1,7 +1,11 @@
 // The inputs and outputs of a share partition (share-partition.ts). Times are those of the shard's monotonic clock.
 
-/** These are the numbers in `__share_group_state`. Acquired is never stored. */
-export const DeliveryState = { Available: 0, Acknowledged: 2, Archived: 4 } as const
+/** These are the numbers in `__share_group_state`. Acquired is never stored. An archiving record waits for its dead letter. */
+export const DeliveryState = { Available: 0, Acknowledged: 2, Archiving: 3, Archived: 4 } as const
+
+export function isSettled(deliveryState: number): boolean {
+  return deliveryState === DeliveryState.Acknowledged || deliveryState === DeliveryState.Archived
+}
 
 /** A start offset of a write that leaves the stored one as it is. */
 export const UNCHANGED = -1
@@ -52,6 +56,8 @@ export interface ShareSettings {
   /** With 0 no record is delayed. */
   readonly delayMsMax: number
   readonly hasDeadLetters: boolean
+  /** Every node knows the state Archiving, so pending dead letters are stored with it. */
+  readonly storesArchiving: boolean
 }
 
 /** The driver reads these from a batch's records, only for a group with key order or delays. */

@@ -5,6 +5,7 @@
 import {
   type DeadLetter,
   DeliveryState,
+  isSettled,
   type OffsetRange,
   REJECTED,
   type RecordFacts,
@@ -74,7 +75,9 @@ export class Records {
     if (first !== undefined) this.skipTo(window.end)
     if (stored !== undefined) this.deliveredCount++
     else if (facts === null) return slot
-    const isRejected = stored?.retryAtMs === REJECTED
+    // Apache Kafka stores no cause, so the delivery count tells it.
+    const isRejected =
+      stored?.retryAtMs === REJECTED || (stored?.deliveryState === DeliveryState.Archiving && !this.isExhausted(slot))
     if (isRejected || this.isExhausted(slot)) {
       this.bury(slot, isRejected)
       return slot
@@ -92,7 +95,7 @@ export class Records {
     let end = Math.max(offset, window.end)
     const openCount = end - window.end - ahead.dropBefore(end)
     for (let next = ahead.first; next?.firstOffset === end; next = ahead.first) {
-      if (next.deliveryState === DeliveryState.Available) break
+      if (!isSettled(next.deliveryState)) break
       end = next.lastOffset + 1
       ahead.dropBefore(end)
     }

@@ -3,7 +3,7 @@
 //
 // The ranges lie in pages, so that a small write into a large state moves few of them. Only the page that was used last is unpacked.
 // Invariants: ranges are sorted and disjoint, equal neighbours are joined, no page is empty, and no range is ever changed in place.
-import { DeliveryState, type StateBatch } from './contract.ts'
+import { isSettled, type StateBatch } from './contract.ts'
 import { RangePage } from './range-page.ts'
 
 const PAGE_RANGES = 128
@@ -126,7 +126,7 @@ export class StateBatches {
     this.#count += sign * ranges.length
     for (const { firstOffset, lastOffset, deliveryState, retryAtMs } of ranges) {
       if (retryAtMs !== 0) this.#timedCount += sign
-      if (deliveryState !== DeliveryState.Available) this.#settledCount += sign * (lastOffset + 1 - firstOffset)
+      if (isSettled(deliveryState)) this.#settledCount += sign * (lastOffset + 1 - firstOffset)
     }
   }
 

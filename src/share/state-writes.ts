@@ -4,6 +4,7 @@
 //             then dropped the ranges before its start offset. So no later write has a lower one.
 import {
   DeliveryState,
+  isSettled,
   type OffsetRange,
   REJECTED,
   type StateBatch,
@@ -15,7 +16,7 @@ import { addToRanges, type Range } from './ranges.ts'
 import type { Records } from './records.ts'
 import { State } from './window.ts'
 
-/** A rejected record with a dead-letter topic is stored as available until that topic has it. */
+/** A rejected record with a dead-letter topic is stored as available, or as archiving, until that topic has it. */
 export type Outcome = 'accepted' | 'archived' | 'released' | 'rejected'
 
 export const STORED: Readonly<Record<Outcome, number>> = {
@@ -47,6 +48,7 @@ export class StateWrites {
   #inFlight: (Changes & { readonly startOffset: number }) | null = null
   #sentStart: number
   #committedStart: number
+  #hasFailed = false
 
   constructor(records: Records, startOffset: number) {
     this.#records = records
@@ -86,6 +88,7 @@ export class StateWrites {
     const write = this.#inFlight!
     this.#inFlight = null
     if (isCommitted) this.#committedStart = Math.max(this.#committedStart, write.startOffset)
+    else this.#hasFailed = true
     this.pauseEndMs = isCommitted ? Number.POSITIVE_INFINITY : this.#records.nowMs + PAUSE_MS
     return write
   }
@@ -106,8 +109,8 @@ export class StateWrites {
       if (lastOffset >= start) batches.push({ firstOffset: Math.max(firstOffset, start), lastOffset, ...state })
     }
     for (const range of this.#next.ranges) {
-      const deliveryState = STORED[range.kind]
-      const isMerged = isWide && deliveryState !== DeliveryState.Available
+      const deliveryState = this.#stateOf(range)
+      const isMerged = isWide && isSettled(deliveryState)
       add(
         range,
         isMerged ? SETTLED : { deliveryCount: range.deliveryCount, deliveryState, retryAtMs: this.#retryAtMs(range) },
@@ -115,6 +118,15 @@ export class StateWrites {
     }
     if (isWide) for (const range of skipped) add(range, SETTLED)
     return batches.sort((a, b) => a.firstOffset - b.firstOffset)
+  }
+
+  #stateOf({ kind, deliveryCount }: Range<Outcome>): number {
+    const { storesArchiving, hasDeadLetters, deliveryCountLimit } = this.#records.settings
+    if (!storesArchiving) return STORED[kind]
+    // A failed write may have stored the record as archiving, and only archived overrides that.
+    if (kind === 'accepted' && this.#hasFailed) return DeliveryState.Archived
+    const isExhausted = kind === 'released' && hasDeadLetters && deliveryCount >= deliveryCountLimit
+    return kind === 'rejected' || isExhausted ? DeliveryState.Archiving : STORED[kind]
   }
 
   #retryAtMs({ kind, deliveryCount }: Range<Outcome>): number {

@@ -15,6 +15,8 @@ export class RecordCursor {
   /** The start of the record, including its length, and the start of the next. */
   recordOffset = 0
   recordEnd = 0
+  /** The bytes of the record after its length. */
+  bodyLength = 0
   offsetDelta = 0
   timestampDelta = 0
   keyOffset = 0
@@ -58,8 +60,8 @@ export class RecordCursor {
     }
     this.left--
     this.recordOffset = reader.position
-    const length = this.length(0)
-    this.recordEnd = reader.position + length
+    this.bodyLength = this.length(0)
+    this.recordEnd = reader.position + this.bodyLength
     reader.take(1) // attributes: none are defined
     this.timestampDelta = reader.readVarlong()
     this.offsetDelta = reader.readVarint()

@@ -8,7 +8,7 @@ import { Writer } from '../../src/wire/writer.ts'
 import { client, decode, imageOf, shardContext, versionsOf } from './harness.ts'
 
 const call = client(apiVersions)
-const kcat = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2.3.0-RC1' }
+const kcat = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2.3.0-RC1', clusterId: null, nodeId: -1 }
 const image = imageOf({ type: 'FeatureLevelRecord', name: 'metadata.version', featureLevel: 25 })
 
 test.each(versionsOf(apiVersionsApi))('v%i lists the supported APIs', async (version) => {
@@ -35,7 +35,7 @@ test('exactly the advertised versions are served', () => {
   const ofData = [0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26]
   const ofTools = [
     27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 55, 57, 60, 61, 64,
-    65, 66, 68, 69, 71, 72, 74, 75, 76, 77, 78, 79, 80, 81, 83, 84, 85, 86, 87, 88, 89, 90, 91, 92,
+    65, 66, 68, 69, 71, 72, 74, 75, 76, 77, 78, 79, 80, 81, 83, 84, 85, 86, 87, 88, 89, 90, 91, 92, 93, 94,
   ]
   expect(brokerApis.advertised.map(({ key }) => key)).toEqual([...ofData, ...ofTools])
 })
@@ -58,12 +58,12 @@ test('Produce, Fetch and Metadata all support topic ids', () => {
 test('an unknown version gets a v0 response, with error 35 and the range of ApiVersions itself', () => {
   const writer = new Writer()
   writeUnsupportedApiVersions(writer)
-  expect(Buffer.from(writer.written()).toString('hex')).toBe('0023' + '00000001' + '0012' + '0000' + '0004')
+  expect(Buffer.from(writer.written()).toString('hex')).toBe('0023' + '00000001' + '0012' + '0000' + '0005')
   expect(decode(writer.written().slice(), readApiVersionsResponse, 0).errorCode).toBe(ErrorCode.UnsupportedVersion)
 })
 
 test("the response's header is never flexible", () => {
-  expect(versionsOf(apiVersionsApi).map((version) => responseHeaderVersion(18, version))).toEqual([0, 0, 0, 0, 0])
+  expect(versionsOf(apiVersionsApi).map((version) => responseHeaderVersion(18, version))).toEqual([0, 0, 0, 0, 0, 0])
 })
 
 test.each([
@@ -79,7 +79,7 @@ test.each([
   for (const version of [3, 4]) {
     const response = await call(
       version,
-      { clientSoftwareName, clientSoftwareVersion },
+      { ...kcat, clientSoftwareName, clientSoftwareVersion },
       shardContext(image, { advertisedApis: brokerApis.advertised }),
     )
     expect([response.errorCode, response.apiKeys]).toEqual([ErrorCode.InvalidRequest, []])
@@ -96,7 +96,7 @@ test('a connection keeps the client software only if it is short', () => {
 test('a name of 30,000 dashes costs no time', async () => {
   const before = process.cpuUsage()
   const clientSoftwareName = `a${'-'.repeat(30_000)}`
-  const response = await call(3, { clientSoftwareName, clientSoftwareVersion: '1' }, shardContext(image))
+  const response = await call(3, { ...kcat, clientSoftwareName, clientSoftwareVersion: '1' }, shardContext(image))
   expect(response.errorCode).toBe(ErrorCode.InvalidRequest)
   const { user, system } = process.cpuUsage(before)
   expect((user + system) / 1000).toBeLessThan(200)
@@ -122,4 +122,15 @@ test('transaction.version is reported once it is finalized', async () => {
   }
   expect(await levels(0)).toEqual([])
   expect(await levels(2)).toEqual([['transaction.version', 2]])
+})
+
+test.each([
+  ['ours', 7, ErrorCode.None],
+  ['ours', 8, ErrorCode.RebootstrapRequired],
+  ['theirs', 7, ErrorCode.RebootstrapRequired],
+  ['ours', -1, ErrorCode.InvalidRequest],
+  [null, 7, ErrorCode.InvalidRequest],
+])('a client that expects cluster %s and node %i gets error %i', async (clusterId, nodeId, errorCode) => {
+  const context = shardContext(image, { clusterId: 'ours', nodeId: 7 })
+  expect(await call(5, { ...kcat, clusterId, nodeId }, context)).toMatchObject({ errorCode })
 })

@@ -193,7 +193,7 @@ describe('TxnOffsetCommit', () => {
   const producer = { transactionalId: 'pay', producerId: 1, producerEpoch: 0 }
   const request = {
     ...{ ...producer, groupId: 'g', generationId: -1, memberId: '', groupInstanceId: null },
-    topics: [{ name: 't', partitions }],
+    topics: [{ name: 't', topicId: uuid(7), partitions }],
   }
   const errorsOf = async (version: number, context: ReturnType<typeof shardContext>, sent = request) => {
     const { topics } = await call(version, sent, context)

@@ -206,6 +206,7 @@ const cases: Record<number, [request: object, checks: string[], response: object
     { ...denied(CLUSTER), results: [] },
   ],
   64: [{ brokerId: 1 }, ['Alter Cluster kafka-cluster'], denied(CLUSTER)],
+  94: [{ controllerId: 1 }, ['Alter Cluster kafka-cluster'], denied(CLUSTER)],
   60: [
     { endpointType: 1, includeClusterAuthorizedOperations: true },
     ['Describe Cluster kafka-cluster'],
@@ -249,6 +250,7 @@ const cases: Record<number, [request: object, checks: string[], response: object
   91: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
   92: [{ groupId: 'team' }, ['Delete Group team'], denied(GROUP)],
   88: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
+  93: [{ groupId: 'team' }, ['Read Group team'], denied(GROUP)],
   89: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
   69: [{ groupIds: ['team'] }, ['Describe Group team'], { groups: [{ groupId: 'team', ...denied(GROUP) }] }],
   74: [{ resourceTypes: [] }, ['DescribeConfigs Cluster kafka-cluster'], { ...denied(CLUSTER), configResources: [] }],

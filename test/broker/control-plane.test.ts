@@ -116,11 +116,11 @@ test('a cluster with a metadata version that this node does not know is rejected
   const at = Buffer.from(bytes).indexOf(name) + name.length
   expect([...bytes.subarray(at, at + 2)], 'its level').toEqual([0, 25])
   const newer = bytes.slice()
-  newer[at + 1] = 31
+  newer[at + 1] = 34
   const batch = newer.subarray(lastBatch(newer))
   new DataView(batch.buffer, batch.byteOffset).setUint32(17, crc32c(batch, 21, batch.length - 21, 0))
   disk.setBytes(path, newer)
-  await expect(start(disk)).rejects.toThrow('requires metadata.version=31')
+  await expect(start(disk)).rejects.toThrow('requires metadata.version=34')
 })
 
 function lastBatch(bytes: Uint8Array): number {

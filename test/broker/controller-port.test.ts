@@ -97,13 +97,13 @@ const voteApi = {
 
 test('ApiVersions lists the APIs of the quorum and of the handlers', async () => {
   const connection = await Connection.open(await listen(), 'a test', 5000)
-  const software = { clientSoftwareName: 'a-test', clientSoftwareVersion: '1' }
+  const software = { clientSoftwareName: 'a-test', clientSoftwareVersion: '1', clusterId: null, nodeId: -1 }
   for (const version of [0, 3, 4]) {
     const reader = await connection.request(18, version, (writer) => writeApiVersionsRequest(writer, version, software))
     const response = readApiVersionsResponse(reader, version)
     expect(response.apiKeys.map(({ apiKey }) => apiKey)).toEqual([
       1, 17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 49, 50, 51, 52, 53, 54, 55, 56, 57,
-      58, 59, 60, 62, 63, 64, 67, 70, 73, 80, 81, 82,
+      58, 59, 60, 62, 63, 64, 67, 70, 73, 80, 81, 82, 94,
     ])
     expect(response.supportedFeatures.length).toBe(version === 4 ? 1 : 0)
   }

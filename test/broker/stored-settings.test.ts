@@ -25,6 +25,7 @@ test('a setting that the metadata overrides is logged once, and so is one withou
   image.apply({ offset: image.offset + 1, epoch: 1, records: [stored('log.retention.bytes', 'many')] })
   warn()
   expect(logged).toEqual([
+    'this release does not know the value of the broker config log.retention.bytes: it is kept, but not applied, for all brokers',
     'the metadata has num.io.threads, an invalid log.retention.bytes of this broker: they have no effect',
   ])
 })

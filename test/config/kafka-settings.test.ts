@@ -15,9 +15,9 @@ const patterns = HARMLESS_SETTINGS.flatMap(({ names }) => names)
 const matches = (pattern: string, name: string) =>
   pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
 
-test('every setting of Kafka 4.3.1 is in exactly one class', () => {
+test('every setting of Kafka 4.4.0 is in exactly one class', () => {
   const names = Object.keys(KAFKA_KEYS)
-  expect(names).toHaveLength(360)
+  expect(names).toHaveLength(379)
   const classesOf = (name: string) =>
     [
       // The controller reads it as the default of a topic config.
@@ -55,6 +55,8 @@ test('every config of a topic is read, rejected, or harmless', () => {
 test.each([
   ['create.topic.policy.class.name', 'com.example.Policy', ''],
   ['alter.config.policy.class.name', 'com.example.Policy', ''],
+  ['group.streams.assignors', 'com.example.Assignor', 'sticky'],
+  ['group.streams.topology.description.plugin.class', 'com.example.Plugin', ''],
   ['listener.name.plaintext.max.connections', '0', '100'],
 ])('%s=%s stops the start, from the environment too, and "%s" does not', (key, on, off) => {
   const variable = `KAFKA_${key.toUpperCase().replaceAll('.', '_')}`

@@ -466,7 +466,7 @@ test('a feature moves only within what this node supports', () => {
   const set = (name: string, level: number) =>
     play.do('update-features', { updates: [{ name, level, direction: 'upgrade' }], validateOnly: false, voterIds: [] })
   expect(set('metadata.version', METADATA_VERSION).result.error).toBeNull()
-  expect(set('metadata.version', 31).result.error?.code).toBe(ErrorCode.InvalidUpdateVersion)
+  expect(set('metadata.version', 34).result.error?.code).toBe(ErrorCode.InvalidUpdateVersion)
   expect(set('unheard.of', 1).result.error?.code).toBe(ErrorCode.InvalidUpdateVersion)
 })
 

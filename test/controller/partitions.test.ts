@@ -314,7 +314,7 @@ describe('features', () => {
 
   test('are upgraded as far as every broker and controller supports', () => {
     const play = new ClusterPlay().join(1)
-    expect(update(play, 'metadata.version', 31)).toBe('Local controller 100 only supports versions 25-30')
+    expect(update(play, 'metadata.version', 34)).toBe('Local controller 100 only supports versions 25-33')
     expect(update(play, 'unheard.of', 1)).toBe('Feature unheard.of not found.')
     play.do('register-controller', {
       controllerId: 101,

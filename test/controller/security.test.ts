@@ -242,3 +242,17 @@ test('the decoy key never changes and is hidden in dumps, and decoys follow the 
     expect([image.security.iterationsOf(1), image.security.iterationsOf(2)]).toEqual([[iterations], []])
   }
 })
+
+test.each([
+  [31, '10.0.0.0/8', ErrorCode.UnsupportedVersion],
+  [32, '10.0.0.0/8', undefined],
+  [32, '10.0.0.0/33', ErrorCode.InvalidRequest],
+  [32, '10.*', ErrorCode.InvalidRequest],
+  [32, '', ErrorCode.InvalidRequest],
+])('at level %i a deny for the host "%s" gets the error %s', (featureLevel, host, code) => {
+  const { run, create } = controller()
+  run('bootstrap', { records: [{ type: 'FeatureLevelRecord', name: 'metadata.version', featureLevel }] })
+  expect(
+    create(aclOf('alice', Operation.Read, Topic, 't', { host, permissionType: Permission.Deny })).result[0]?.code,
+  ).toBe(code)
+})

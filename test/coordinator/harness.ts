@@ -252,16 +252,18 @@ export class Bench {
   }
 
   /** Commits offsets in a transaction of `producerId`. */
-  commitPending(offsets: Record<number, number>, producerId = 1, more: object = {}): number {
+  commitPending(offsets: Record<number, number>, producerId = 1, more: object = {}, version = 5): number {
     const partitions = Object.entries(offsets).map(([partition, committedOffset]) => ({
       partitionIndex: Number(partition),
       committedOffset,
       committedLeaderEpoch: 5,
       committedMetadata: 'm',
     }))
-    return this.send(28, 5, {
+    return this.send(28, version, {
       ...{ transactionalId: 'pay', groupId: 'g', producerId, producerEpoch: 0 },
-      ...{ generationId: -1, memberId: '', groupInstanceId: null, topics: [{ name: 'orders', partitions }], ...more },
+      ...{ generationId: -1, memberId: '', groupInstanceId: null },
+      topics: [version < 6 ? { name: 'orders', partitions } : { topicId: ORDERS, partitions }],
+      ...more,
     })
   }
 

@@ -53,8 +53,8 @@ class Thread {
     return this.last.status.map(({ statusCode }: Response) => statusCode)
   }
 
-  beat(fields: object = this.tasks): Response {
-    this.last = this.#bench.request(88, 0, {
+  beat(fields: object = this.tasks, version = 1): Response {
+    this.last = this.#bench.request(88, version, {
       ...STREAMS_UNCHANGED,
       groupId: 'g',
       memberId: this.#id,
@@ -294,7 +294,7 @@ const only = (fields: object) => ({
 })
 
 test.each([
-  ['a static member', { instanceId: 'one' }, ErrorCode.InvalidRequest],
+  ['an empty instance id', { instanceId: ' ' }, ErrorCode.InvalidRequest],
   ['a join with tasks', { activeTasks: [{ subtopologyId: '0', partitions: [0] }] }, ErrorCode.InvalidRequest],
   ['a source by pattern', only({ sourceTopicRegex: ['o.*'] }), ErrorCode.InvalidRequest],
   ['no source', only({ sourceTopics: [] }), ErrorCode.StreamsInvalidTopology],
@@ -393,4 +393,65 @@ test('the assignor is even, keeps a settled assignment, and gives no process a t
       ).toEqual(targets.map((target) => toLists(target).activeTasks))
     }
   }
+})
+
+describe('a static member', () => {
+  const leave = (instanceId: string) => ({ instanceId, memberEpoch: -2 })
+
+  test('gets its tasks back without a new epoch, across a restart, and fences its predecessor', () => {
+    const bench = benchWith({ standbyReplicas: 1, maxSize: 2 })
+    const [a, b] = [new Thread(bench, 'a', { instanceId: 'one' }), new Thread(bench, 'b')]
+    settle(a, b)
+    const { tasks, epoch } = a
+    const succeed = () =>
+      new Thread(bench, 'c', { instanceId: 'one', processId: 'a', userEndpoint: { host: 'new', port: 1 } })
+    expect(succeed().last.errorCode).toBe(ErrorCode.UnreleasedInstanceId)
+    expect(b.beat({ memberEpoch: -2 }).errorCode).toBe(ErrorCode.InvalidRequest)
+    expect(a.beat(leave('one')).memberEpoch).toBe(-2)
+    bench.restart()
+    settle(b)
+    expect(succeed()).toMatchObject({ tasks, epoch })
+    expect(a.beat({ instanceId: 'one', memberEpoch: epoch }).errorCode).toBe(ErrorCode.FencedInstanceId)
+  })
+
+  test('loses its tasks when its session ends', () => {
+    const bench = benchWith()
+    const [a, b] = [new Thread(bench, 'a', { instanceId: 'one' }), new Thread(bench, 'b')]
+    settle(a, b)
+    a.beat(leave('one'))
+    for (const count of [3, 6]) {
+      bench.pass(30_000)
+      settle(b)
+      expect(b.active).toHaveLength(count)
+    }
+  })
+
+  test('brings no task into a process that holds it', () => {
+    const bench = benchWith({ standbyReplicas: 1 })
+    const [a, b] = [new Thread(bench, 'a', { instanceId: 'one' }), new Thread(bench, 'b')]
+    settle(a, b)
+    a.beat(leave('one'))
+    const c = new Thread(bench, 'c', { instanceId: 'one', processId: 'b' })
+    expect([c.active, c.standby]).toEqual([[], []])
+    settle(b, c)
+    expect(c.active).toHaveLength(3)
+  })
+
+  test('may join again, and starts after the application has shut down', () => {
+    const bench = benchWith()
+    new Thread(bench, 'a', { instanceId: 'one' })
+    const again = new Thread(bench, 'a', { instanceId: 'one' })
+    expect(again.active).toHaveLength(6)
+    again.beat({ ...leave('one'), shutdownApplication: true })
+    expect(new Thread(bench, 'b', { instanceId: 'one' }).last).toMatchObject({ errorCode: 0, status: [] })
+  })
+})
+
+test('version 1 names missing client tags, and task offsets are described', () => {
+  const bench = benchWith({ requiredTags: ['zone'] })
+  const taskOffsets = [{ subtopologyId: '0', partition: 1, offset: 7 }]
+  const a = new Thread(bench, 'a', { taskOffsets })
+  expect([a.statuses, a.last.acceptableRecoveryLag, a.beat({}, 0).status]).toEqual([[6], 10_000, []])
+  expect(a.beat({ clientTags: [{ key: 'zone', value: 'x' }], taskEndOffsets: taskOffsets }).status).toEqual([])
+  expect(described(bench).members[0]).toMatchObject({ taskOffsets, taskEndOffsets: taskOffsets })
 })

@@ -23,6 +23,7 @@ export const CONSUMER_SETTINGS: ConsumerGroupSettings = {
 export const STREAMS_SETTINGS: StreamsGroupSettings = {
   ...{ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0, maxSize: 1000 },
   ...{ standbyReplicas: 0, initialRebalanceDelayMs: 0 },
+  ...{ requiredTags: [], taskOffsetIntervalMs: 60_000, acceptableRecoveryLag: 10_000 },
 }
 
 export const SHARE_SETTINGS: ShareGroupSettings = {

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/model/uuid.ts'
+import { Consumer } from './consumer/members.ts'
 import { Bench, bytes, ORDERS, SETTINGS } from './harness.ts'
 
 const { None, UnstableOffsetCommit } = ErrorCode
@@ -246,4 +247,18 @@ test('pending offsets take memory, are rejected without it, and free it when the
   expect(bench.memory.heldBytes).toBe(heldBytes)
   bench.end(1, false)
   expect(bench.memory.heldBytes).toBe(0)
+})
+
+test.each([
+  [5, ErrorCode.IllegalGeneration, ErrorCode.IllegalGeneration],
+  [6, ErrorCode.GroupIdNotFound, ErrorCode.StaleMemberEpoch],
+])('version %i has its errors for a missing group and a stale member', (version, missing, stale) => {
+  const bench = new Bench()
+  const commit = (generationId: number) =>
+    bench.commitErrors(bench.commitPending({ 0: 20 }, 1, { memberId: 'a', generationId }, version))![0]
+  expect(commit(1)).toBe(missing)
+  const { epoch } = new Consumer(bench, 'a')
+  expect([commit(epoch + 1), commit(epoch)]).toEqual([stale, None])
+  bench.end(1, true)
+  expect(seen(bench)).toEqual([20, 20])
 })

@@ -40,7 +40,7 @@ test('every setting and topic config has one row, with its default', () => {
   expect(rows.toSorted()).toEqual(expected.sort())
 })
 
-test('each API key of Kafka 4.3 is listed once, as supported exactly if a listener advertises it', () => {
+test('each API key of Kafka 4.4 is listed once, as supported exactly if a listener advertises it', () => {
   const [supported, unsupported] = readPage('docs/apis.md').split('## Unsupported APIs') as [string, string]
   const range = (from: number, to = from) => Array.from({ length: to - from + 1 }, (_, index) => from + index)
   const served = supported.match(/(?<=^\| )\d+/gm)!.map(Number)
@@ -50,7 +50,7 @@ test('each API key of Kafka 4.3 is listed once, as supported exactly if a listen
   expect(new Set(served)).toEqual(
     new Set([...brokerApis.advertised, ...controllerApis.advertised].map(({ key }) => key)),
   )
-  expect([...served, ...others].sort((a, b) => a - b)).toEqual(range(0, 92))
+  expect([...served, ...others].sort((a, b) => a - b)).toEqual(range(0, 94))
 })
 
 test.runIf(isFullTier)(

@@ -10,6 +10,8 @@ import { hasProgram, run, runToEnd } from './run.ts'
 const pom = readFileSync(new URL('../../scripts/kafka-jars/pom.xml', import.meta.url), 'utf8')
 export const KAFKA_VERSION = /<kafka\.version>(.*)<\/kafka\.version>/.exec(pom)![1]!
 
+/** One test keeps this release as its peer. */
+export const PREVIOUS_KAFKA_VERSION = '4.3.1'
 const jarsOf = (version: string) => join(CACHE, `kafka-${version}`)
 const JARS = jarsOf(KAFKA_VERSION)
 /** The class data archive of the tools. A JVM that does not find it starts more slowly. */
@@ -23,6 +25,8 @@ export const QUICK_JVM = [
 
 /** Tests that need the jars are skipped without them. Scripts download them. */
 export const hasKafka = existsSync(JARS) && hasProgram('java')
+
+export const hasPreviousKafka = existsSync(jarsOf(PREVIOUS_KAFKA_VERSION)) && hasProgram('java')
 
 /** Downloads the jars if they are missing. */
 export function kafkaClassPath(version = KAFKA_VERSION): string {

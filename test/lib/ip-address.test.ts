@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { addressFromBytes, addressToBytes } from '../../src/lib/ip-address.ts'
+import { addressFromBytes, addressToBytes, isInRange, parseRange } from '../../src/lib/ip-address.ts'
 
 test.each([
   ['127.0.0.1', [127, 0, 0, 1], '127.0.0.1'],
@@ -16,4 +16,22 @@ test.each([
 test('an invalid address has no bytes, and bytes of other lengths are no address', () => {
   for (const text of ['', 'localhost', '10.0.0', '1::2::3']) expect(addressToBytes(text), text).toBeNull()
   for (const length of [0, 3, 5, 17]) expect(addressFromBytes(new Uint8Array(length))).toBeNull()
+})
+
+// Apache Kafka 4.4.0 gives these results.
+test.each([
+  ['10.0.0.0/8 10.1.2.3/8 010.1.2.3/08', '10.0.0.0 10.1.2.3 10.255.255.255'],
+  ['10.1.2.2/31', '10.1.2.3'],
+  ['0.0.0.0/0', '10.0.0.0 10.1.2.3 10.255.255.255 200.0.0.1'],
+  ['::/0', '::1 2001:db8::1 fe80::1'],
+  ['::1/128', '::1'],
+  ['2001:DB8::/32 2001:db8::5/0032 2001:db8::/+32 [2001:db8::]/32', '2001:db8::1'],
+  ['fe80::%1/10', 'fe80::1'],
+  ['::10.0.0.0/104', ''],
+  ['010.001.2.3/032 10.0.0.0/33 10.0.0/8 256.0.0.0/8 10.0.0.0/ 10.0.0.0/+8 10.0.0.0/8/8', null],
+  ['::1/129 ::ffff:10.0.0.0/104 ::ffff:a00:0/8', null],
+])('the ranges %s have %s', (texts, expected) => {
+  const addresses = '10.0.0.0 10.1.2.3 10.255.255.255 200.0.0.1 ::1 2001:db8::1 fe80::1'.split(' ')
+  for (const range of texts.split(' ').map(parseRange))
+    expect(range && addresses.filter((each) => isInRange(each, range)).join(' ')).toBe(expected)
 })

@@ -68,6 +68,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
       ...[idempotentBatch.readInt32BE(39), idempotentBatch.readInt32BE(35), 3], // max timestamp, last offset delta
       ...[idempotentBatch.readInt32BE(17), 0, 0, 0, 0], // CRC, leader epoch, flags, base offset
       ...[idempotentBatch.readInt32BE(31), idempotentBatch.readInt32BE(27)], // min timestamp
+      0, // longest decompressed record
     ])
     expect(statusOf(plainBatch)).toBe(RUN_OK)
   })

@@ -53,6 +53,32 @@ async function stored(client: Client, topic: string, partition: number): Promise
 }
 
 inEveryWorld({}, (broker) => {
+  test.each(['producer', 'gzip'])(
+    'max.decompressed.message.bytes limits each compressed record, with compression.type=%s',
+    async (type) => {
+      const [client] = await broker().connectMany(1)
+      await createTopic(client!, `limit-${type}`, 1)
+      for (const limit of [100, 50_000]) {
+        await alterTopic(client!, `limit-${type}`, {
+          'compression.type': type,
+          'millrace.records.check': 'header',
+          'max.decompressed.message.bytes': `${limit}`,
+        })
+        const [short, long] = ['a'.repeat(limit - 20), 'a'.repeat(limit)]
+        for (const codec of CODECS) {
+          const batches = [
+            [short, short],
+            [long, short],
+            [short, long],
+          ].map((values) => compressed(values, codec))
+          const responses = await Promise.all(batches.map((batch) => produce(client!, `limit-${type}`, 0, batch)))
+          const error = codec === Codec.None ? ErrorCode.None : ErrorCode.InvalidRecord
+          expect(responses.map(({ errorCode }) => errorCode)).toEqual([ErrorCode.None, error, error])
+        }
+      }
+    },
+  )
+
   test('a topic stores every batch in its configured codec, and in order', async () => {
     const [altering, ...producing] = await broker().connectMany(3)
     await createTopic(altering!, 'own-codec', PARTITIONS.length)

@@ -81,7 +81,7 @@ test('* is a wildcard only as a literal name, as a host and as User:*', () => {
 
 test("hosts compare as text, IPv6 in Java's form, however the socket names them", () => {
   const { may } = authorizerOf(
-    ['10.0.0.7', '0:0:0:0:0:0:0:1', '10.0.0.0/8'].map((host) => aclOf('alice', Read, Topic, 'orders', { host })),
+    ['10.0.0.7', '0:0:0:0:0:0:0:1', '10.0.0.0/29'].map((host) => aclOf('alice', Read, Topic, 'orders', { host })),
   )
   const from = (address: string) => may(Read, 'orders', { ...alice, clientHost: new Session('X', address).clientHost })
   expect(['10.0.0.7', '::ffff:10.0.0.7', '::1', '10.0.0.8'].map(from)).toEqual([true, true, true, false])
@@ -194,4 +194,33 @@ describe('the audit log', () => {
     expect(suggested('--cluster')).toMatch(/--group=--cluster$/)
     expect(['*', 'a\nb', '', 'x'.repeat(300)].map(suggested)).toEqual([null, null, null, null])
   })
+})
+
+test.each([
+  [{ host: '10.0.0.0/24' }, true, true],
+  [{ host: '10.0.1.0/24' }, false, false],
+  [{ host: 'shop.example' }, false, false],
+  [{ host: '::ffff:10.0.0.7' }, false, true],
+  [{ host: '192.168.*' }, false, true],
+  [{ host: '10.0.0.0/99' }, false, true],
+  [{ operation: 32 + Read }, false, true],
+  [{ operation: 16 }, false, true],
+  [{ patternType: 5, resourceName: 'x.*' }, false, true],
+  [{ patternType: 5, resourceType: Group }, false, false],
+  [{ resourceType: 8 }, false, true],
+  [{ resourceType: 8, resourceName: 'other' }, false, false],
+  [{ permissionType: 4 }, false, true],
+])('with %j an allow grants: %s, and a deny denies: %s', (part, grants, denies) => {
+  expect(authorizerOf([aclOf('alice', Read, Topic, 'orders', part)]).may(Read)).toBe(grants)
+  const { may, image, authorizer } = authorizerOf([
+    aclOf('*', Read, Topic, 'orders'),
+    aclOf('alice', Read, Topic, 'orders', { ...deny, ...part }),
+  ])
+  expect([may(Read), authorizer.allowsSome(alice, Read, Topic), may(Read, 'orders', bob)]).toEqual([
+    !denies,
+    !denies,
+    true,
+  ])
+  image.remove(uuid(2))
+  expect([may(Read), image.doubts.size]).toEqual([true, 0])
 })

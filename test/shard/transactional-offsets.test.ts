@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ANONYMOUS } from '../../src/model/caller.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../src/model/ids.ts'
+import { ZERO_UUID } from '../../src/model/uuid.ts'
 import type { PartitionVerification } from '../../src/shard/produce/verification-requests.ts'
 import { offsetFetchCodec } from '../../src/wire/generated/09-offset-fetch.ts'
 import { txnOffsetCommitCodec } from '../../src/wire/generated/28-txn-offset-commit.ts'
@@ -57,7 +58,7 @@ async function commit(
   const partition = { partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' }
   const { response, error } = await calls(via, version).send(txnOffsetCommitCodec, 'g', {
     ...{ transactionalId: 'pay', groupId: 'g', producerId, producerEpoch, generationId: -1, memberId: '' },
-    ...{ groupInstanceId: null, topics: [{ name: 't', partitions: [partition] }], ...more },
+    ...{ groupInstanceId: null, topics: [{ name: 't', topicId: ZERO_UUID, partitions: [partition] }], ...more },
   })
   return error ?? response!.topics[0]!.partitions[0]!.errorCode
 }

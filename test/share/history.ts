@@ -23,8 +23,9 @@ export const DEFAULTS: ShareSettings = {
   isOrderedByKey: false,
   delayMsMax: 0,
   hasDeadLetters: false,
+  storesArchiving: false,
 }
-const STATE_NAMES: Record<number, string> = { 0: 'available', 2: 'acknowledged', 4: 'archived' }
+const STATE_NAMES: Record<number, string> = { 0: 'available', 2: 'acknowledged', 3: 'archiving', 4: 'archived' }
 
 export interface Setup extends Partial<ShareSettings>, Partial<RecordFacts> {
   /** The log's batches, such as `0-4 5-9`. */

@@ -245,3 +245,43 @@ test('the unsettled records that leave the log are counted, whether they have en
   expect(history.partition.takeLostCount()).toBe(6)
   expect([history.fetch('x'), history.partition.takeLostCount()]).toEqual(['9 15', 5])
 })
+
+describe('the state Archiving', () => {
+  const setup = { log: '0-3', hasDeadLetters: true, storesArchiving: true, deliveryCountLimit: 2 }
+
+  test('is stored for a rejected and an exhausted record, which hold the start', () => {
+    const history = new History(setup)
+    history.fetch('a')
+    expect(history.settle('a', 'Reject', '0')).toBe('start 0, 0 archiving')
+    expect(history.settle('a', 'Release', '1')).toBe('start 0, 1 available')
+    history.fetch('a')
+    expect(history.settle('a', 'Release', '1')).toBe('start 0, 1x2 archiving')
+    expect(history.lastWrite!.deliveryCompleteCount).toBe(0)
+  })
+
+  test.each([true, false])(
+    'is resumed after a load, and not delivered (with a dead-letter topic: %s)',
+    (hasDeadLetters) => {
+      const stateBatches = [0, 1].map((at) => ({
+        firstOffset: at,
+        lastOffset: at,
+        deliveryCount: at + 1,
+        deliveryState: 3,
+      }))
+      const history = new History({ ...setup, hasDeadLetters, stateBatches, isExtended: false })
+      expect([history.fetch('a'), history.partition.startOffset]).toEqual(['2-3', 0])
+      const letters = history.partition.takeDeadLetters()
+      expect(letters.map(({ isRejected }) => isRejected)).toEqual([true, !hasDeadLetters])
+      for (const letter of letters) history.partition.onDeadLettered(letter)
+      expect(history.commit()).toBe('start 2')
+    },
+  )
+
+  test('of a failed write is overridden when the record is accepted after all', () => {
+    const history = new History(setup)
+    history.fetch('a')
+    history.acknowledge('a', 'Reject', '1')
+    history.fail()
+    expect(history.settle('a', 'Accept', '1')).toBe('start 0, 1 archived')
+  })
+})

@@ -328,3 +328,17 @@ test('a partition that moves between shards all the time is uploaded, evicted an
   expect(await read(client)).toEqual(numbers(0, end))
   expect(broker.log).not.toContain('"level":"error"')
 })
+
+test('a segment waits for its copy lag, which is no delay of the upload', async () => {
+  const node = await start(
+    {},
+    { 'local.retention.bytes': -2, 'remote.copy.lag.ms': -1, 'remote.copy.lag.bytes': 2 << 20 },
+  )
+  await fill(node.client, 0, 450)
+  await until(async () => (await offsetOf(node.client, -5)) >= 199)
+  await node.untilSaved()
+  expect(await offsetOf(node.client, -5)).toBe(199)
+  expect(await node.command('status --json')).toMatch(/"pendingMs": ?0\b/)
+  await alterTopic(node.client, 'events', { 'remote.copy.lag.ms': '1' })
+  await until(async () => (await offsetOf(node.client, -5)) === 399)
+})

@@ -4,6 +4,7 @@ import type { PartitionLog } from '../../src/log/partition-log.ts'
 import {
   bytesFrom,
   compactionOf,
+  dueEnd,
   evictableEnd,
   replaceable,
   sealedWithin,
@@ -98,3 +99,19 @@ test('tombstones stay for the local log, for a slow group, and for a replica tha
     compactionOf(logOf({ localStartOffset: 20, retentionHold }), manifest, 0, areAllInSync)!.keptOffset
   expect([kept(null, true), kept({ readOffset: 5 }, true), kept(null, false)]).toEqual([20, 5, 0])
 })
+
+test.each([
+  [0, 1e9, 5000, 40],
+  [9000, 1e9, 5000, 10],
+  [3000, 1e9, 5000, 20],
+  [9000, 200, 5000, 30],
+  [9000, 0, 5000, 40],
+  [9000, 1e9, 1500, 40],
+])(
+  'with a copy lag of %i ms or %i bytes, at %i ms the segments up to %i are due',
+  (copyLagMs, copyLagBytes, wallMs, end) => {
+    const segments = segmentsOf(5).map((each, i) => ({ ...each, largestTimestamp: 1000 * (i + 1) }))
+    const log = logOf({ segments, active: segments[4], tier: { endOffset: 10 }, tiering: { copyLagMs, copyLagBytes } })
+    expect([dueEnd(log, wallMs, false), dueEnd(log, wallMs, true)]).toEqual([end, 40])
+  },
+)

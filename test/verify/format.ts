@@ -87,7 +87,14 @@ await verify('format', { only: { type: 'string', default: 'one,three' } }, async
     const [features, users, quorum] = await Promise.all([
       // A millrace broker lists only the features that clients act on, so this request goes to the controller.
       runKafka('org.apache.kafka.tools.FeatureCommand', '--bootstrap-controller', controller, 'describe'),
-      runKafka('kafka.admin.ConfigCommand', '--bootstrap-server', broker, '--describe', '--entity-type', 'users'),
+      runKafka(
+        'org.apache.kafka.tools.ConfigCommand',
+        '--bootstrap-server',
+        broker,
+        '--describe',
+        '--entity-type',
+        'users',
+      ),
       runKafka('org.apache.kafka.tools.MetadataQuorumCommand', '--bootstrap-server', broker, 'describe', '--status'),
     ])
     const levelOf = (name: string) =>

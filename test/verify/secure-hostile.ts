@@ -46,7 +46,12 @@ await verify('secure-hostile', {}, async ({ small }, { directory, check, say }) 
   await setScramPassword(healthy, 'alice', PASSWORDS.alice)
 
   const greet = async (opening: Promise<Client>) =>
-    (await opening).call(apiVersionsApi, { clientSoftwareName: 'verify', clientSoftwareVersion: '1' })
+    (await opening).call(apiVersionsApi, {
+      clientSoftwareName: 'verify',
+      clientSoftwareVersion: '1',
+      clusterId: null,
+      nodeId: -1,
+    })
   const withCertificate = ({ key, cert }: { key?: string; cert?: string }) =>
     greet(Client.connectTls(mutual, { ca, key, cert } as never))
   const wrongHost = { host: '127.0.0.1', port: sasl }

@@ -1,4 +1,4 @@
-// Compares each message, in each version, with the bytes that Apache Kafka 4.3.0's classes encode for the same values.
+// Compares each message, in each version, with the bytes that Apache Kafka's classes encode for the same values.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

@@ -6,7 +6,7 @@ import { run } from '../../../test/kit/run.ts'
 
 const TOOLS = {
   topics: 'org.apache.kafka.tools.TopicCommand',
-  configs: 'kafka.admin.ConfigCommand',
+  configs: 'org.apache.kafka.tools.ConfigCommand',
   groups: 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
   'all-groups': 'org.apache.kafka.tools.GroupsCommand',
   offsets: 'org.apache.kafka.tools.GetOffsetShell',

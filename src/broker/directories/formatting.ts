@@ -4,6 +4,8 @@ import {
   GROUP_FEATURES,
   METADATA_VERSION,
   registeredFeatures,
+  SHARE_ARCHIVING_VERSION,
+  SHARE_FEATURE,
   TRANSACTION_FEATURE,
   TRANSACTION_VERSION,
 } from '../../controller/features.ts'
@@ -167,6 +169,8 @@ function featureRecords(
   const first = levels.get(METADATA) ?? METADATA_VERSION
   levels.delete(METADATA)
   if (!levels.has(TRANSACTION_FEATURE)) levels.set(TRANSACTION_FEATURE, TRANSACTION_VERSION)
+  if (!levels.has(SHARE_FEATURE) && first >= levelOfRelease('4.4-IV0')!)
+    levels.set(SHARE_FEATURE, SHARE_ARCHIVING_VERSION)
   for (const name of [ELR_FEATURE, ...GROUP_FEATURES]) if (!levels.has(name)) levels.set(name, 1)
   const others = [...levels].filter(([, level]) => level > 0).sort(([a], [b]) => (a < b ? -1 : 1))
   return [[METADATA, first] as const, ...others].map(([name, featureLevel]) => ({

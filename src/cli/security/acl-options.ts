@@ -66,7 +66,11 @@ export function withAcls(command: Command): Command {
     .option('--consumer', 'Read and Describe on topics; Read on groups')
   return withResources(command)
     .option('--prefixed', 'the names of the resources are prefixes')
-    .option('--host <address>', "the client's IP address (default: '*'); may be repeated", collect)
+    .option(
+      '--host <address>',
+      "the client's IP address, or a range such as 10.0.0.0/8 (default: '*'); may be repeated",
+      collect,
+    )
     .option('--deny', 'the ACL denies, which overrides every ACL that allows')
 }
 

@@ -2,7 +2,7 @@
 //
 // `remove` takes the options of `add`, and removes exactly what that would add. It has no filters that match more.
 import type { Command } from 'commander'
-import { allAcls, EVERY_ACL, exactFilter, namedAcl } from '../../client/admin/acls.ts'
+import { allAcls, EVERY_ACL, exactFilter, namedAcl, requireHostRanges } from '../../client/admin/acls.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import { createAcls, deleteAcls } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
@@ -55,6 +55,7 @@ export function addAclCommands(parent: Command, terminal: Terminal): void {
 }
 
 export async function addAcls(client: Client, acls: readonly Acl[], isDryRun = false): Promise<Result> {
+  await requireHostRanges(client, acls)
   if (isDryRun) {
     // A cluster without an authorizer refuses to describe ACLs, as it refuses to add them.
     await allAcls(client)

@@ -1,11 +1,13 @@
 // Lists ACLs, names their parts, and checks new ones.
 import { isIP } from 'node:net'
-import { javaAddress } from '../../lib/ip-address.ts'
+import { javaAddress, parseRange } from '../../lib/ip-address.ts'
 import {
   type Acl,
   type AclFilter,
   ALL_OPERATIONS,
   ANY,
+  HOST_RANGES_NEED,
+  HOST_RANGES_VERSION,
   nameIn,
   Operation,
   operationName,
@@ -14,8 +16,10 @@ import {
   ResourceType,
   WILDCARD,
 } from '../../model/acl.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { apiVersionsApi } from '../../wire/generated/18-api-versions.ts'
 import { describeAcls } from '../apis.ts'
-import { type Client, throwIfError } from '../client.ts'
+import { type Client, SOFTWARE, throwIfError } from '../client.ts'
 
 const { Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs } = Operation
 const { Topic, Group, Cluster, TransactionalId, DelegationToken, User } = ResourceType
@@ -54,6 +58,14 @@ export async function allAcls(client: Client): Promise<Acl[]> {
   const { errorCode, errorMessage, resources } = await client.request(describeAcls, EVERY_ACL)
   throwIfError(errorCode, errorMessage)
   return resources.flatMap(({ acls, ...resource }) => acls.map((entry) => ({ ...resource, ...entry })))
+}
+
+/** Rejects before any of the ACLs is created: an older controller would store a range without effect, and a newer one the allows alone. */
+export async function requireHostRanges(client: Client, acls: readonly Acl[]): Promise<void> {
+  if (!acls.some(({ host }) => host.includes('/'))) return
+  const { finalizedFeatures } = await client.request(apiVersionsApi, SOFTWARE)
+  const level = finalizedFeatures.find(({ name }) => name === 'metadata.version')?.maxVersionLevel ?? 0
+  if (level < HOST_RANGES_VERSION) throwIfError(ErrorCode.UnsupportedVersion, HOST_RANGES_NEED)
 }
 
 export function exactFilter({
@@ -110,8 +122,8 @@ export function flawOfAcl(acl: Acl, words = PLAIN_WORDS): string | null {
     return `${words.prefixed} goes neither with ${words.cluster} nor with '*'`
   if (resourceType === Topic && resourceName !== WILDCARD && !/^[\w.-]+$/.test(resourceName))
     return `no topic can be named '${resourceName}': for a prefix use ${words.prefixed}, and ${words.several} for several`
-  if (host === WILDCARD) return null
+  if (host === WILDCARD || parseRange(host) !== null) return null
   if (isIP(host) === 0)
-    return `${words.host} ${host} would match nobody: it takes one IP address, not a name or a range`
+    return `${words.host} ${host} would match nobody: it takes one IP address, or a range such as 10.0.0.0/8`
   return javaAddress(host) === host ? null : `hosts are compared as text: write ${host} as ${javaAddress(host)}`
 }

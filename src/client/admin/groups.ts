@@ -217,6 +217,7 @@ export async function describeAt(coordinator: Client, groupIds: string[]): Promi
       .filter(({ groupId, groupState }) => groupState === DEAD && !found.has(groupId))
       .map(({ groupId }) => groupId),
     ...{ includeAuthorizedOperations: false, onlyHistory: false, onlyForecasts: false },
+    includeTopologyDescription: false,
   })
   const add = (described: DescribedMembers) => {
     if (described.errorCode !== ErrorCode.GroupIdNotFound && described.errorCode !== ErrorCode.UnsupportedVersion)

@@ -2,6 +2,7 @@
 //
 // Invariant: after an abort or a lost response the next transaction has a new epoch, so no late request can become part of it.
 import { ErrorCode } from '../../model/error-codes.ts'
+import { ZERO_UUID } from '../../model/uuid.ts'
 import { addPartitionsToTxnApi } from '../../wire/generated/24-add-partitions-to-txn.ts'
 import { addOffsetsToTxnApi } from '../../wire/generated/25-add-offsets-to-txn.ts'
 import { endTxnApi } from '../../wire/generated/26-end-txn.ts'
@@ -104,7 +105,7 @@ export class TransactionSession implements Identity {
         ...request,
         ...owner.identity(),
         groupInstanceId: null,
-        topics,
+        topics: topics.map((topic) => ({ ...topic, topicId: ZERO_UUID })),
       })
       for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions)) throwIfError(errorCode)
     }, owner.coordinator)

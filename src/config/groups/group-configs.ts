@@ -41,6 +41,22 @@ const DEFINITIONS = {
     maxSetting: 'group.streams.max.standby.replicas',
   },
   'streams.initial.rebalance.delay.ms': count('streams.initial.rebalance.delay.ms'),
+  'streams.assignor.name': {
+    type: 'STRING',
+    default: 'sticky',
+    values: ['sticky'],
+    documentation: 'The assignor of a streams group. There is only `sticky`.',
+  },
+  'streams.rack.aware.assignment.tags': {
+    type: 'LIST',
+    default: null,
+    setting: 'group.streams.rack.aware.assignment.tags',
+  },
+  'streams.task.offset.interval.ms': {
+    ...count('streams.task.offset.interval.ms'),
+    minSetting: 'group.streams.min.task.offset.interval.ms',
+  },
+  'streams.acceptable.recovery.lag': { ...count('streams.acceptable.recovery.lag'), type: 'LONG' },
   ...bounded('share.session.timeout.ms', 'share.heartbeat.interval.ms', 'share.assignment.interval.ms'),
   ...bounded('share.record.lock.duration.ms', 'share.delivery.count.limit', 'share.partition.max.record.locks'),
   'share.auto.offset.reset': {
@@ -89,7 +105,7 @@ export const GROUP_CONFIGS = new Map(Object.entries(DEFINITIONS)) as ReadonlyMap
 
 /** Returns whether group configs depend on this setting of the broker. */
 export function isGroupSetting(name: string): boolean {
-  return name.startsWith('group.') || name in OWN_SHARE_DEFINITIONS
+  return name.startsWith('group.') || name === PREFIX_SETTING || name in OWN_SHARE_DEFINITIONS
 }
 
 /** A stored number is clamped, since the broker's bounds may have changed after it was set. */

@@ -50,6 +50,12 @@ export const SHARE_DEFINITIONS = {
   'group.share.initialize.retry.interval.ms': {
     documentation: 'The longest wait before a failed initialization or deletion of share partitions is retried.',
   },
+  'errors.deadletterqueue.auto.create.topics.enable': {
+    documentation: 'Whether the dead-letter topic of a share group is created when it is missing.',
+  },
+  'errors.deadletterqueue.topic.name.prefix': {
+    documentation: 'The name of every dead-letter topic must begin with this. If it is empty, any name is allowed.',
+  },
 } as const
 
 /** Each `millrace.*` setting is the default of the group config of the same name. The others have the names of KIP-1191. */
@@ -82,15 +88,5 @@ export const OWN_SHARE_DEFINITIONS = {
     min: 0,
     max: DAY_MS,
     documentation: 'The backoff of a record in a share group doubles up to this time.',
-  },
-  'errors.deadletterqueue.auto.create.topics.enable': {
-    type: 'BOOLEAN',
-    default: 'false',
-    documentation: 'Whether the dead-letter topic of a share group is created when it is missing.',
-  },
-  'errors.deadletterqueue.topic.name.prefix': {
-    type: 'STRING',
-    default: 'dlq.',
-    documentation: 'The name of every dead-letter topic must begin with this. If it is empty, any name is allowed.',
   },
 } as const satisfies Readonly<Record<string, KeyFacts & { documentation: string }>>

@@ -9,6 +9,8 @@ export const TIER_DEFINITIONS = {
   'log.local.retention.bytes': {
     documentation: 'The default of `local.retention.bytes`. -2 means the total retention.',
   },
+  'log.remote.copy.lag.ms': { documentation: 'The default of `remote.copy.lag.ms`.' },
+  'log.remote.copy.lag.bytes': { documentation: 'The default of `remote.copy.lag.bytes`.' },
   'remote.log.manager.task.interval.ms': {
     documentation:
       'How often each tiered partition uploads and evicts segments, and how often the state of the cluster is saved.',

@@ -23,6 +23,9 @@ export interface TopicTiering {
   readonly isPaused: boolean
   readonly localRetentionBytes: number
   readonly localRetentionMs: number
+  /** A sealed segment is uploaded once it has reached either lag. */
+  readonly copyLagBytes: number
+  readonly copyLagMs: number
   /** Only a restored topic has these two. Otherwise they are empty and 0. */
   readonly folder: string
   readonly firstEpoch: number

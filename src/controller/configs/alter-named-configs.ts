@@ -8,7 +8,7 @@ import {
   takesDeadLetters,
   validateDeadLetterTopic,
 } from '../../config/groups/dead-letter-topics.ts'
-import { validateGroupConfig, validateGroupConfigs } from '../../config/groups/group-configs.ts'
+import { GROUP_CONFIGS, validateGroupConfig, validateGroupConfigs } from '../../config/groups/group-configs.ts'
 import { SUBSCRIPTION_CONFIGS, subscriptionOf } from '../../config/metric-subscriptions.ts'
 import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -21,7 +21,7 @@ type Result = Outcome<ResultOf<'alter-group-configs'>>
 
 interface Kind {
   readonly type: number
-  readonly definitions: ReadonlyMap<string, { readonly type: string; readonly default: string }>
+  readonly definitions: ReadonlyMap<string, { readonly type: string; readonly default: string | null }>
   validate(after: ResourceConfigs, changed: readonly ConfigRecord[]): ApiError | null
 }
 
@@ -37,7 +37,7 @@ export function alterGroupConfigs(state: ControllerState, command: CommandOf<'al
     const message = problems.find((each) => each !== null) ?? validateGroupConfigs(after, settingOf)
     return message === null ? null : { code: ErrorCode.InvalidConfig, message }
   }
-  return alterAll(state, command.groups, command, { type: RESOURCE_GROUP, definitions: new Map(), validate })
+  return alterAll(state, command.groups, command, { type: RESOURCE_GROUP, definitions: GROUP_CONFIGS, validate })
 }
 
 /** A dead-letter topic may be created after the config that names it. */
@@ -50,8 +50,10 @@ function validateTarget({ image }: ControllerState, topic: string): string | nul
 }
 
 export function alterSubscriptions(state: ControllerState, command: CommandOf<'alter-subscriptions'>): Result {
-  const validate: Kind['validate'] = (after) => {
-    const message = subscriptionOf(after)
+  const validate: Kind['validate'] = (after, changed) => {
+    const message = subscriptionOf(
+      new Map([...after].filter(([name]) => definitions.has(name) || changed.some((each) => each.name === name))),
+    )
     if (typeof message !== 'string') return null
     return { code: message.startsWith('Illegal') ? ErrorCode.InvalidConfig : ErrorCode.InvalidRequest, message }
   }
@@ -68,7 +70,10 @@ function alterAll(
   const records: ConfigRecord[] = []
   const alter = ({ name, changes }: ConfigChanges): ApiError | null => {
     const before = image.configs.of(type, name) ?? new Map<string, string>()
-    const after = new Map(isWhole ? [] : before)
+    // An unknown config is not described, so only a request that names it removes it.
+    const after = new Map(
+      isWhole ? [...before].filter(([key]) => !definitions.has(key) && !isSetterConfig(key)) : before,
+    )
     const unapplied = changes
       .map((change) => applyChange(change, after, definitions.get(change.name)))
       .find((each) => each !== null)

@@ -28,7 +28,10 @@ function alter(
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
-  const after = new Map(isWhole ? [...before].filter(([key]) => RESTORE_CONFIGS.includes(key)) : before)
+  // An unknown config is not described, so only a request that names it removes it.
+  const after = new Map(
+    isWhole ? [...before].filter(([key]) => RESTORE_CONFIGS.includes(key) || !topicConfigs.has(key)) : before,
+  )
   for (const change of changes) {
     const error = applyChange(change, after, topicConfigs.get(change.name))
     if (error !== null) return error
@@ -50,7 +53,9 @@ function validateName(name: string): ApiError | null {
 }
 
 function validateConfigs(before: ResourceConfigs, configs: ResourceConfigs): ApiError | null {
-  const message = validateTopicConfigs(configs) ?? validateTieringChange(before, configs)
+  // What another release has stored must not block other changes.
+  const judged = [...configs].filter(([name, value]) => topicConfigs.has(name) || before.get(name) !== value)
+  const message = validateTopicConfigs(new Map(judged)) ?? validateTieringChange(before, configs)
   return message === null ? null : { code: ErrorCode.InvalidConfig, message }
 }
 

@@ -1,24 +1,25 @@
 // Decides CreateAcls and DeleteAcls. Pure.
 
+import { hasKnownHost, isDeny, unknownPartsOf } from '../../metadata/acl-meaning.ts'
 import type { AclsImage } from '../../metadata/acls.ts'
 import {
   ACLS_PER_REQUEST_MAX,
   type Acl,
   type AclFilter,
-  ALL_OPERATIONS,
   CLUSTER_NAME,
   formatAcl,
+  HOST_RANGES_NEED,
+  HOST_RANGES_VERSION,
   isValidFilter,
   matchesFilter,
-  Operation,
   PatternType,
-  Permission,
   ResourceType,
 } from '../../model/acl.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { AccessControlEntryRecord, MetadataRecord } from '../../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, ResultOf } from '../commands.ts'
+import { VERSION_FEATURE } from '../features.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
 /** Each filter with a wildcard is compared with every ACL, and the thread has other work too. */
@@ -37,7 +38,7 @@ export function createAcls(
   /** The ACLs of each resource pattern that the command has named so far. */
   const known = new Map<string, Set<string>>()
   const result = acls.map((acl) => {
-    const error = validateAcl(acl)
+    const error = validateAcl(acl) ?? validateHost(acl, image.features.get(VERSION_FEATURE) ?? 0)
     if (error !== null) return error
     const { resourceType, patternType, resourceName } = acl
     const pattern = `${resourceType} ${patternType} ${resourceName}`
@@ -102,20 +103,23 @@ function entryOf({ principal, host, operation, permissionType }: Acl): string {
 }
 
 function validateAcl(acl: Acl): ApiError | null {
-  const { resourceType, resourceName, patternType, principal, operation, permissionType } = acl
+  const { resourceType, resourceName, principal } = acl
   if (resourceType === ResourceType.Cluster && resourceName !== CLUSTER_NAME) {
     return invalid(`The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`)
   }
   if (resourceName === '') return invalid('Invalid empty resource name')
-  const isKnown =
-    resourceType >= ResourceType.Topic &&
-    resourceType <= ResourceType.User &&
-    (patternType === PatternType.Literal || patternType === PatternType.Prefixed) &&
-    operation >= ALL_OPERATIONS &&
-    operation <= Operation.TwoPhaseCommit &&
-    (permissionType === Permission.Allow || permissionType === Permission.Deny)
-  if (!isKnown) return invalid(`Invalid resource type, pattern type, operation or permission type: ${formatAcl(acl)}`)
+  if (unknownPartsOf(acl).some((part) => part !== 'host'))
+    return invalid(`Invalid resource type, pattern type, operation or permission type: ${formatAcl(acl)}`)
   return principal.includes(':') ? null : invalid(`The principal ${principal} has no type: write User:${principal}`)
+}
+
+/** Apache Kafka takes any host without a slash. Here a deny with one that is not understood would deny every client. */
+function validateHost(acl: Acl, metadataVersion: number): ApiError | null {
+  const isRange = acl.host.includes('/')
+  if (isRange && metadataVersion < HOST_RANGES_VERSION)
+    return { code: ErrorCode.UnsupportedVersion, message: HOST_RANGES_NEED }
+  const isInvalid = !hasKnownHost(acl) && (isRange || isDeny(acl) || acl.host === '')
+  return isInvalid ? invalid('The host must be *, an IP address, or a range such as 10.0.0.0/8') : null
 }
 
 function invalid(message: string): ApiError {

@@ -87,6 +87,10 @@ export interface ModernGroupSettings {
 /** The settings `group.streams.*`, with the group's own configs applied. */
 export interface StreamsGroupSettings extends ModernGroupSettings {
   readonly standbyReplicas: number
+  /** `streams.rack.aware.assignment.tags` */
+  readonly requiredTags: readonly string[]
+  readonly taskOffsetIntervalMs: number
+  readonly acceptableRecoveryLag: number
   readonly initialRebalanceDelayMs: number
 }
 

@@ -68,7 +68,8 @@ export class Removals {
   onDeleteGroup(event: RequestEvent<DeleteGroupsRequest, DeleteGroupsResponse>): void {
     const { request } = event
     const [groupId = ''] = request.groupsNames
-    const respond = (errorCode: number): void => this.#turn.respond(event.token, { results: [{ groupId, errorCode }] })
+    const respond = (errorCode: number): void =>
+      this.#turn.respond(event.token, { results: [{ groupId, errorCode, errorMessage: null }] })
     const group = this.#groups.find(groupId)
     const remove = (error: number) =>
       error === ErrorCode.None

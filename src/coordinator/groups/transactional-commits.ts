@@ -3,7 +3,6 @@
 // The driver has already verified with the transaction coordinator that the transaction is open and includes this partition.
 
 import { ErrorCode } from '../../model/error-codes.ts'
-import { ZERO_UUID } from '../../model/uuid.ts'
 import type { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from '../../wire/generated/28-txn-offset-commit.ts'
 import { appendError } from '../append-error.ts'
 import type { RequestEvent } from '../contract.ts'
@@ -16,8 +15,11 @@ import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
 import type { OffsetWrite } from './offsets.ts'
 
-/** Topics are validated as in this version of OffsetCommit, which identifies them by name. */
+/** From this version on, topics have ids, and a missing group or a stale member has its own error (KIP-1319). */
+const TOPIC_IDS_FROM = 6
+/** Topics are validated as in these versions of OffsetCommit. */
 const BY_NAME_VERSION = 9
+const BY_ID_VERSION = 10
 
 export class TransactionalCommits {
   readonly #turn: Turn<GroupEffects>
@@ -37,14 +39,15 @@ export class TransactionalCommits {
   onCommit(event: RequestEvent<TxnOffsetCommitRequest, TxnOffsetCommitResponse>): void {
     const { request } = event
     const group = request.generationId < 0 ? this.#groups.admit(request.groupId) : this.#groups.find(request.groupId)
-    const topics = request.topics.map(({ name, partitions }) => ({ name, topicId: ZERO_UUID, partitions }))
-    const requested = { topics, retentionTimeMs: -1 }
-    const groupError = validateCommit(group, event, this.#commits.everyOf(requested, BY_NAME_VERSION))
+    const version = event.apiVersion >= TOPIC_IDS_FROM ? BY_ID_VERSION : BY_NAME_VERSION
+    const requested = { topics: request.topics, retentionTimeMs: -1 }
+    const groupError = validateCommit(group, event, this.#commits.everyOf(requested, version))
     const growthOf = (write: OffsetWrite) => group!.offsets.pendingGrowthOf(write)
-    const { errors, writes } = this.#commits.validateOffsets(group, groupError, requested, BY_NAME_VERSION, growthOf)
+    const { errors, writes } = this.#commits.validateOffsets(group, groupError, requested, version, growthOf)
     const respond = (writeError: number): void => {
-      const results = request.topics.map(({ name, partitions }, i) => ({
+      const results = request.topics.map(({ name, topicId, partitions }, i) => ({
         name,
+        topicId,
         partitions: partitions.map(({ partitionIndex }, j) => ({
           partitionIndex,
           errorCode: errors[i]![j]! === ErrorCode.None ? writeError : errors[i]![j]!,
@@ -120,6 +123,10 @@ function validateCommit(
 ): ErrorCode {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: epoch } = request
   if (groupId === '') return ErrorCode.InvalidGroupId
-  if (!group) return epoch < 0 ? ErrorCode.CoordinatorNotAvailable : ErrorCode.IllegalGeneration
-  return group.validateCommit({ memberId, instanceId, epoch, isTransactional: true, apiVersion, every })
+  if (!group && epoch < 0) return ErrorCode.CoordinatorNotAvailable
+  const error =
+    group?.validateCommit({ memberId, instanceId, epoch, isTransactional: true, apiVersion, every }) ??
+    ErrorCode.GroupIdNotFound
+  const isNewError = error === ErrorCode.GroupIdNotFound || error === ErrorCode.StaleMemberEpoch
+  return isNewError && apiVersion < TOPIC_IDS_FROM ? ErrorCode.IllegalGeneration : error
 }

@@ -7,6 +7,7 @@ import {
   BATCH_BASE_OFFSET,
   BATCH_BASE_SEQUENCE,
   BATCH_CRC,
+  BATCH_DECOMPRESSED_RECORD_MAX,
   BATCH_FLAGS,
   BATCH_HAS_LATER_RECORD,
   BATCH_HAS_NULL_KEY,
@@ -195,6 +196,7 @@ class ArenaView {
     put64(batches, row + BATCH_MIN_TIMESTAMP, isUncompressed ? earliest : base)
     batches[row + BATCH_LAST_OFFSET_DELTA] = lastDelta
     batches[row + BATCH_CRC] = crc
+    batches[row + BATCH_DECOMPRESSED_RECORD_MAX] = 0
     batches[row + BATCH_LEADER_EPOCH] = view.getInt32(batch + atLeaderEpoch)
     batches[row + BATCH_FLAGS] =
       (this.#nullKey ? BATCH_HAS_NULL_KEY : 0) |

@@ -2,6 +2,7 @@
 import { type GroupConfigOf, groupConfigsOf } from '../../config/groups/group-configs.ts'
 import { type OffsetReset, offsetResetOf } from '../../config/groups/offset-reset.ts'
 import type { Settings } from '../../config/settings.ts'
+import { SHARE_ARCHIVING_VERSION, SHARE_FEATURE } from '../../controller/features.ts'
 import { ASSIGNORS } from '../../coordinator/groups/consumer/assignors.ts'
 import type { GroupSettings } from '../../coordinator/groups/contract.ts'
 import { RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
@@ -45,6 +46,9 @@ export function groupSettings(settings: Settings, image: MetadataImage): GroupSe
       assignmentIntervalMs: configOf('streams.assignment.interval.ms'),
       standbyReplicas: configOf('streams.num.standby.replicas'),
       initialRebalanceDelayMs: configOf('streams.initial.rebalance.delay.ms'),
+      requiredTags: configOf('streams.rack.aware.assignment.tags'),
+      taskOffsetIntervalMs: configOf('streams.task.offset.interval.ms'),
+      acceptableRecoveryLag: configOf('streams.acceptable.recovery.lag'),
       maxSize: settings['group.streams.max.size'],
     })),
     shareGroup: perGroup(settings, image, (configOf) => ({
@@ -79,6 +83,7 @@ export function shareSettingsOf(settings: Settings, image: MetadataImage): (grou
       isOrderedByKey: configOf('millrace.share.ordering') === 'key',
       delayMsMax: configOf('millrace.share.delay.max.ms'),
       hasDeadLetters: topic !== '',
+      storesArchiving: topic !== '' && (image.features.get(SHARE_FEATURE) ?? 0) >= SHARE_ARCHIVING_VERSION,
       // Apache Kafka may have stored a duration in a rarer form. Starting too early skips no record.
       autoOffsetReset: offsetResetOf(configOf('share.auto.offset.reset')) ?? 'earliest',
       isReadCommitted: configOf('share.isolation.level') === 'read_committed',

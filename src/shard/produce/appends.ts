@@ -21,6 +21,7 @@ import {
   BATCH_ATTRIBUTES,
   BATCH_BASE_SEQUENCE,
   BATCH_CRC,
+  BATCH_DECOMPRESSED_RECORD_MAX,
   BATCH_FLAGS,
   BATCH_HAS_LATER_RECORD,
   BATCH_HAS_NULL_KEY,
@@ -326,6 +327,7 @@ export class Appends {
   }
 
   #validateRecords({ config }: PartitionLog, rows: Int32Array, at: number): number {
+    if (rows[at + BATCH_DECOMPRESSED_RECORD_MAX]! > config.maxDecompressedMessageBytes) return ErrorCode.InvalidRecord
     if ((rows[at + BATCH_FLAGS]! & BATCH_HAS_NULL_KEY) !== 0 && config.cleanupPolicy.compact) return RECORDS_WITHOUT_KEY
     return this.#hasValidTimestamps(config, rows, at) ? ErrorCode.None : RECORDS_WITH_INVALID_TIMESTAMP
   }

@@ -25,6 +25,8 @@ export interface RecompressionRules {
   readonly schemaParts?: readonly RecordPart[]
   /** The limit on the uncompressed records of one batch. */
   readonly decompressedBytesMax: number
+  /** The limit on one record of a batch that came compressed. */
+  readonly recordBytesMax?: number
 }
 
 export interface RecompressionJob {
@@ -73,7 +75,7 @@ export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c:
     return ErrorCode.None
   try {
     const decompressed = producerCodec === Codec.None ? batch : decompressedBatch(batch, rules.decompressedBytesMax)
-    const summary = readRecords(decompressed)
+    const summary = readRecords(decompressed, producerCodec === Codec.None ? undefined : rules.recordBytesMax)
     if (summary === null) return ErrorCode.InvalidRecord
     return {
       ...summary,
@@ -87,8 +89,11 @@ export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c:
   }
 }
 
-/** Returns null if the offset deltas are not 0, 1, 2 and so on. Throws a DecodeError if the records are corrupt or their count is wrong. */
-function readRecords(batch: Uint8Array): RecordsSummary | null {
+/**
+ * Returns null if a record is too long, or if the offset deltas are not 0, 1, 2 and so on. Throws a DecodeError if the records are corrupt
+ * or their count is wrong.
+ */
+function readRecords(batch: Uint8Array, recordBytesMax = batch.length): RecordsSummary | null {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length)
   const baseTimestamp = batchBaseTimestamp(view, 0)
   const cursor = new RecordCursor()
@@ -97,7 +102,7 @@ function readRecords(batch: Uint8Array): RecordsSummary | null {
   cursor.reset(batch, view, 0, batch.length)
   for (let i = 0; cursor.next(); i++) {
     const timestamp = baseTimestamp + cursor.timestampDelta
-    if (cursor.offsetDelta !== i) return null
+    if (cursor.offsetDelta !== i || cursor.bodyLength > recordBytesMax) return null
     if (cursor.keyLength < 0) hasNullKey = true
     if (timestamp === NO_TIMESTAMP) continue
     timestampMax = timestampMin === Number.POSITIVE_INFINITY ? timestamp : Math.max(timestampMax, timestamp)

@@ -190,5 +190,12 @@ function rulesOf({ config }: PartitionLog): RecompressionRules {
     LIMITS.decompressedBatchBytesMax,
     codec === Codec.None ? maxMessageBytes : Number.POSITIVE_INFINITY,
   )
-  return { codec, level: compressionLevel, checksRecords, decompressedBytesMax, ...(schemaParts && { schemaParts }) }
+  return {
+    codec,
+    level: compressionLevel,
+    checksRecords,
+    decompressedBytesMax,
+    recordBytesMax: config.maxDecompressedMessageBytes,
+    ...(schemaParts && { schemaParts }),
+  }
 }

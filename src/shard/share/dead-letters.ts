@@ -9,6 +9,7 @@ import type { TopicSettings } from '../../config/topic-configs.ts'
 import type { Clock } from '../../lib/env.ts'
 import { RESOURCE_GROUP } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { dynamicSetting } from '../../metadata/topic-defaults.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
 import type { Log } from '../../observe/log.ts'
@@ -38,7 +39,12 @@ export interface DeadLetterSource extends Origin {
 }
 
 export interface DeadLettersOptions {
-  settings: Readonly<{ [PREFIX]: string; [AUTO_CREATE]: boolean; 'millrace.log.client.lines.max': number }>
+  settings: Readonly<{
+    'node.id': number
+    [PREFIX]: string
+    [AUTO_CREATE]: boolean
+    'millrace.log.client.lines.max': number
+  }>
   image: { readonly configs: Pick<MetadataImage['configs'], 'of' | 'ofTopic'> }
   authorizer: Authorizer | undefined
   routes: Pick<Routes, 'topicByName'>
@@ -92,8 +98,8 @@ export class DeadLetters {
       return queue.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
     const { topic, copiesRecords } = target
     if (topic.startsWith('__')) return 'the name of a dead-letter topic must not begin with two underscores'
-    if (!topic.startsWith(settings[PREFIX]))
-      return `the topic's name does not begin with ${PREFIX}, which is ${settings[PREFIX]}`
+    const prefix = dynamicSetting(image.configs, settings, PREFIX)
+    if (!topic.startsWith(prefix)) return `the topic's name does not begin with ${PREFIX}, which is ${prefix}`
     if (topic === source.topic) return 'the group reads that topic, so the letters would come back for ever'
     for (const caller of settersOf(image.configs.of(RESOURCE_GROUP, source.groupId))) {
       const missing = missingRight({ authorizer, caller }, source.topic, topic, copiesRecords)
@@ -122,8 +128,8 @@ export class DeadLetters {
 
   /** Resolves to what keeps the present attempt from succeeding. */
   async #create(topic: string): Promise<string> {
-    const { settings, createDeadLetterTopic } = this.#options
-    if (!settings[AUTO_CREATE] || createDeadLetterTopic === undefined)
+    const { settings, image, createDeadLetterTopic } = this.#options
+    if (!dynamicSetting(image.configs, settings, AUTO_CREATE) || createDeadLetterTopic === undefined)
       return `the topic does not exist, and ${AUTO_CREATE} is false`
     const error = await createDeadLetterTopic(topic)
     return error === ErrorCode.None

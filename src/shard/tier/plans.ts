@@ -16,6 +16,24 @@ export interface Sealed {
   readonly segmentEndOffset: number
 }
 
+/**
+ * Returns the offset up to which the sealed segments have reached their copy lag. A disk that is short of space does not wait, and neither
+ * does a segment with a timestamp in the future.
+ */
+export function dueEnd(log: PartitionLog, wallMs: number, isShort: boolean): number {
+  const { segments, tier, active } = log
+  const { copyLagMs, copyLagBytes } = log.config.tiering
+  if (copyLagMs === 0 || isShort) return active.baseOffset
+  let laterBytes = bytesFrom(log, 0)
+  for (let i = 0; i + 1 < segments.length; i++) {
+    const { baseOffset, appendedBytes, largestTimestamp } = segments[i]!
+    laterBytes -= appendedBytes
+    const isYoung = largestTimestamp <= wallMs && wallMs - largestTimestamp < copyLagMs
+    if (isYoung && laterBytes < copyLagBytes && segments[i + 1]!.baseOffset > tier!.endOffset) return baseOffset
+  }
+  return active.baseOffset
+}
+
 /** Returns the next sealed segments below the last stable offset. The first begins at `from`, which may lie within it. */
 export function uploadable({ segments, lastStableOffset }: PartitionLog, from: number): Sealed[] {
   const found: Sealed[] = []

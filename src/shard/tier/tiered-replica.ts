@@ -25,7 +25,17 @@ import type { Leader } from '../../tier/partition/tier-writer.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
 import { type ComparisonOptions, compareAt } from './comparison.ts'
 import { type Guard, guardOf } from './guard.ts'
-import { bytesFrom, bytesOf, compactionOf, evictableEnd, replaceable, sealedWithin, uploadable } from './plans.ts'
+import {
+  bytesFrom,
+  bytesOf,
+  compactionOf,
+  dueEnd,
+  evictableEnd,
+  replaceable,
+  type Sealed,
+  sealedWithin,
+  uploadable,
+} from './plans.ts'
 import { prepareUploads, type UploadsOptions } from './uploads.ts'
 
 export interface TieredReplicaOptions extends ComparisonOptions, UploadsOptions {
@@ -82,7 +92,7 @@ export class TieredReplica {
     const { runs, endOffset } = log.tier!
     const pendingMs = this.waitedMs(this.#options.clock.nowMs())
     const cause = log.lastStableOffset < log.highWatermark ? 'an open transaction' : 'its ISR'
-    const waitsFor = pendingMs > 0 && uploadable(log, endOffset).length === 0 ? `${name} waits for ${cause}` : null
+    const waitsFor = pendingMs > 0 && this.#uploadable(endOffset).length === 0 ? `${name} waits for ${cause}` : null
     return {
       ...failure,
       tieredBytes: bytesOf(runs),
@@ -92,13 +102,15 @@ export class TieredReplica {
     }
   }
 
-  /** Returns the time since a call first saw the oldest sealed segment that the tier lacks. */
+  /** Returns the time since a call first saw the oldest segment that is due, and that the tier lacks. */
   waitedMs(nowMs: number): number {
     const { active, tier, localStartOffset, config } = this.log
+    const due = this.#dueEnd
     const done = config.tiering.copies ? Math.max(tier!.endOffset, localStartOffset) : active.baseOffset
     while (this.#waiting.length > 0 && this.#waiting[0]!.endOffset <= done) this.#waiting.shift()
-    if (active.baseOffset > (this.#waiting.at(-1)?.endOffset ?? done))
-      this.#waiting.push({ endOffset: active.baseOffset, sinceMs: nowMs })
+    // The copy lag may have been raised.
+    if (due <= done) this.#waiting.length = 0
+    if (due > (this.#waiting.at(-1)?.endOffset ?? done)) this.#waiting.push({ endOffset: due, sinceMs: nowMs })
     return nowMs - (this.#waiting[0]?.sinceMs ?? nowMs)
   }
 
@@ -149,7 +161,9 @@ export class TieredReplica {
     if (offset > log.logStartOffset) still(await starts.advance([{ log, offset }]))
     await this.#evictBy(await this.#mend(manifest, still), still)
     const sealed =
-      log.config.tiering.copies && manifest.endOffset >= log.localStartOffset ? uploadable(log, manifest.endOffset) : []
+      log.config.tiering.copies && manifest.endOffset >= log.localStartOffset
+        ? this.#uploadable(manifest.endOffset)
+        : []
     if (sealed.length > 0) {
       const uploads = still(await prepareUploads(log, sealed, this.#options))
       // Retention may have deleted a segment, and with it the index of its aborted transactions.
@@ -159,7 +173,7 @@ export class TieredReplica {
     const job = this.#compaction
     if (job === null) this.#compactionErrors = []
     else if (!this.#isCompacting && !this.#isStale) this.#compact(job)
-    return sealed.length > 0 && uploadable(log, log.tier!.endOffset).length > 0
+    return sealed.length > 0 && this.#uploadable(log.tier!.endOffset).length > 0
   }
 
   /** The leader starts again at the tier's end, if that loses none of its records. */
@@ -292,7 +306,7 @@ export class TieredReplica {
   #isIdle(): boolean {
     const [{ log }, manifest] = [this, this.#manifest]
     if (this.#isStale || this.#evictableEnd() > log.localStartOffset) return false
-    if (log.config.tiering.copies && uploadable(log, log.tier!.endOffset).length > 0) return false
+    if (log.config.tiering.copies && this.#uploadable(log.tier!.endOffset).length > 0) return false
     if (!log.partition.isLeader) return true
     const { leaderEpoch, startOffset, topic } = this.#leader
     return (
@@ -320,6 +334,15 @@ export class TieredReplica {
         : []
     const limit = Math.min(checkedEnd, marked?.baseOffset ?? checkedEnd, partial?.baseOffset ?? checkedEnd)
     return evictableEnd(log, limit, trustedMs(), storage.isNearlyFull)
+  }
+
+  #uploadable(from: number): Sealed[] {
+    const due = this.#dueEnd
+    return uploadable(this.log, from).filter(({ endOffset }) => endOffset <= due)
+  }
+
+  get #dueEnd(): number {
+    return dueEnd(this.log, this.#options.clock.wallMs(), this.#options.storage.isNearlyFull)
   }
 
   get #marked(): Run[] {

@@ -12,7 +12,7 @@ import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const apiVersionsApi = {
-  key: 18, name: 'ApiVersions', minVersion: 0, maxVersion: 4, flexibleFrom: 3,
+  key: 18, name: 'ApiVersions', minVersion: 0, maxVersion: 5, flexibleFrom: 3,
   write: writeApiVersionsRequest, read: readApiVersionsResponse,
 } as const
 export const apiVersionsCodec = /* @__PURE__ */ codecOf(
@@ -24,6 +24,8 @@ export const apiVersionsCodec = /* @__PURE__ */ codecOf(
 export interface ApiVersionsRequest {
   clientSoftwareName: string
   clientSoftwareVersion: string
+  clusterId: string | null
+  nodeId: number
 }
 
 export function readApiVersionsRequest(reader: Reader, version: number): ApiVersionsRequest {
@@ -31,10 +33,16 @@ export function readApiVersionsRequest(reader: Reader, version: number): ApiVers
   const into: ApiVersionsRequest = {
     clientSoftwareName: '',
     clientSoftwareVersion: '',
+    clusterId: null,
+    nodeId: -1,
   }
   if (version >= 3) {
     into.clientSoftwareName = reader.readString(true)
     into.clientSoftwareVersion = reader.readString(true)
+  }
+  if (version >= 5) {
+    into.clusterId = reader.readNullableString(true)
+    into.nodeId = reader.readInt32()
   }
   if (flexible) reader.skipTaggedFields()
   return into
@@ -45,6 +53,10 @@ export function writeApiVersionsRequest(writer: Writer, version: number, value: 
   if (version >= 3) {
     writer.writeString(value.clientSoftwareName, true)
     writer.writeString(value.clientSoftwareVersion, true)
+  }
+  if (version >= 5) {
+    writer.writeNullableString(value.clusterId, true)
+    writer.writeInt32(value.nodeId)
   }
   if (flexible) writer.writeUnsignedVarint(0)
 }

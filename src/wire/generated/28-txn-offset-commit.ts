@@ -1,15 +1,16 @@
 // Generated from schema/28-txn-offset-commit.schema by scripts/generate-codecs.mjs: change that.
 // TxnOffsetCommit: commits a group's offsets within a transaction.
 //
-// v2 leader epoch   v3 flexible; member and generation   v4 TRANSACTION_ABORTABLE   v5 adds the group
+// v2 leader epoch   v3 flexible; member and generation   v4 TRANSACTION_ABORTABLE   v5 adds the group   v6 topic ids
 
+import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const txnOffsetCommitApi = {
-  key: 28, name: 'TxnOffsetCommit', minVersion: 0, maxVersion: 5, flexibleFrom: 3,
+  key: 28, name: 'TxnOffsetCommit', minVersion: 0, maxVersion: 6, flexibleFrom: 3,
   write: writeTxnOffsetCommitRequest, read: readTxnOffsetCommitResponse,
 } as const
 export const txnOffsetCommitCodec = /* @__PURE__ */ codecOf(
@@ -52,7 +53,7 @@ export function readTxnOffsetCommitRequest(reader: Reader, version: number): Txn
     into.memberId = reader.readString(true)
     into.groupInstanceId = reader.readNullableString(true)
   }
-  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readTxnOffsetCommitRequestTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 96), readTxnOffsetCommitRequestTopic)
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -76,6 +77,7 @@ export function writeTxnOffsetCommitRequest(writer: Writer, version: number, val
 
 export interface TxnOffsetCommitRequestTopic {
   name: string
+  topicId: string
   partitions: TxnOffsetCommitRequestPartition[]
 }
 
@@ -83,9 +85,11 @@ function readTxnOffsetCommitRequestTopic(reader: Reader, version: number): TxnOf
   const flexible = version >= 3
   const into: TxnOffsetCommitRequestTopic = {
     name: '',
+    topicId: ZERO_UUID,
     partitions: [],
   }
-  into.name = reader.readString(flexible)
+  if (version <= 5) into.name = reader.readString(flexible)
+  if (version >= 6) into.topicId = reader.readUuid()
   into.partitions = readItems(
     reader,
     version,
@@ -98,7 +102,8 @@ function readTxnOffsetCommitRequestTopic(reader: Reader, version: number): TxnOf
 
 function writeTxnOffsetCommitRequestTopic(writer: Writer, version: number, value: TxnOffsetCommitRequestTopic): void {
   const flexible = version >= 3
-  writer.writeString(value.name, flexible)
+  if (version <= 5) writer.writeString(value.name, flexible)
+  if (version >= 6) writer.writeUuid(value.topicId)
   writer.writeArrayCount(value.partitions.length, flexible)
   for (const item of value.partitions) writeTxnOffsetCommitRequestPartition(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)
@@ -155,7 +160,7 @@ export function readTxnOffsetCommitResponse(reader: Reader, version: number): Tx
     topics: [],
   }
   into.throttleTimeMs = reader.readInt32()
-  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 88), readTxnOffsetCommitResponseTopic)
+  into.topics = readItems(reader, version, reader.readArrayCount(flexible, 3, 96), readTxnOffsetCommitResponseTopic)
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -174,6 +179,7 @@ export function writeTxnOffsetCommitResponse(
 
 export interface TxnOffsetCommitResponseTopic {
   name: string
+  topicId: string
   partitions: TxnOffsetCommitResponsePartition[]
 }
 
@@ -181,9 +187,11 @@ function readTxnOffsetCommitResponseTopic(reader: Reader, version: number): TxnO
   const flexible = version >= 3
   const into: TxnOffsetCommitResponseTopic = {
     name: '',
+    topicId: ZERO_UUID,
     partitions: [],
   }
-  into.name = reader.readString(flexible)
+  if (version <= 5) into.name = reader.readString(flexible)
+  if (version >= 6) into.topicId = reader.readUuid()
   into.partitions = readItems(
     reader,
     version,
@@ -196,7 +204,8 @@ function readTxnOffsetCommitResponseTopic(reader: Reader, version: number): TxnO
 
 function writeTxnOffsetCommitResponseTopic(writer: Writer, version: number, value: TxnOffsetCommitResponseTopic): void {
   const flexible = version >= 3
-  writer.writeString(value.name, flexible)
+  if (version <= 5) writer.writeString(value.name, flexible)
+  if (version >= 6) writer.writeUuid(value.topicId)
   writer.writeArrayCount(value.partitions.length, flexible)
   for (const item of value.partitions) writeTxnOffsetCommitResponsePartition(writer, version, item)
   if (flexible) writer.writeUnsignedVarint(0)

@@ -8,6 +8,7 @@
 // `tiers` has the state of tiered storage.
 // `queueNotices` says what holds up share groups, and what they have lost.
 // With `onlyConnections` it returns the busiest connections, and how many there are.
+// `metadataNotices` names the stored ACLs and configs that the broker does not understand.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -123,6 +124,7 @@ export interface DescribeLogDirsResponse {
   queueNotices: string[]
   connectionCount?: number
   connections?: ListedConnection[]
+  metadataNotices?: string[]
 }
 
 export function readDescribeLogDirsResponse(reader: Reader, version: number): DescribeLogDirsResponse {
@@ -158,6 +160,8 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
         into.connectionCount = reader.readInt32()
       } else if (tag === 10014) {
         into.connections = readItems(reader, version, reader.readArrayCount(true, 38, 176), readListedConnection)
+      } else if (tag === 10044) {
+        into.metadataNotices = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -229,6 +233,13 @@ export function writeDescribeLogDirsResponse(
       const mark = writer.beginTag(10014)
       writer.writeArrayCount(value.connections.length, true)
       for (const item of value.connections) writeListedConnection(writer, version, item)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.metadataNotices !== undefined) {
+      const mark = writer.beginTag(10044)
+      writer.writeArrayCount(value.metadataNotices.length, true)
+      writer.writeStrings(value.metadataNotices, true)
       writer.endTag(mark)
       tags++
     }

@@ -1,14 +1,14 @@
 // Generated from schema/42-delete-groups.schema by scripts/generate-codecs.mjs: change that.
 // DeleteGroups: groups without members, with their offsets.
 //
-// v2 flexible
+// v2 flexible   v3 error message
 
 import { codecOf, type Unthrottled } from '../codec.ts'
 import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const deleteGroupsApi = {
-  key: 42, name: 'DeleteGroups', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+  key: 42, name: 'DeleteGroups', minVersion: 0, maxVersion: 3, flexibleFrom: 2,
   write: writeDeleteGroupsRequest, read: readDeleteGroupsResponse,
 } as const
 export const deleteGroupsCodec = /* @__PURE__ */ codecOf(
@@ -50,7 +50,7 @@ export function readDeleteGroupsResponse(reader: Reader, version: number): Delet
     results: [],
   }
   into.throttleTimeMs = reader.readInt32()
-  into.results = readItems(reader, version, reader.readArrayCount(flexible, 4, 56), readDeletableGroupResult)
+  into.results = readItems(reader, version, reader.readArrayCount(flexible, 4, 64), readDeletableGroupResult)
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -70,6 +70,7 @@ export function writeDeleteGroupsResponse(
 export interface DeletableGroupResult {
   groupId: string
   errorCode: number
+  errorMessage: string | null
 }
 
 function readDeletableGroupResult(reader: Reader, version: number): DeletableGroupResult {
@@ -77,9 +78,11 @@ function readDeletableGroupResult(reader: Reader, version: number): DeletableGro
   const into: DeletableGroupResult = {
     groupId: '',
     errorCode: 0,
+    errorMessage: null,
   }
   into.groupId = reader.readString(flexible)
   into.errorCode = reader.readInt16()
+  if (version >= 3) into.errorMessage = reader.readNullableString(true)
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -89,5 +92,6 @@ function writeDeletableGroupResult(writer: Writer, version: number, value: Delet
   writer.writeString(value.groupId, flexible)
   writer.writeInt16(value.errorCode)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
+  if (version >= 3) writer.writeNullableString(value.errorMessage, true)
   if (flexible) writer.writeUnsignedVarint(0)
 }

@@ -1,6 +1,8 @@
 // Generated from schema/88-streams-group-heartbeat.schema by scripts/generate-codecs.mjs: change that.
 // StreamsGroupHeartbeat (KIP-1071): joins, keeps and leaves a streams group. A null field is unchanged.
 //
+// v1 64-bit recovery lag, status 6, request for the topology description
+//
 // With tag 10000 the coordinator tells the connection's shard which internal topics to create. No client gets it.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -9,7 +11,7 @@ import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const streamsGroupHeartbeatApi = {
-  key: 88, name: 'StreamsGroupHeartbeat', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  key: 88, name: 'StreamsGroupHeartbeat', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
   write: writeStreamsGroupHeartbeatRequest, read: readStreamsGroupHeartbeatResponse,
 } as const
 export const streamsGroupHeartbeatCodec = /* @__PURE__ */ codecOf(
@@ -370,12 +372,14 @@ export interface StreamsGroupHeartbeatResponse {
   memberId: string
   memberEpoch: number
   heartbeatIntervalMs: number
-  acceptableRecoveryLag: number
+  acceptableRecoveryLagLegacy: number
   taskOffsetIntervalMs: number
+  acceptableRecoveryLag: number
   status: Status[] | null
   activeTasks: TaskIds[] | null
   standbyTasks: TaskIds[] | null
   warmupTasks: TaskIds[] | null
+  topologyDescriptionRequired: boolean
   endpointInformationEpoch: number
   partitionsByUserEndpoint: EndpointToPartitions[] | null
   missingTopics: TopicInfo[]
@@ -389,12 +393,14 @@ export function readStreamsGroupHeartbeatResponse(reader: Reader, version: numbe
     memberId: '',
     memberEpoch: 0,
     heartbeatIntervalMs: 0,
-    acceptableRecoveryLag: 0,
+    acceptableRecoveryLagLegacy: 0,
     taskOffsetIntervalMs: 0,
+    acceptableRecoveryLag: -1,
     status: [],
     activeTasks: null,
     standbyTasks: null,
     warmupTasks: null,
+    topologyDescriptionRequired: false,
     endpointInformationEpoch: 0,
     partitionsByUserEndpoint: null,
     missingTopics: [],
@@ -405,11 +411,15 @@ export function readStreamsGroupHeartbeatResponse(reader: Reader, version: numbe
   into.errorCode = view.getInt16(at + 4)
   into.errorMessage = reader.readNullableString(true)
   into.memberId = reader.readString(true)
-  const at2 = reader.take(16)
+  const at2 = reader.take(8)
   into.memberEpoch = view.getInt32(at2)
   into.heartbeatIntervalMs = view.getInt32(at2 + 4)
-  into.acceptableRecoveryLag = view.getInt32(at2 + 8)
-  into.taskOffsetIntervalMs = view.getInt32(at2 + 12)
+  if (version <= 0) into.acceptableRecoveryLagLegacy = reader.readInt32()
+  into.taskOffsetIntervalMs = reader.readInt32()
+  if (version >= 1) {
+    const at3 = reader.take(8)
+    into.acceptableRecoveryLag = getInt64(view, at3)
+  }
   const statusCount = reader.readNullableArrayCount(true, 3, 56)
   into.status = statusCount < 0 ? null : readItems(reader, version, statusCount, readStatus)
   const activeTasksCount = reader.readNullableArrayCount(true, 3, 88)
@@ -418,6 +428,7 @@ export function readStreamsGroupHeartbeatResponse(reader: Reader, version: numbe
   into.standbyTasks = standbyTasksCount < 0 ? null : readItems(reader, version, standbyTasksCount, readTaskIds)
   const warmupTasksCount = reader.readNullableArrayCount(true, 3, 88)
   into.warmupTasks = warmupTasksCount < 0 ? null : readItems(reader, version, warmupTasksCount, readTaskIds)
+  if (version >= 1) into.topologyDescriptionRequired = reader.readBool()
   into.endpointInformationEpoch = reader.readInt32()
   const partitionsByUserEndpointCount = reader.readNullableArrayCount(true, 7, 168)
   into.partitionsByUserEndpoint =
@@ -445,11 +456,16 @@ export function writeStreamsGroupHeartbeatResponse(
   writer.view.setInt16(at + 4, value.errorCode)
   writer.writeNullableString(value.errorMessage, true)
   writer.writeString(value.memberId, true)
-  const at2 = writer.reserve(16)
+  const at2 = writer.reserve(8)
   writer.view.setInt32(at2, value.memberEpoch)
   writer.view.setInt32(at2 + 4, value.heartbeatIntervalMs)
-  writer.view.setInt32(at2 + 8, value.acceptableRecoveryLag)
-  writer.view.setInt32(at2 + 12, value.taskOffsetIntervalMs)
+  if (value.errorCode !== 0) writer.noteError(value.errorCode)
+  if (version <= 0) writer.writeInt32(value.acceptableRecoveryLagLegacy)
+  writer.writeInt32(value.taskOffsetIntervalMs)
+  if (version >= 1) {
+    const at3 = writer.reserve(8)
+    setInt64(writer.view, at3, value.acceptableRecoveryLag)
+  }
   writer.writeNullableArrayCount(value.status === null ? -1 : value.status.length, true)
   if (value.status !== null) {
     for (const item of value.status) writeStatus(writer, version, item)
@@ -466,6 +482,7 @@ export function writeStreamsGroupHeartbeatResponse(
   if (value.warmupTasks !== null) {
     for (const item of value.warmupTasks) writeTaskIds(writer, version, item)
   }
+  if (version >= 1) writer.writeBool(value.topologyDescriptionRequired)
   writer.writeInt32(value.endpointInformationEpoch)
   writer.writeNullableArrayCount(
     value.partitionsByUserEndpoint === null ? -1 : value.partitionsByUserEndpoint.length,
@@ -474,7 +491,6 @@ export function writeStreamsGroupHeartbeatResponse(
   if (value.partitionsByUserEndpoint !== null) {
     for (const item of value.partitionsByUserEndpoint) writeEndpointToPartitions(writer, version, item)
   }
-  if (value.errorCode !== 0) writer.noteError(value.errorCode)
   const tagsMark = writer.beginTags()
   let tags = 0
   if (value.missingTopics.length > 0) {

@@ -1,5 +1,7 @@
 // Generated from schema/89-streams-group-describe.schema by scripts/generate-codecs.mjs: change that.
 // StreamsGroupDescribe (KIP-1071): streams groups, with their topologies and the tasks of each member.
+//
+// v1 topology description, assignor
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -7,7 +9,7 @@ import { type Reader, readItems } from '../reader.ts'
 import type { Writer } from '../writer.ts'
 
 export const streamsGroupDescribeApi = {
-  key: 89, name: 'StreamsGroupDescribe', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+  key: 89, name: 'StreamsGroupDescribe', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
   write: writeStreamsGroupDescribeRequest, read: readStreamsGroupDescribeResponse,
 } as const
 export const streamsGroupDescribeCodec = /* @__PURE__ */ codecOf(
@@ -19,27 +21,31 @@ export const streamsGroupDescribeCodec = /* @__PURE__ */ codecOf(
 export interface StreamsGroupDescribeRequest {
   groupIds: string[]
   includeAuthorizedOperations: boolean
+  includeTopologyDescription: boolean
 }
 
-export function readStreamsGroupDescribeRequest(reader: Reader, _version: number): StreamsGroupDescribeRequest {
+export function readStreamsGroupDescribeRequest(reader: Reader, version: number): StreamsGroupDescribeRequest {
   const into: StreamsGroupDescribeRequest = {
     groupIds: [],
     includeAuthorizedOperations: false,
+    includeTopologyDescription: false,
   }
   into.groupIds = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
   into.includeAuthorizedOperations = reader.readBool()
+  if (version >= 1) into.includeTopologyDescription = reader.readBool()
   reader.skipTaggedFields()
   return into
 }
 
 export function writeStreamsGroupDescribeRequest(
   writer: Writer,
-  _version: number,
+  version: number,
   value: StreamsGroupDescribeRequest,
 ): void {
   writer.writeArrayCount(value.groupIds.length, true)
   writer.writeStrings(value.groupIds, true)
   writer.writeBool(value.includeAuthorizedOperations)
+  if (version >= 1) writer.writeBool(value.includeTopologyDescription)
   writer.writeUnsignedVarint(0)
 }
 
@@ -54,7 +60,7 @@ export function readStreamsGroupDescribeResponse(reader: Reader, version: number
     groups: [],
   }
   into.throttleTimeMs = reader.readInt32()
-  into.groups = readItems(reader, version, reader.readArrayCount(true, 20, 216), readDescribedStreamsGroup)
+  into.groups = readItems(reader, version, reader.readArrayCount(true, 20, 344), readDescribedStreamsGroup)
   reader.skipTaggedFields()
   return into
 }
@@ -80,6 +86,9 @@ export interface DescribedStreamsGroup {
   topology: DescribedTopology | null
   members: DescribedStreamsMember[]
   authorizedOperations: number
+  topologyDescription: TopologyDescription | null
+  topologyDescriptionStatus: number
+  assignorName: string | null
 }
 
 function readDescribedStreamsGroup(reader: Reader, version: number): DescribedStreamsGroup {
@@ -93,6 +102,9 @@ function readDescribedStreamsGroup(reader: Reader, version: number): DescribedSt
     topology: null,
     members: [],
     authorizedOperations: -2147483648,
+    topologyDescription: null,
+    topologyDescriptionStatus: 0,
+    assignorName: null,
   }
   const { view } = reader
   into.errorCode = reader.readInt16()
@@ -105,6 +117,11 @@ function readDescribedStreamsGroup(reader: Reader, version: number): DescribedSt
   into.topology = reader.readInt8() < 0 ? null : readDescribedTopology(reader, version)
   into.members = readItems(reader, version, reader.readArrayCount(true, 28, 584), readDescribedStreamsMember)
   into.authorizedOperations = reader.readInt32()
+  if (version >= 1) {
+    into.topologyDescription = reader.readInt8() < 0 ? null : readTopologyDescription(reader, version)
+    into.topologyDescriptionStatus = reader.readInt8()
+    into.assignorName = reader.readNullableString(true)
+  }
   reader.skipTaggedFields()
   return into
 }
@@ -123,6 +140,12 @@ function writeDescribedStreamsGroup(writer: Writer, version: number, value: Desc
   for (const item of value.members) writeDescribedStreamsMember(writer, version, item)
   writer.writeInt32(value.authorizedOperations)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
+  if (version >= 1) {
+    writer.writeInt8(value.topologyDescription === null ? -1 : 1)
+    if (value.topologyDescription !== null) writeTopologyDescription(writer, version, value.topologyDescription)
+    writer.writeInt8(value.topologyDescriptionStatus)
+    writer.writeNullableString(value.assignorName, true)
+  }
   writer.writeUnsignedVarint(0)
 }
 
@@ -427,5 +450,133 @@ function writeTaskIds(writer: Writer, _version: number, value: TaskIds): void {
   writer.writeString(value.subtopologyId, true)
   writer.writeArrayCount(value.partitions.length, true)
   writer.writeInt32s(value.partitions)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface TopologyDescription {
+  subtopologies: TopologyDescriptionSubtopology[]
+  globalStores: TopologyDescriptionGlobalStore[]
+}
+
+function readTopologyDescription(reader: Reader, version: number): TopologyDescription {
+  const into: TopologyDescription = {
+    subtopologies: [],
+    globalStores: [],
+  }
+  into.subtopologies = readItems(
+    reader,
+    version,
+    reader.readArrayCount(true, 3, 88),
+    readTopologyDescriptionSubtopology,
+  )
+  into.globalStores = readItems(
+    reader,
+    version,
+    reader.readArrayCount(true, 15, 392),
+    readTopologyDescriptionGlobalStore,
+  )
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeTopologyDescription(writer: Writer, version: number, value: TopologyDescription): void {
+  writer.writeArrayCount(value.subtopologies.length, true)
+  for (const item of value.subtopologies) writeTopologyDescriptionSubtopology(writer, version, item)
+  writer.writeArrayCount(value.globalStores.length, true)
+  for (const item of value.globalStores) writeTopologyDescriptionGlobalStore(writer, version, item)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface TopologyDescriptionSubtopology {
+  subtopologyId: string
+  nodes: TopologyDescriptionNode[]
+}
+
+function readTopologyDescriptionSubtopology(reader: Reader, version: number): TopologyDescriptionSubtopology {
+  const into: TopologyDescriptionSubtopology = {
+    subtopologyId: '',
+    nodes: [],
+  }
+  into.subtopologyId = reader.readString(true)
+  into.nodes = readItems(reader, version, reader.readArrayCount(true, 7, 184), readTopologyDescriptionNode)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeTopologyDescriptionSubtopology(
+  writer: Writer,
+  version: number,
+  value: TopologyDescriptionSubtopology,
+): void {
+  writer.writeString(value.subtopologyId, true)
+  writer.writeArrayCount(value.nodes.length, true)
+  for (const item of value.nodes) writeTopologyDescriptionNode(writer, version, item)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface TopologyDescriptionNode {
+  name: string
+  nodeType: number
+  sourceTopics: string[]
+  sinkTopic: string | null
+  stores: string[]
+  successors: string[]
+}
+
+function readTopologyDescriptionNode(reader: Reader, _version: number): TopologyDescriptionNode {
+  const into: TopologyDescriptionNode = {
+    name: '',
+    nodeType: 0,
+    sourceTopics: [],
+    sinkTopic: null,
+    stores: [],
+    successors: [],
+  }
+  into.name = reader.readString(true)
+  into.nodeType = reader.readInt8()
+  into.sourceTopics = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+  into.sinkTopic = reader.readNullableString(true)
+  into.stores = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+  into.successors = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeTopologyDescriptionNode(writer: Writer, _version: number, value: TopologyDescriptionNode): void {
+  writer.writeString(value.name, true)
+  writer.writeInt8(value.nodeType)
+  writer.writeArrayCount(value.sourceTopics.length, true)
+  writer.writeStrings(value.sourceTopics, true)
+  writer.writeNullableString(value.sinkTopic, true)
+  writer.writeArrayCount(value.stores.length, true)
+  writer.writeStrings(value.stores, true)
+  writer.writeArrayCount(value.successors.length, true)
+  writer.writeStrings(value.successors, true)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface TopologyDescriptionGlobalStore {
+  source: TopologyDescriptionNode
+  processor: TopologyDescriptionNode
+}
+
+function readTopologyDescriptionGlobalStore(reader: Reader, version: number): TopologyDescriptionGlobalStore {
+  const into: TopologyDescriptionGlobalStore = {
+    source: { name: '', nodeType: 0, sourceTopics: [], sinkTopic: null, stores: [], successors: [] },
+    processor: { name: '', nodeType: 0, sourceTopics: [], sinkTopic: null, stores: [], successors: [] },
+  }
+  into.source = readTopologyDescriptionNode(reader, version)
+  into.processor = readTopologyDescriptionNode(reader, version)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeTopologyDescriptionGlobalStore(
+  writer: Writer,
+  version: number,
+  value: TopologyDescriptionGlobalStore,
+): void {
+  writeTopologyDescriptionNode(writer, version, value.source)
+  writeTopologyDescriptionNode(writer, version, value.processor)
   writer.writeUnsignedVarint(0)
 }

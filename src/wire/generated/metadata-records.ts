@@ -35,6 +35,7 @@ export type MetadataRecord =
   | RemoveDelegationTokenRecord
   | RegisterControllerRecord
   | ClearElrRecord
+  | UnregisterControllerRecord
 
 /** Each record's key, its highest version, and the version that is written by default. */
 export const METADATA_RECORD_VERSIONS = {
@@ -63,6 +64,7 @@ export const METADATA_RECORD_VERSIONS = {
   RemoveDelegationTokenRecord: { key: 26, maxVersion: 0, written: 0 },
   RegisterControllerRecord: { key: 27, maxVersion: 0, written: 0 },
   ClearElrRecord: { key: 28, maxVersion: 0, written: 0 },
+  UnregisterControllerRecord: { key: 29, maxVersion: 0, written: 0 },
 } as const
 
 /** The body of the record with that key, or undefined if there is none in that version. */
@@ -118,6 +120,8 @@ export function readMetadataRecordBody(reader: Reader, key: number, version: num
       return version <= 0 ? readRegisterControllerRecord(reader, version) : undefined
     case 28:
       return version <= 0 ? readClearElrRecord(reader, version) : undefined
+    case 29:
+      return version <= 0 ? readUnregisterControllerRecord(reader, version) : undefined
     default:
       return undefined
   }
@@ -175,6 +179,8 @@ export function writeMetadataRecordBody(writer: Writer, version: number, record:
       return writeRegisterControllerRecord(writer, version, record)
     case 'ClearElrRecord':
       return writeClearElrRecord(writer, version, record)
+    case 'UnregisterControllerRecord':
+      return writeUnregisterControllerRecord(writer, version, record)
   }
 }
 
@@ -1366,5 +1372,29 @@ export function readClearElrRecord(reader: Reader, _version: number): ClearElrRe
 
 export function writeClearElrRecord(writer: Writer, _version: number, value: ClearElrRecord): void {
   writer.writeString(value.topicName, true)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface UnregisterControllerRecord {
+  type: 'UnregisterControllerRecord'
+  controllerId: number
+}
+
+export function readUnregisterControllerRecord(reader: Reader, _version: number): UnregisterControllerRecord {
+  const into: UnregisterControllerRecord = {
+    type: 'UnregisterControllerRecord',
+    controllerId: 0,
+  }
+  into.controllerId = reader.readInt32()
+  reader.skipTaggedFields()
+  return into
+}
+
+export function writeUnregisterControllerRecord(
+  writer: Writer,
+  _version: number,
+  value: UnregisterControllerRecord,
+): void {
+  writer.writeInt32(value.controllerId)
   writer.writeUnsignedVarint(0)
 }

@@ -12,6 +12,8 @@ export interface StreamsGroupMetadataValue {
   metadataHash: string
   validatedTopologyEpoch: number
   lastAssignmentConfigs: KeyValue[] | null
+  storedDescriptionTopologyEpoch: number
+  failedDescriptionTopologyEpoch: number
 }
 
 export function readStreamsGroupMetadataValue(reader: Reader, version: number): StreamsGroupMetadataValue {
@@ -20,6 +22,8 @@ export function readStreamsGroupMetadataValue(reader: Reader, version: number): 
     metadataHash: '0000000000000000',
     validatedTopologyEpoch: -1,
     lastAssignmentConfigs: [],
+    storedDescriptionTopologyEpoch: -1,
+    failedDescriptionTopologyEpoch: -1,
   }
   into.epoch = reader.readInt32()
   into.metadataHash = reader.readExactInt64()
@@ -34,6 +38,10 @@ export function readStreamsGroupMetadataValue(reader: Reader, version: number): 
         lastAssignmentConfigsCount < 0
           ? null
           : readItems(reader, version, lastAssignmentConfigsCount, readKeyValue)
+    } else if (tag === 2) {
+      into.storedDescriptionTopologyEpoch = reader.readInt32()
+    } else if (tag === 3) {
+      into.failedDescriptionTopologyEpoch = reader.readInt32()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -61,6 +69,18 @@ export function writeStreamsGroupMetadataValue(
     if (value.lastAssignmentConfigs !== null) {
       for (const item of value.lastAssignmentConfigs) writeKeyValue(writer, version, item)
     }
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.storedDescriptionTopologyEpoch !== -1) {
+    const mark = writer.beginTag(2)
+    writer.writeInt32(value.storedDescriptionTopologyEpoch)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.failedDescriptionTopologyEpoch !== -1) {
+    const mark = writer.beginTag(3)
+    writer.writeInt32(value.failedDescriptionTopologyEpoch)
     writer.endTag(mark)
     tags++
   }

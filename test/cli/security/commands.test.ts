@@ -117,7 +117,7 @@ test.each([
   ['-p User:a --consumer -t a', '--consumer needs --topic and --group'],
   ['-p User:a --producer --deny -t a', '--deny takes --operation'],
   ['-p User:a -o Read -t shop.*', 'for a prefix use --prefixed'],
-  ['-p User:a -o Read -t a --host 10.0.0.0/8', 'not a name or a range'],
+  ['-p User:a -o Read -t a --host 10.0.0.0/33', 'or a range such as'],
   ['-p User:a -o Read -t a --host ::1', 'write ::1 as 0:0:0:0:0:0:0:1'],
 ])('acl add %s is refused', async (options, reason) => {
   expect(await admin(`acl add ${options}`)).toEqual(failure(reason))

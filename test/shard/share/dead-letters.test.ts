@@ -52,6 +52,7 @@ function setUp(changes: object = {}) {
       'errors.deadletterqueue.topic.name.prefix': 'dlq.',
       'errors.deadletterqueue.auto.create.topics.enable': state.createsTopics,
       'millrace.log.client.lines.max': 10,
+      'node.id': 1,
     },
     routes: {
       topicByName: () =>

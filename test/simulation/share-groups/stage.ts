@@ -35,6 +35,7 @@ export class Stage {
       isOrderedByKey: random.chance(3),
       delayMsMax: random.oneOf([0, 0, 800]),
       hasDeadLetters: random.chance(3),
+      storesArchiving: seed % 2 === 1,
     }
   }
 

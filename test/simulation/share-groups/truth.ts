@@ -5,7 +5,7 @@ import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
 import { readRecord } from '../../../src/coordinator/share/state-records.ts'
 import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { DeliveryState, type OffsetRange, REJECTED } from '../../../src/share/contract.ts'
+import { DeliveryState, isSettled, type OffsetRange, REJECTED } from '../../../src/share/contract.ts'
 import type { Log, LogRecord } from './log.ts'
 import type { Stage } from './stage.ts'
 
@@ -154,7 +154,7 @@ export class Truth {
         const fate = this.#fateOf(each.offset)
         const order = batch.deliveryCount - fate.stored.deliveryCount || batch.deliveryState - fate.stored.deliveryState
         if ((order || batch.retryAtMs - fate.stored.retryAtMs) > 0) fate.stored = batch
-        if (batch.deliveryState !== DeliveryState.Available) this.#checkCause(each)
+        if (isSettled(batch.deliveryState)) this.#checkCause(each)
       }
     }
     if (startOffset < 0) return
@@ -199,12 +199,7 @@ export class Truth {
   }
 
   #isSettled({ offset, isGone, isAborted }: LogRecord): boolean {
-    return (
-      isGone ||
-      isAborted ||
-      offset < this.storedStart ||
-      this.#fateOf(offset).stored.deliveryState !== DeliveryState.Available
-    )
+    return isGone || isAborted || offset < this.storedStart || isSettled(this.#fateOf(offset).stored.deliveryState)
   }
 
   #fateOf(offset: number): Fate {

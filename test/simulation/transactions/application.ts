@@ -3,6 +3,7 @@
 
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/model/ids.ts'
+import { ZERO_UUID } from '../../../src/model/uuid.ts'
 import { standIn } from '../../../src/native/stand-in/stand-in.ts'
 import type { Codec } from '../../../src/wire/codec.ts'
 import { offsetFetchCodec } from '../../../src/wire/generated/09-offset-fetch.ts'
@@ -267,7 +268,7 @@ export class Process {
       await this.#until(TRANSACTIONS_TOPIC, addOffsetsToTxnCodec, 3, request, ({ errorCode }) => errorCode)
     }
     const committed = { partitionIndex: 0, committedOffset: offset, committedLeaderEpoch: -1, committedMetadata: '' }
-    const topics = [{ name: INPUT, partitions: [committed] }]
+    const topics = [{ name: INPUT, topicId: ZERO_UUID, partitions: [committed] }]
     const request = { ...producer, groupId, generationId: -1, memberId: '', groupInstanceId: null, topics }
     const version = this.#version === 2 ? 5 : 4
     await this.#until(OFFSETS_TOPIC, txnOffsetCommitCodec, version, request, ({ topics }) => {

@@ -55,6 +55,7 @@ export async function moves({ directory, check }: Report, count: number, isStrea
         includeAuthorizedOperations: false,
         onlyHistory: false,
         onlyForecasts: false,
+        includeTopologyDescription: false,
       }
       const { groups } = await cluster.withClient(id, async (client) =>
         isStreams

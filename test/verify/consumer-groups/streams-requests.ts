@@ -44,6 +44,7 @@ export async function sendStreams(
     const described = await client.call(streamsGroupDescribeApi, {
       groupIds: [groupId],
       includeAuthorizedOperations: true,
+      includeTopologyDescription: true,
     })
     // Kafka shows the size of a changelog only from the group's second heartbeat on.
     for (const each of described.groups[0]!.topology?.subtopologies ?? []) each.stateChangelogTopics[0]!.partitions = 0

@@ -196,6 +196,7 @@ const groups = [
     topics: [{ topicName: name }],
   })),
   of('StreamsGroupDescribe', 'Describe Group', ({ name }) => ({ groupIds: [name] })),
+  of('StreamsGroupTopologyDescriptionUpdate', 'Read Group', ({ name }) => ({ groupId: name })),
   of('ConsumerGroupDescribe', 'Describe Group', ({ name }) => ({ groupIds: [name] })),
   of('DeleteGroups', 'Delete Group', ({ name }) => ({ groupsNames: [name] })),
 ]
@@ -306,6 +307,7 @@ const cluster = [
     featureUpdates: [{ feature: 'none', maxVersionLevel: 1 }],
     validateOnly: true,
   })),
+  of('UnregisterController', 'Alter Cluster', () => ({ controllerId: 9 })),
   of('UnregisterBroker', 'Alter Cluster', () => ({ brokerId: 9 })),
   ...['AddRaftVoter', 'RemoveRaftVoter'].map((api) => of(api, 'Alter Cluster', () => voter)),
 ]

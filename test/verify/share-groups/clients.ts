@@ -39,7 +39,7 @@ export async function clients({ directory, check }: Report, which: string): Prom
   })
 
   const configs = (words: string) =>
-    runKafka('kafka.admin.ConfigCommand', ...server, ...`--group workers ${words}`.split(' '))
+    runKafka('org.apache.kafka.tools.ConfigCommand', ...server, ...`--group workers ${words}`.split(' '))
   await configs('--alter --add-config share.auto.offset.reset=earliest')
   expect('kafka-configs sets a config of the group', await configs('--describe'), /share.auto.offset.reset=earliest/)
 

@@ -23,6 +23,7 @@ export interface SurveyedBroker extends Broker {
 interface BrokerFacts {
   readonly isController: boolean
   readonly hasAuthorizer: boolean
+  readonly metadataNotices?: readonly string[] | undefined
   /** The listeners beyond loopback on which a stranger may do everything. Apache Kafka reports none. */
   readonly openListeners: readonly string[]
   readonly fullDirectories: readonly string[]
@@ -67,6 +68,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
     queueNotices: directories.queueNotices,
     isElrOn: elr,
+    metadataNotices: directories.metadataNotices,
     tier: directories.tiers?.[0],
     tierAdvice: directories.tierAdvice,
   }

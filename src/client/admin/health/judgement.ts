@@ -54,6 +54,7 @@ export function judge(survey: Survey): Status {
     ...tierProblems,
   ]
   const advice = [
+    ...metadataAdvice(brokers),
     ...(known?.balance ? balanceAdvice(known.balance) : []),
     ...queueAdvice(brokers),
     ...openListenerAdvice(brokers),
@@ -177,6 +178,11 @@ function balanceAdvice({ obstacles, brokers }: Balance): string[] {
     ...brokers.flatMap(({ node, state }) => (Object.hasOwn(effects, state) ? `node ${node} ${effects[state]}` : [])),
     ...obstacles.map((text) => `the balancer is blocked: ${text}`),
   ]
+}
+
+/** These must not stop a rolling upgrade, which may be their remedy. Brokers of one release report the same. */
+function metadataAdvice(brokers: readonly SurveyedBroker[]): Set<string> {
+  return new Set(brokers.flatMap(({ facts }) => ('unknown' in facts ? [] : (facts.metadataNotices ?? []))))
 }
 
 function openListenerAdvice(brokers: readonly SurveyedBroker[]): string[] {

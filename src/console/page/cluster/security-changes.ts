@@ -56,7 +56,7 @@ export function addAcl(onDone: () => void): void {
       { name: 'resourceType', text: 'Resource type', choices: Object.keys(ResourceType) },
       { name: 'resourceName', text: 'Resource name (* for all)', isRequired: true, isShown: isNamed },
       { name: 'patternType', text: 'Pattern', choices: ['Literal', 'Prefixed'], isShown: isNamed },
-      { name: 'host', text: "The client's IP address (* for all)", value: '*', isRequired: true },
+      { name: 'host', text: "The client's IP address or range (* for all)", value: '*', isRequired: true },
     ],
     submitText: 'Add',
     async onDone(values) {

@@ -17,9 +17,10 @@ import { NO_ASSIGNMENT } from '../classic/member.ts'
 import { type JoinFields, joinResponse } from '../classic/rebalance.ts'
 import { MemberState } from '../modern/member.ts'
 import { some } from '../modern/partitions.ts'
+import { findMember } from '../modern/rejections.ts'
 import { byId, byName } from './conversions.ts'
 import type { ConsumerGroup } from './group.ts'
-import { findMember, type HeartbeatParts } from './heartbeats.ts'
+import type { HeartbeatParts } from './heartbeats.ts'
 import { isClassic, type Member, newMember } from './member.ts'
 import { distinct } from './records.ts'
 
@@ -60,7 +61,7 @@ export class ClassicMembers {
     if (memberId === '' && instanceId === null && apiVersion >= MEMBER_ID_REQUIRED_FROM)
       return { errorCode: ErrorCode.MemberIdRequired, memberId: id }
     const known = memberId !== '' && instanceId !== null ? findMember(group, id, instanceId) : undefined
-    if (known !== undefined && 'errorCode' in known) return { errorCode: known.errorCode }
+    if (known !== undefined && 'code' in known) return { errorCode: known.code }
 
     const edit = membership.edit(group)
     const { heldBytes } = group.home.memory
@@ -159,8 +160,8 @@ export class ClassicMembers {
     const members = identities.map(({ memberId, groupInstanceId }) => {
       const id = memberId || (group.staticMember(groupInstanceId ?? '')?.id ?? '')
       const member = findMember(group, id, groupInstanceId)
-      if (!('errorCode' in member)) leaving.add(member)
-      return { memberId, groupInstanceId, errorCode: 'errorCode' in member ? member.errorCode : ErrorCode.None }
+      if (!('code' in member)) leaving.add(member)
+      return { memberId, groupInstanceId, errorCode: 'code' in member ? member.code : ErrorCode.None }
     })
     const { kind, reason } = causeOfLeaving(identities[0]?.reason ?? null)
     const rejected = leaving.size === 0 ? ErrorCode.None : membership.remove(group, leaving, kind, reason)
@@ -176,7 +177,7 @@ function memberOf(
   { memberId, groupInstanceId, generationId }: HeartbeatRequest,
 ): Member | number {
   const member = findMember(group, memberId, groupInstanceId)
-  if ('errorCode' in member) return member.errorCode
+  if ('code' in member) return member.code
   if (!isClassic(member)) return ErrorCode.UnknownMemberId
   return member.current.epoch === generationId ? member : ErrorCode.IllegalGeneration
 }

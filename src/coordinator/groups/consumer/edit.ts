@@ -31,15 +31,6 @@ export class Edit extends ModernEdit<ConsumerGroup> {
     this.#dropIfUnused(subscription.subscribedTopicRegex)
   }
 
-  /** A static member's successor takes its subscription and its partitions under another id, without a new epoch. */
-  succeed(old: Member, id: string): void {
-    super.remove(old.id)
-    const member = this.set({ ...old, id, current: { ...old.current, epoch: 0, previousEpoch: 0 } })
-    for (const record of [records.subscriptionRecord, records.targetRecord, records.currentRecord])
-      this.change.write(record(this.group.id, member))
-    this.successors.add(id)
-  }
-
   resolve(regex: string, resolved: ResolvedRegex | undefined): void {
     const { group, change } = this
     const old = group.resolved.get(regex)

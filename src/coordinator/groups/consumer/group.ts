@@ -1,4 +1,4 @@
-// The state of a consumer group (KIP-848) beyond that in modern/group.ts: subscriptions, regular expressions and static members.
+// The state of a consumer group (KIP-848) beyond that in modern/group.ts: subscriptions and regular expressions.
 import type { Uuid } from '../../../model/uuid.ts'
 import type { ConsumerGroupRegularExpressionValue } from '../../../wire/generated/consumer-group-records.ts'
 import { textBytes, VALUE_BYTES } from '../../memory.ts'
@@ -15,7 +15,6 @@ export type ResolvedRegex = Readonly<ConsumerGroupRegularExpressionValue>
 export class ConsumerGroup extends ModernGroup<Subscription> {
   readonly kind = 'consumer'
   readonly protocolType = CONSUMER_PROTOCOL_TYPE
-  readonly #idOfInstance = new Map<string, string>()
   readonly #resolved = new Map<string, ResolvedRegex>()
   /** These count members. A topic also counts each regular expression that matches it. */
   readonly #topics = new Tally()
@@ -46,10 +45,6 @@ export class ConsumerGroup extends ModernGroup<Subscription> {
     for (const [name, votes] of this.#assignors)
       if (winner === null || votes > this.#assignors.get(winner)!) winner = name
     return winner
-  }
-
-  staticMember(instanceId: string): Member | undefined {
-    return this.members.get(this.#idOfInstance.get(instanceId) ?? '')
   }
 
   /** Returns the member's topics by name and by regular expression. A name may come twice. */
@@ -96,16 +91,8 @@ export class ConsumerGroup extends ModernGroup<Subscription> {
     return topicId
   }
 
-  protected countSubscription({ id, subscription }: Member, by: number): void {
+  protected countSubscription({ subscription }: Member, by: number): void {
     this.memory.add(by * subscriptionBytes(subscription))
-    const { instanceId } = subscription
-    if (instanceId && by > 0) this.#idOfInstance.set(instanceId, id)
-    else if (
-      instanceId &&
-      this.#idOfInstance.get(instanceId) === id &&
-      this.members.get(id)?.subscription.instanceId !== instanceId
-    )
-      this.#idOfInstance.delete(instanceId)
     const { subscribedTopicNames, subscribedTopicRegex, serverAssignor, classicMemberMetadata } = subscription
     this.#countTopics(subscribedTopicNames, by)
     if (subscribedTopicRegex) this.#regexes.add(subscribedTopicRegex, by)

@@ -12,13 +12,21 @@ import { Change } from '../change.ts'
 import type { GroupMachineOptions } from '../contract.ts'
 import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
-import { fencedMessage, isEpochValid, LEAVE_EPOCH, STATIC_LEAVE_EPOCH } from '../modern/member.ts'
-import { areSame, fromList, NO_PARTITIONS, type Partitions, since, toList } from '../modern/partitions.ts'
-import { BEING_DELETED, NO_MEMORY, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
+import { fencedMessage, isEpochValid, LEAVE_EPOCH } from '../modern/member.ts'
+import { areSame, fromList, type Partitions, toList } from '../modern/partitions.ts'
+import {
+  BEING_DELETED,
+  findMember,
+  NO_MEMORY,
+  notFound,
+  type Rejection,
+  validateSuccessor,
+  writeRejection,
+} from '../modern/rejections.ts'
 import type { Conversions } from './conversions.ts'
 import type { Edit } from './edit.ts'
 import type { ConsumerGroup } from './group.ts'
-import { isClassic, type Member, newMember, type Subscription } from './member.ts'
+import { newMember, type Subscription } from './member.ts'
 import type { Membership } from './membership.ts'
 import { distinct } from './records.ts'
 import { isValidRegex, type Regexes } from './regexes.ts'
@@ -139,7 +147,7 @@ export class ConsumerHeartbeats {
     const { group } = edit
     if (memberEpoch !== 0) {
       const member = findMember(group, id, instanceId)
-      if ('errorCode' in member) return member
+      if ('code' in member) return rejection(member)
       return isEpochValid(member, memberEpoch, owned)
         ? null
         : failure(ErrorCode.FencedMemberEpoch, fencedMessage(member, memberEpoch))
@@ -155,11 +163,8 @@ export class ConsumerHeartbeats {
           )
         : null
     }
-    if (!isClassic(predecessor) && predecessor.current.epoch !== STATIC_LEAVE_EPOCH) {
-      return failure(ErrorCode.UnreleasedInstanceId, 'Another member has this instance id, and has not left.')
-    }
-    if (id !== predecessor.id && group.members.has(id))
-      return failure(ErrorCode.InvalidRequest, 'Another member has this member id.')
+    const rejected = validateSuccessor(group, predecessor, id)
+    if (rejected !== null) return rejection(rejected)
     edit.succeed(predecessor, id)
     return null
   }
@@ -169,36 +174,15 @@ export class ConsumerHeartbeats {
     const group = groups.findConsumer(groupId)
     if (group === undefined) return rejection(notFound(groups, groupId, 'consumer'))
     const member = findMember(group, memberId, instanceId)
-    if ('errorCode' in member) return member
-    let error: ErrorCode
-    if (memberEpoch === LEAVE_EPOCH) error = membership.remove(group, [member], 'leave', 'it has left')
-    else {
-      const edit = membership.edit(group)
-      const { heldBytes } = group.home.memory
-      edit.assign(member.id, {
-        ...member.current,
-        epoch: STATIC_LEAVE_EPOCH,
-        assigned: since(member.current.assigned, 0),
-        revoking: NO_PARTITIONS,
-      })
-      error = membership.commit(edit, heldBytes)
-    }
+    if ('code' in member) return rejection(member)
+    const error =
+      memberEpoch === LEAVE_EPOCH
+        ? membership.remove(group, [member], 'leave', 'it has left')
+        : membership.suspend(group, member)
     return error === ErrorCode.None
       ? { ...failure(error, null), memberId, memberEpoch }
       : rejection(writeRejection(error))
   }
-}
-
-export function findMember(group: ConsumerGroup, id: string, instanceId: string | null): Member | Response {
-  const member = instanceId === null ? group.members.get(id) : group.staticMember(instanceId)
-  if (member === undefined)
-    return failure(
-      ErrorCode.UnknownMemberId,
-      `The group has no member with this ${instanceId === null ? 'member' : 'instance'} id.`,
-    )
-  return member.id === id
-    ? member
-    : failure(ErrorCode.FencedInstanceId, 'Another member has taken over this instance id.')
 }
 
 function subscriptionOf({ request, caller }: HeartbeatEvent, old: Subscription): Subscription {

@@ -51,6 +51,17 @@ export abstract class ModernEdit<Of extends ModernGroup = ModernGroup> {
     this.change.write(...this.#format.memberTombstones(this.group.id, id))
   }
 
+  /** A static member's successor takes its subscription and its partitions under another id, without a new epoch. */
+  succeed(old: MemberOf<Of>, id: string): void {
+    const { memberTombstones, subscriptionRecord, targetRecord, currentRecord } = this.#format
+    this.#put(old.id, undefined)
+    this.change.write(...memberTombstones(this.group.id, old.id))
+    const member = this.set({ ...old, id, current: { ...old.current, epoch: 0, previousEpoch: 0 } })
+    for (const record of [subscriptionRecord, targetRecord, currentRecord])
+      this.change.write(record(this.group.id, member))
+    this.successors.add(id)
+  }
+
   /** Raises the group epoch if there is a new cause, or if a subscribed topic has changed. */
   advanceEpoch(): void {
     const { group, change, causes } = this

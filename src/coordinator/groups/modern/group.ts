@@ -33,6 +33,7 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
   /** The subscribed topics may have changed since the hash was computed. */
   isHashStale = true
   readonly #members = new Map<string, ModernMember<Subscription>>()
+  readonly #idOfInstance = new Map<string, string>()
   /** The owners' ids, by claim and partition. */
   readonly #owners = new Map<string, Map<number, string>>()
   /** The members that do not have exactly their targets. */
@@ -74,6 +75,10 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     return false
   }
 
+  staticMember(instanceId: string): ModernMember<Subscription> | undefined {
+    return this.#members.get(this.#idOfInstance.get(instanceId) ?? '')
+  }
+
   /** Returns whether the member speaks the classic protocol. */
   isClassic(_: ModernMember<Subscription>): boolean {
     return false
@@ -103,7 +108,11 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     const old = this.#members.get(id)
     if (member === undefined) this.#members.delete(id)
     else this.#members.set(id, member)
+    const [oldInstance, instance] = [old?.subscription.instanceId, member?.subscription.instanceId]
     const isResubscribed = old?.subscription !== member?.subscription
+    if (oldInstance && oldInstance !== instance && this.#idOfInstance.get(oldInstance) === id)
+      this.#idOfInstance.delete(oldInstance)
+    if (isResubscribed && instance) this.#idOfInstance.set(instance, id)
     if (isResubscribed && member !== undefined) this.countSubscription(member, 1)
     if (isResubscribed && old !== undefined) this.countSubscription(old, -1)
     if (isResubscribed || old?.current !== member?.current) {
@@ -134,7 +143,7 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     }
     if (epoch === member.current.epoch || (epoch < member.current.epoch && committer.every(hasHeld)))
       return ErrorCode.None
-    return isTransactional || this.isClassic(member) ? ErrorCode.IllegalGeneration : ErrorCode.StaleMemberEpoch
+    return this.isClassic(member) ? ErrorCode.IllegalGeneration : ErrorCode.StaleMemberEpoch
   }
 
   validateFetch(memberId: string | null, epoch: number): ErrorCode {

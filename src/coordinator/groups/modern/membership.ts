@@ -7,8 +7,9 @@ import type { GroupWrites } from '../group-writes.ts'
 import { type Cause, type Historian, rebalanceMember } from '../history.ts'
 import type { ModernEdit } from './edit.ts'
 import type { ModernGroup } from './group.ts'
-import { isReconciled, MemberState, type ModernMember } from './member.ts'
+import { isReconciled, MemberState, type ModernMember, STATIC_LEAVE_EPOCH } from './member.ts'
 import { QUICK_AFTER_CHANGE_MS } from './pace.ts'
+import { NO_PARTITIONS, since } from './partitions.ts'
 import { Progress } from './progress.ts'
 
 const REMOVAL_RETRY_MS = 1000
@@ -111,6 +112,19 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
       edit.causes.push({ kind, member: rebalanceMember(id, subscription), reason })
     }
     edit.advanceEpoch()
+    return this.commit(edit, heldBytes)
+  }
+
+  /** A static member leaves, and its partitions wait for its successor until its session ends. */
+  suspend(group: Of, { id, current }: ModernMember): ErrorCode {
+    const edit = this.edit(group)
+    const { heldBytes } = group.home.memory
+    edit.assign(id, {
+      ...current,
+      epoch: STATIC_LEAVE_EPOCH,
+      assigned: since(current.assigned, 0),
+      revoking: NO_PARTITIONS,
+    })
     return this.commit(edit, heldBytes)
   }
 

@@ -22,10 +22,15 @@ export function describeStreamsGroup(group: StreamsGroup, topics: GroupTopics): 
   }))
   return {
     ...undescribedStreams(group.id, ErrorCode.None, null),
-    ...{ groupState: group.state, groupEpoch: epochs.epoch, assignmentEpoch: epochs.targetEpoch },
+    ...{
+      groupState: group.state,
+      groupEpoch: epochs.epoch,
+      assignmentEpoch: epochs.targetEpoch,
+      assignorName: 'sticky',
+    },
     topology: topology && { epoch: topology.epoch, subtopologies: subtopologies! },
     members: Array.from(group.members.values(), ({ id, subscription, current, target }) => ({
-      ...{ ...subscription, memberId: id, memberEpoch: current.epoch, taskOffsets: [], taskEndOffsets: [] },
+      ...{ ...subscription, memberId: id, memberEpoch: current.epoch, ...group.taskOffsetsOf(id) },
       ...{ assignment: toLists(current.assigned), targetAssignment: toLists(target), isClassic: false },
     })),
   }
@@ -39,6 +44,7 @@ export function undescribedStreams(
   return {
     ...{ errorCode, errorMessage, groupId, groupState: '', groupEpoch: 0, assignmentEpoch: 0 },
     ...{ topology: null, members: [], authorizedOperations: OPERATIONS_OMITTED },
+    ...{ topologyDescription: null, topologyDescriptionStatus: 0, assignorName: null },
   }
 }
 

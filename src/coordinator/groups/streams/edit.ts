@@ -1,21 +1,21 @@
 // The steps by which a streams group changes, beyond those in modern/edit.ts.
 import type { Topology } from '../../../wire/generated/88-streams-group-heartbeat.ts'
 import type { Change } from '../change.ts'
-import type { GroupMachineOptions } from '../contract.ts'
+import type { GroupMachineOptions, StreamsGroupSettings } from '../contract.ts'
 import { ModernEdit } from '../modern/edit.ts'
 import { isReconciled } from '../modern/member.ts'
-import type { Partitions } from '../modern/partitions.ts'
+import { filter, type Partitions } from '../modern/partitions.ts'
 import { assignTasks } from './assignor.ts'
 import type { Member, StreamsGroup } from './group.ts'
 import * as records from './records.ts'
 import { reconcileTasks } from './roles.ts'
 
 export class StreamsEdit extends ModernEdit<StreamsGroup> {
-  readonly #standbyReplicas: number
+  readonly #settings: StreamsGroupSettings
 
   constructor(group: StreamsGroup, { topics, settings }: GroupMachineOptions, change: Change) {
     super(group, records, topics, change)
-    this.#standbyReplicas = settings.streamsGroup(group.id).standbyReplicas
+    this.#settings = settings.streamsGroup(group.id)
   }
 
   /** The first member brings the topology. */
@@ -26,6 +26,13 @@ export class StreamsEdit extends ModernEdit<StreamsGroup> {
     change.write(records.topologyRecord(group.id, topology))
   }
 
+  /** A successor in another process does not inherit the tasks that this process holds already. */
+  succeedIn(processId: string, old: Member, id: string): void {
+    const moved = { ...old, subscription: { ...old.subscription, processId } }
+    const assigned = filter(old.current.assigned, (key, partition) => this.group.isFreeFor(moved, key, partition))
+    this.succeed({ ...old, current: { ...old.current, assigned } }, id)
+  }
+
   /** Takes a member towards its target. `owned` is what it says it has, or null. */
   reconcile(id: string, owned: Partitions | null): void {
     const member = this.member(id)
@@ -34,11 +41,15 @@ export class StreamsEdit extends ModernEdit<StreamsGroup> {
 
   protected override basisOf(metadataHash: string): Partial<StreamsGroup['epochs']> {
     const { group } = this
+    const { standbyReplicas, requiredTags } = this.#settings
     const isReady = group.topology !== null && group.sized(this.topics, metadataHash).problem === null
     return {
       metadataHash,
       validatedTopologyEpoch: isReady ? group.topology.epoch : -1,
-      lastAssignmentConfigs: [{ key: 'num.standby.replicas', value: `${this.#standbyReplicas}` }],
+      lastAssignmentConfigs: [
+        { key: 'num.standby.replicas', value: `${standbyReplicas}` },
+        ...(requiredTags.length > 0 ? [{ key: 'rack.aware.assignment.tags', value: requiredTags.join() }] : []),
+      ],
     }
   }
 
@@ -51,6 +62,6 @@ export class StreamsEdit extends ModernEdit<StreamsGroup> {
       isStateful: stateChangelogTopics.length > 0,
     }))
     const assigned = members.map(({ subscription, target }) => ({ processId: subscription.processId, target }))
-    return assignTasks(assigned, subtopologies, this.#standbyReplicas)
+    return assignTasks(assigned, subtopologies, this.#settings.standbyReplicas)
   }
 }

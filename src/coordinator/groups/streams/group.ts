@@ -2,7 +2,11 @@
 //
 // Invariant: a task is active on one member at most, and no process holds it twice.
 import type { Uuid } from '../../../model/uuid.ts'
-import type { Topology } from '../../../wire/generated/88-streams-group-heartbeat.ts'
+import type {
+  StreamsGroupHeartbeatRequest,
+  TaskOffset,
+  Topology,
+} from '../../../wire/generated/88-streams-group-heartbeat.ts'
 import type {
   StreamsGroupMemberMetadataValue,
   StreamsGroupMetadataValue,
@@ -22,6 +26,8 @@ const TOPOLOGY_FACTOR = 8
 export type Subscription = Readonly<StreamsGroupMemberMetadataValue>
 export type Member = ModernMember<Subscription>
 
+type TaskOffsets = Readonly<Record<'taskOffsets' | 'taskEndOffsets', TaskOffset[]>>
+
 export class StreamsGroup extends ModernGroup<Subscription> {
   readonly kind = 'streams'
   readonly protocolType = 'streams'
@@ -30,6 +36,9 @@ export class StreamsGroup extends ModernGroup<Subscription> {
     ...FIRST_EPOCHS,
     validatedTopologyEpoch: -1,
     lastAssignmentConfigs: [],
+    // These two belong to a plugin of Apache Kafka, and stay as they were loaded.
+    storedDescriptionTopologyEpoch: -1,
+    failedDescriptionTopologyEpoch: -1,
   }
   /** The log holds none of these three. The epoch rises whenever a member with an endpoint gets other tasks. */
   endpointEpoch = 0
@@ -37,6 +46,8 @@ export class StreamsGroup extends ModernGroup<Subscription> {
   shutdownBy: string | null = null
   /** The first targets wait until then, for the other instances of the application. */
   delayedUntilMs = 0
+  /** The offsets that each member has reported last. They are only described, and the log does not hold them. */
+  readonly #taskOffsets = new Map<string, TaskOffsets>()
   #topology: Topology | null = null
   /** The id of the subtopology that reads each topic. */
   #readers: ReadonlyMap<string, string> = new Map()
@@ -67,6 +78,28 @@ export class StreamsGroup extends ModernGroup<Subscription> {
     if (this.#sized?.hash !== hash)
       this.#sized = { hash, topology: sizeTopology(topology, (name) => topics.shapeOf(name)?.partitionCount) }
     return this.#sized.topology
+  }
+
+  taskOffsetsOf(id: string): TaskOffsets {
+    return this.#taskOffsets.get(id) ?? { taskOffsets: [], taskEndOffsets: [] }
+  }
+
+  /** A null list is unchanged. A report for which there is no memory is dropped. */
+  reportTaskOffsets(id: string, { taskOffsets, taskEndOffsets }: StreamsGroupHeartbeatRequest): void {
+    if ((taskOffsets ?? taskEndOffsets) === null) return
+    const old = this.taskOffsetsOf(id)
+    const next = { taskOffsets: taskOffsets ?? old.taskOffsets, taskEndOffsets: taskEndOffsets ?? old.taskEndOffsets }
+    const growth = offsetBytes(next) - offsetBytes(old)
+    if (growth > 0 && !this.memory.hasRoomFor(growth)) return
+    this.memory.add(growth)
+    this.#taskOffsets.set(id, next)
+  }
+
+  override setMember(id: string, member: Member | undefined): void {
+    super.setMember(id, member)
+    if (member !== undefined) return
+    this.memory.add(-offsetBytes(this.taskOffsetsOf(id)))
+    this.#taskOffsets.delete(id)
   }
 
   newMember(id: string): Member {
@@ -110,6 +143,10 @@ export class StreamsGroup extends ModernGroup<Subscription> {
 
 function processClaim({ subscription: { processId } }: Member, key: string): string {
   return `${STANDBY}${processId.length} ${processId}${key.slice(1)}`
+}
+
+function offsetBytes({ taskOffsets, taskEndOffsets }: TaskOffsets): number {
+  return [...taskOffsets, ...taskEndOffsets].reduce((sum, each) => sum + VALUE_BYTES + textBytes(each.subtopologyId), 0)
 }
 
 function topologyBytes(topology: Topology | null): number {

@@ -16,9 +16,17 @@ import type { Rebalances } from '../classic/rebalance.ts'
 import type { GroupMachineOptions } from '../contract.ts'
 import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
-import { fencedMessage, isEpochValid, LEAVE_EPOCH } from '../modern/member.ts'
+import { fencedMessage, isEpochValid, STATIC_LEAVE_EPOCH } from '../modern/member.ts'
 import { areSame, type Partitions, some } from '../modern/partitions.ts'
-import { BEING_DELETED, NO_MEMORY, notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
+import {
+  BEING_DELETED,
+  findMember,
+  NO_MEMORY,
+  notFound,
+  type Rejection,
+  validateSuccessor,
+  writeRejection,
+} from '../modern/rejections.ts'
 import { tombstonesOf } from '../tombstones.ts'
 import { endpointsOf } from './descriptions.ts'
 import type { StreamsEdit } from './edit.ts'
@@ -34,6 +42,8 @@ type Response = Unthrottled<StreamsGroupHeartbeatResponse>
 type HeartbeatEvent = RequestEvent<Request, StreamsGroupHeartbeatResponse>
 
 const SHOWN_CHARACTERS_MAX = 255
+/** Older clients do not know the status for missing tags. */
+const MISSING_TAGS_FROM = 1
 const UNKNOWN_MEMBER: Rejection = { code: ErrorCode.UnknownMemberId, message: 'The group has no member with this id.' }
 
 export interface StreamsParts {
@@ -60,7 +70,7 @@ export class StreamsHeartbeats {
       turn.respond(token, streamsFailure(invalid))
       return
     }
-    const response = request.memberEpoch === LEAVE_EPOCH ? this.#leave(request) : this.#heartbeat(event)
+    const response = request.memberEpoch < 0 ? this.#leave(request) : this.#heartbeat(event)
     // An error too may rest on a change that is not durable yet.
     writes.whenCommitted(request.groupId, (error) =>
       turn.respond(token, error === ErrorCode.None ? response : streamsFailure(writeRejection(error))),
@@ -88,7 +98,8 @@ export class StreamsHeartbeats {
     // A member must not lose its session because the coordinator cannot write.
     if (rejected === null && group.members.has(memberId)) membership.renewSession(group, edit.member(memberId))
     if (error !== ErrorCode.None) return streamsFailure(rejected ?? writeRejection(error))
-    return this.#responseTo(event.request, group, old)
+    group.reportTaskOffsets(memberId, event.request)
+    return this.#responseTo(event, group, old)
   }
 
   /** A join takes over a classic group without members. */
@@ -111,13 +122,14 @@ export class StreamsHeartbeats {
     const { group, change } = edit
     const { request } = event
     const owned = request.activeTasks && fromLists(request as TaskLists)
+    // Static members stay after a shutdown, and their successors must not be told to shut down again.
+    if (request.memberEpoch === 0 && group.shutdownBy !== null && [...group.members.values()].every(hasLeft))
+      group.shutdownBy = null
     const rejected =
       request.topology === null ? validateMember(group, request, owned) : this.#join(edit, request, request.topology)
     if (rejected !== null) return rejected
-    if (group.members.size === 0) {
+    if (group.members.size === 0)
       group.delayedUntilMs = turn.nowMs + options.settings.streamsGroup(group.id).initialRebalanceDelayMs
-      group.shutdownBy = null
-    }
     membership.subscribe(edit, old.id, subscriptionOf(event, old.subscription))
     if (turn.nowMs < group.delayedUntilMs) edit.advanceEpoch()
     else membership.advance(edit, old.id)
@@ -132,9 +144,16 @@ export class StreamsHeartbeats {
   }
 
   /** A member with an older topology is admitted, and told so. */
-  #join(edit: StreamsEdit, { memberId }: Request, topology: Topology): Rejection | null {
+  #join(edit: StreamsEdit, { memberId, instanceId, processId }: Request, topology: Topology): Rejection | null {
     const { group } = edit
     const { maxSize } = this.#parts.options.settings.streamsGroup(group.id)
+    const predecessor = instanceId === null ? undefined : group.staticMember(instanceId)
+    // A static member that was fenced, or has lost the response to its join, joins again like any other.
+    if (predecessor !== undefined && (predecessor.id !== memberId || hasLeft(predecessor))) {
+      const rejected = validateSuccessor(group, predecessor, memberId)
+      if (rejected !== null) return rejected
+      edit.succeedIn(processId ?? '', predecessor, memberId)
+    }
     if (group.members.size >= maxSize && !group.members.has(memberId))
       return {
         code: ErrorCode.GroupMaxSizeReached,
@@ -149,16 +168,19 @@ export class StreamsHeartbeats {
     return null
   }
 
-  #responseTo(request: Request, group: StreamsGroup, old: Member): Response {
+  #responseTo({ request, apiVersion }: HeartbeatEvent, group: StreamsGroup, old: Member): Response {
     const { membership, options } = this.#parts
     const member = group.members.get(old.id)!
     const { epoch, assigned } = member.current
     const isChanged = request.memberEpoch === 0 || !areSame(old.current.assigned, assigned)
-    if (isChanged && member.subscription.userEndpoint !== null) group.endpointEpoch++
+    // A successor may lack the endpoint of its predecessor.
+    const isStaticJoin = request.memberEpoch === 0 && request.instanceId !== null
+    if (isStaticJoin || (isChanged && member.subscription.userEndpoint !== null)) group.endpointEpoch++
     // After a lost response a client is behind, or reports other tasks than it should have.
     const isBehind =
       request.memberEpoch !== old.current.epoch ||
       (request.activeTasks !== null && !areSame(fromLists(request as TaskLists), assigned))
+    const { requiredTags, taskOffsetIntervalMs, acceptableRecoveryLag } = options.settings.streamsGroup(group.id)
     const knowsEndpoints = request.endpointInformationEpoch === group.endpointEpoch
     const { problem, missingTopics } = group.sized(options.topics, group.epochs.metadataHash)
     return {
@@ -167,42 +189,52 @@ export class StreamsHeartbeats {
         memberId: member.id,
         memberEpoch: epoch,
         heartbeatIntervalMs: membership.nextHeartbeatMs(group, member, false),
+        taskOffsetIntervalMs,
+        acceptableRecoveryLag,
       },
       ...((isChanged || isBehind) && toLists(assigned)),
-      status: statusOf(group, member, problem),
+      status: statusOf(group, member, problem, apiVersion >= MISSING_TAGS_FROM ? requiredTags : []),
       endpointInformationEpoch: group.endpointEpoch,
       partitionsByUserEndpoint: knowsEndpoints ? null : endpointsOf(group, options.topics),
       missingTopics: [...missingTopics],
     }
   }
 
-  #leave({ groupId, memberId, memberEpoch, shutdownApplication }: Request): Response {
+  #leave({ groupId, memberId, memberEpoch, instanceId, shutdownApplication }: Request): Response {
     const { groups, membership } = this.#parts
     const group = groups.findStreams(groupId)
     if (group === undefined) return streamsFailure(notFound(groups, groupId, 'streams'))
     // A thread that has failed may have lost its session too.
     if (shutdownApplication) group.shutdownBy ??= memberId.slice(0, SHOWN_CHARACTERS_MAX)
-    const member = group.members.get(memberId)
-    if (member === undefined) return streamsFailure(UNKNOWN_MEMBER)
-    const code = membership.remove(
-      group,
-      [member],
-      'leave',
-      shutdownApplication ? 'it shuts the application down' : 'it has left',
-    )
+    const member = findMember(group, memberId, instanceId)
+    if ('code' in member) return streamsFailure(member)
+    const code =
+      memberEpoch === STATIC_LEAVE_EPOCH
+        ? membership.suspend(group, member)
+        : membership.remove(
+            group,
+            [member],
+            'leave',
+            shutdownApplication ? 'it shuts the application down' : 'it has left',
+          )
     if (code !== ErrorCode.None) return streamsFailure(writeRejection(code))
     return { ...streamsFailure({ code, message: null }), memberId, memberEpoch }
   }
 }
 
+function hasLeft({ current }: Member): boolean {
+  return current.epoch === STATIC_LEAVE_EPOCH
+}
+
 function validateMember(
   group: StreamsGroup,
-  { memberId, memberEpoch }: Request,
+  { memberId, memberEpoch, instanceId }: Request,
   owned: Partitions | null,
 ): Rejection | null {
-  const member = group.members.get(memberId)
+  const member = findMember(group, memberId, instanceId)
+  if ('code' in member) return member
   // A compacted log may have members before their topology.
-  if (member === undefined || group.topology === null) return UNKNOWN_MEMBER
+  if (group.topology === null) return UNKNOWN_MEMBER
   return isEpochValid(member, memberEpoch, owned && withoutPromoted(member, owned))
     ? null
     : { code: ErrorCode.FencedMemberEpoch, message: fencedMessage(member, memberEpoch) }
@@ -211,7 +243,7 @@ function validateMember(
 function subscriptionOf({ request, caller }: HeartbeatEvent, old: Subscription): Subscription {
   const clientTags = request.clientTags ?? old.clientTags
   return {
-    instanceId: null,
+    instanceId: request.instanceId ?? old.instanceId,
     rackId: request.rackId ?? old.rackId,
     clientId: caller.clientId,
     clientHost: caller.clientHost,
@@ -231,9 +263,11 @@ function statusOf(
   { topology, epochs, shutdownBy }: StreamsGroup,
   { subscription }: Member,
   problem: Status | null,
+  requiredTags: readonly string[],
 ): Status[] {
   const status = (holds: boolean, statusCode: number, statusDetail: string) =>
     holds ? [{ statusCode, statusDetail }] : []
+  const missingTags = requiredTags.filter((tag) => !subscription.clientTags.some(({ key }) => key === tag))
   const [own, current] = [subscription.topologyEpoch, topology!.epoch]
   return [
     ...status(
@@ -252,13 +286,19 @@ function statusOf(
       StatusCode.ShutdownApplication,
       `Member ${shutdownBy} has asked the application to shut down.`,
     ),
+    ...status(
+      missingTags.length > 0,
+      StatusCode.MissingClientTags,
+      `The group asks for these client tags: ${missingTags.join(', ').slice(0, SHOWN_CHARACTERS_MAX)}. Set client.tag.<name> for each.`,
+    ),
   ]
 }
 
 export function streamsFailure({ code, message }: Rejection): Response {
   return {
     ...{ errorCode: code, errorMessage: message, memberId: '', memberEpoch: 0, heartbeatIntervalMs: 0, status: [] },
-    ...{ acceptableRecoveryLag: 0, taskOffsetIntervalMs: 0, activeTasks: null, standbyTasks: null, warmupTasks: null },
+    ...{ acceptableRecoveryLagLegacy: 0, acceptableRecoveryLag: -1, taskOffsetIntervalMs: 0 },
+    ...{ topologyDescriptionRequired: false, activeTasks: null, standbyTasks: null, warmupTasks: null },
     ...{ endpointInformationEpoch: 0, partitionsByUserEndpoint: null, missingTopics: [] },
   }
 }

@@ -8,16 +8,19 @@ import { StreamsEdit } from './edit.ts'
 import type { StreamsGroup, Subscription } from './group.ts'
 import { StatusCode } from './topology.ts'
 
+const PLACEMENT = ['topologyEpoch', 'rackId', 'clientTags', 'processId'] as const
+
 export class StreamsMembership extends ModernMembership<StreamsGroup, StreamsEdit> {
   edit(group: StreamsGroup, change = new Change()): StreamsEdit {
     return new StreamsEdit(group, this.options, change)
   }
 
-  /** Adds the member if it is new. Whatever a member changes about itself causes an epoch. */
+  /** Adds the member if it is new. Whatever a member changes about itself causes an epoch, but a static one may change its address. */
   subscribe(edit: StreamsEdit, id: string, subscription: Subscription): void {
     const old = edit.group.members.get(id)?.subscription
     if (old !== undefined && isSameValue(old, subscription)) return
     edit.subscribe(id, subscription)
+    if (old?.instanceId && PLACEMENT.every((key) => isSameValue(old[key], subscription[key]))) return
     const member = rebalanceMember(id, subscription)
     edit.causes.push(
       old === undefined

@@ -5,7 +5,7 @@ import { type Partitions, partitionsOf } from '../modern/partitions.ts'
 
 export const ACTIVE = '0'
 export const STANDBY = '1'
-/** No warm-up task is assigned, as in Kafka 4.3. One that the log has is revoked. */
+/** No warm-up task is assigned. One that the log has is revoked. */
 const WARMUP = '2'
 
 /** Requests, responses and records have tasks in this form. */

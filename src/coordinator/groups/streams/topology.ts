@@ -11,6 +11,7 @@ export const StatusCode = {
   MissingInternalTopics: 3,
   ShutdownApplication: 4,
   AssignmentDelayed: 5,
+  MissingClientTags: 6,
 } as const
 
 /** A status names this many topics. */

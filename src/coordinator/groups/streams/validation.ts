@@ -5,7 +5,7 @@ import type {
   Subtopology,
   Topology,
 } from '../../../wire/generated/88-streams-group-heartbeat.ts'
-import { LEAVE_EPOCH } from '../modern/member.ts'
+import { LEAVE_EPOCH, STATIC_LEAVE_EPOCH } from '../modern/member.ts'
 import { repartitionSizes, sourcesOf } from './topology.ts'
 
 /** Sizing a topology takes time by the square of this. */
@@ -20,28 +20,20 @@ export function validateHeartbeat(
   return message === null ? null : { code: ErrorCode.StreamsInvalidTopology, message }
 }
 
-/** Apache Kafka 4.3 has none of these either. */
-function unsupportedIn({
-  instanceId,
-  taskOffsets,
-  taskEndOffsets,
-  warmupTasks,
-  topology,
-}: StreamsGroupHeartbeatRequest): string | null {
-  if (instanceId !== null) return 'Streams groups have no static members.'
-  if ((taskOffsets ?? taskEndOffsets) !== null) return 'Task offsets are not supported.'
-  if (warmupTasks?.length) return 'Warm-up tasks are not supported.'
+/** Apache Kafka 4.4 does not support this either. */
+function unsupportedIn({ topology }: StreamsGroupHeartbeatRequest): string | null {
   const hasRegex = topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0)
   return hasRegex ? 'Regular expressions for source topics are not supported.' : null
 }
 
 function problemOf(request: StreamsGroupHeartbeatRequest): string | null {
-  const { groupId, memberId, memberEpoch, rackId, topology } = request
+  const { groupId, memberId, memberEpoch, instanceId, rackId, topology } = request
   const lists = [request.activeTasks, request.standbyTasks, request.warmupTasks]
   if (memberId.trim() === '') return "MemberId can't be empty."
   if (groupId.trim() === '') return "GroupId can't be empty."
   if (rackId?.trim() === '') return "RackId can't be empty."
-  if (memberEpoch < LEAVE_EPOCH) return 'MemberEpoch is invalid.'
+  if (instanceId?.trim() === '') return "InstanceId can't be empty."
+  if (memberEpoch < (instanceId === null ? LEAVE_EPOCH : STATIC_LEAVE_EPOCH)) return 'MemberEpoch is invalid.'
   if (lists.includes(null) && lists.some((list) => list !== null))
     return 'The lists of tasks must all be null, or none.'
   if (memberEpoch !== 0) return topology === null ? null : 'Only a join may have a topology.'
