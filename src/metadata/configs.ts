@@ -8,8 +8,7 @@ export const RESOURCE_BROKER = 4
 export const RESOURCE_CLIENT_METRICS = 16
 export const RESOURCE_GROUP = 32
 
-/** No broker can have this name, so no request describes or alters its configs. */
-export const HIDDEN_BROKER = 'millrace'
+export { HIDDEN_BROKER } from '../wire/metadata-record.ts'
 
 export type ResourceConfigs = ReadonlyMap<string, string>
 

@@ -11,6 +11,14 @@ import type { Writer } from './writer.ts'
 
 const FRAME_VERSION = 1
 
+/**
+ * No broker can have this id, so no request describes or alters its configs. It must be an integer: a controller of Apache Kafka exits
+ * when it replays a broker config with any other name.
+ */
+export const HIDDEN_BROKER = '-1'
+/** Earlier builds stored the hidden configs under this resource. They are read as those of `HIDDEN_BROKER`, so no new snapshot has it. */
+const FORMER_HIDDEN = { type: 4, name: 'millrace' }
+
 /** The records that Apache Kafka may have written and millrace only keeps, by key. Kafka 4 itself ignores the migration state. */
 const keptKinds: ReadonlyMap<number, string> = new Map([[21, 'the state of a migration']])
 
@@ -43,6 +51,12 @@ export function readMetadataRecord(reader: Reader): AnyMetadataRecord {
   }
   const record = readMetadataRecordBody(reader, key, version)
   if (record === undefined) reader.fail('unknown record')
+  if (
+    record.type === 'ConfigRecord' &&
+    record.resourceType === FORMER_HIDDEN.type &&
+    record.resourceName === FORMER_HIDDEN.name
+  )
+    record.resourceName = HIDDEN_BROKER
   return record
 }
 

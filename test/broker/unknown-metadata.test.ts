@@ -41,6 +41,8 @@ test('they are named in the log and by status, deny, and stay until they are rem
     ...[config(RESOURCE_TOPIC, 't', 'later.a'), config(RESOURCE_GROUP, 'g', 'later.b')],
     ...[config(RESOURCE_BROKER, '', 'later.c'), config(RESOURCE_BROKER, '', 'compression.type')],
     config(RESOURCE_BROKER, HIDDEN_BROKER, 'millrace.hush'),
+    // Earlier builds gave the hidden broker this name.
+    config(RESOURCE_BROKER, 'millrace', 'millrace.hush.former'),
     ...[acl(ALL_OPERATIONS), acl(Operation.Write, { host: '10.*', permissionType: Permission.Deny })],
   ]
   await writeBootstrapCheckpoint(realEnv().disk, directory, records, crc32c, 0)

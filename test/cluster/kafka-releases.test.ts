@@ -86,32 +86,36 @@ test.runIf(hasKafka)('a deny for an address range is refused below level 32, and
   expect(await type('produce t', 'x')).toMatch('TOPIC_AUTHORIZATION_FAILED')
 })
 
-test.runIf(hasKafka)('Kafka resumes a dead letter that was pending in millrace', async () => {
-  const small = { ...QUICK_SETTINGS, 'share.coordinator.state.topic.num.partitions': 1 }
-  const options = {
-    directory: join(base, 'letters'),
-    settings: { ...NODE, ...small, ...(await soleController(await freePort())) },
-  }
-  await formatKafka(options)
-  const broker = await startBroker(options)
-  const type = commandAt(broker.port)
-  await type('topic create jobs --partitions 1')
-  await type('config set --broker 1 errors.deadletterqueue.topic.name.prefix=dead.')
-  expect(
-    await type(
-      'config set --group g share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dead.jobs errors.deadletterqueue.copy.record.enable=true',
-    ),
-  ).toMatch('exit 0')
-  await type('produce jobs', 'bad')
-  expect(await type('consume jobs --share g --reject --count 1')).toMatch('bad')
-  await expect.poll(() => type('status')).toMatch('the topic does not exist')
-  await broker.stop()
-  await startKafka(options)
-  await type('topic create dead.jobs --config errors.deadletterqueue.group.enable=true')
-  await type('produce jobs', 'good')
-  expect(await type('consume jobs --share g --count 1')).toMatch('good')
-  await expect.poll(() => type('consume dead.jobs --from beginning --until-end')).toMatch('bad')
-})
+test.runIf(hasKafka)(
+  'Kafka resumes a dead letter that was pending in millrace, and takes its hidden configs',
+  async () => {
+    const small = { ...QUICK_SETTINGS, 'share.coordinator.state.topic.num.partitions': 1 }
+    const options = {
+      directory: join(base, 'letters'),
+      settings: { ...NODE, ...small, ...(await soleController(await freePort())) },
+    }
+    await formatKafka(options)
+    const broker = await startBroker(options)
+    const type = commandAt(broker.port)
+    expect(await type('user add alice', 'secret')).toMatch('exit 0')
+    await type('topic create jobs --partitions 1')
+    await type('config set --broker 1 errors.deadletterqueue.topic.name.prefix=dead.')
+    expect(
+      await type(
+        'config set --group g share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dead.jobs errors.deadletterqueue.copy.record.enable=true',
+      ),
+    ).toMatch('exit 0')
+    await type('produce jobs', 'bad')
+    expect(await type('consume jobs --share g --reject --count 1')).toMatch('bad')
+    await expect.poll(() => type('status')).toMatch('the topic does not exist')
+    await broker.stop()
+    await startKafka(options)
+    await type('topic create dead.jobs --config errors.deadletterqueue.group.enable=true')
+    await type('produce jobs', 'good')
+    expect(await type('consume jobs --share g --count 1')).toMatch('good')
+    await expect.poll(() => type('consume dead.jobs --from beginning --until-end')).toMatch('bad')
+  },
+)
 
 test.runIf(hasPreviousKafka)(
   'a broker joins a node of the previous release, which keeps its levels when millrace takes it over',
