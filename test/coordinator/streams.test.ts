@@ -215,7 +215,7 @@ test("the records come in Kafka's order, and restore the group", () => {
   const logged = bench.log.length
   bench.pass(45_000)
   bench.request(42, 2, { groupsNames: ['g'] })
-  expect(recordTypes(bench, logged)).toEqual([-22, -21, -19, 17, -20, -17, -23, -2])
+  expect(recordTypes(bench, logged)).toEqual([-22, -21, -19, 17, 20, -20, -17, -23, -2])
   expect(bench.memory.heldBytes).toBe(0)
 })
 

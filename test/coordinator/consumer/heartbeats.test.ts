@@ -18,9 +18,9 @@ test("the first member gets epoch 2 and all partitions, in Kafka's records", () 
   // Without this tag, which says null, Kafka would take the member for a classic one.
   expect([...bench.log[0]!.value!.slice(-4)]).toEqual([1, 0, 1, 0])
   a.beat({ memberEpoch: -1 })
-  expect(recordTypes(bench, 5)).toEqual([-8, -7, -5, 3])
+  expect(recordTypes(bench, 5)).toEqual([-8, -7, -5, 3, 6])
   expect(bench.request(42, 2, { groupsNames: ['g'] }).results[0].errorCode).toBe(0)
-  expect([recordTypes(bench, 9), bench.memory.heldBytes]).toEqual([[-6, -4, -3, -2], 0])
+  expect([recordTypes(bench, 10), bench.memory.heldBytes]).toEqual([[-6, -4, -3, -2], 0])
 })
 
 test('a partition reaches a newcomer only after its owner has confirmed the revocation', () => {

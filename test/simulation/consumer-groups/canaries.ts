@@ -11,6 +11,7 @@ import { Membership } from '../../../src/coordinator/groups/consumer/membership.
 import { Regexes } from '../../../src/coordinator/groups/consumer/regexes.ts'
 import { GroupWrites } from '../../../src/coordinator/groups/group-writes.ts'
 import { Loading } from '../../../src/coordinator/groups/loading.ts'
+import { ModernEdit } from '../../../src/coordinator/groups/modern/edit.ts'
 import { ModernGroup } from '../../../src/coordinator/groups/modern/group.ts'
 import { LoadedGroups } from '../../../src/coordinator/groups/modern/loading.ts'
 import { ModernMembership } from '../../../src/coordinator/groups/modern/membership.ts'
@@ -103,7 +104,7 @@ export const CANARIES: Record<string, Canary> = {
     breaks: /the group does not settle/,
     install: () =>
       replaceMethod(
-        Edit.prototype,
+        ModernEdit.prototype,
         'succeed',
         (original: Edit['succeed']) =>
           function (this: Edit, old: Member, id: string) {

@@ -109,6 +109,12 @@ export abstract class ModernEdit<Of extends ModernGroup = ModernGroup> {
     change.write(this.#format.targetEpochRecord(group))
   }
 
+  /** A group without members has its targets at once, and its next member waits for no assignment interval. */
+  resetTarget(): void {
+    this.#setEpochs({ targetEpoch: this.group.epoch, targetTimestamp: 0 })
+    this.change.write(this.#format.targetEpochRecord(this.group))
+  }
+
   /** Returns what the targets depend on beside the members. The epoch's record holds it. */
   protected basisOf(metadataHash: string): Partial<Of['epochs']> {
     return { metadataHash } as Partial<Of['epochs']>

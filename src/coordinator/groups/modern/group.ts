@@ -20,7 +20,7 @@ export interface Epochs {
   /** The hash of the subscribed topics at that epoch, as Apache Kafka computes it. */
   readonly metadataHash: string
   readonly targetEpoch: number
-  /** When the targets were computed, by the wall clock. It is 0 if they never were. */
+  /** When the targets were computed, by the wall clock. It is 0 if they never were, or the group is empty. */
   readonly targetTimestamp: number
 }
 

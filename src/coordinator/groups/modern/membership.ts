@@ -112,6 +112,7 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
       edit.causes.push({ kind, member: rebalanceMember(id, subscription), reason })
     }
     edit.advanceEpoch()
+    if (group.members.size === 0) edit.resetTarget()
     return this.commit(edit, heldBytes)
   }
 
