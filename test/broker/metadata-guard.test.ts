@@ -46,8 +46,8 @@ function errorOf(records: readonly AnyMetadataRecord[], ...overrides: string[]):
   return validateProtections(image, settingsOf(...overrides))
 }
 
-test('every record type of Kafka 4.3.1 is applied, but for one that is kept and protects nothing', () => {
-  const keys = [0, 1, 2, 3, 4, 5, 7, 8, 9, 10, 11, 12, 14, 15, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28]
+test('every record type of Kafka 4.4.0 is applied, but for one that is kept and protects nothing', () => {
+  const keys = [0, 1, 2, 3, 4, 5, 7, 8, 9, 10, 11, 12, 14, 15, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29]
   const applied = Object.values(METADATA_RECORD_VERSIONS).map(({ key }): number => key)
   const kept = keys
     .filter((key) => !applied.includes(key))

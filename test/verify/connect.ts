@@ -9,7 +9,7 @@ import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { jarsOf } from '../../scripts/clients/lib/java.ts'
-import { KAFKA_VERSION, kafkaCommand, QUICK_JVM } from '../kit/kafka.ts'
+import { kafkaCommand, PREVIOUS_KAFKA_VERSION, QUICK_JVM } from '../kit/kafka.ts'
 import { NodeProcess } from '../kit/node-process.ts'
 import { freePorts } from '../kit/ports.ts'
 import { propertiesOf } from '../kit/settings.ts'
@@ -33,7 +33,8 @@ await verify('connect', options, async (flags, { directory, check }) => {
   const cluster = await startTransactionalCluster(directory, flags)
   const address = bootstrapOf(cluster)
   await createFilled(cluster, TOPIC, 1)
-  const jars = jarsOf([`org.apache.kafka:connect-file:${KAFKA_VERSION}`])
+  // The file connector of 4.4.0 was not to be had from Maven. The workers' own classes come first on the class path.
+  const jars = jarsOf([`org.apache.kafka:connect-file:${PREVIOUS_KAFKA_VERSION}`])
   const ports = await freePorts(WORKERS)
   const file = join(directory, 'lines.txt')
   writeFileSync(file, '')

@@ -22,12 +22,12 @@ import type { KafkaController } from './kafka-controller.ts'
 
 const BROKERS = [1, 2, 3, 4, 5]
 const FEATURES = {
-  'metadata.version': [7, 30],
+  'metadata.version': [7, 33],
   'kraft.version': [0, 1],
   'transaction.version': [0, 2],
   'group.version': [0, 1],
   'eligible.leader.replicas.version': [0, 1],
-  'share.version': [0, 1],
+  'share.version': [0, 2],
   'streams.version': [0, 1],
 } as const
 
@@ -47,7 +47,7 @@ export class ControllerHistory extends Choices {
 
   async begin() {
     await this.pair.begin(this.oneOf([1, 1, 2, 3]), this.chance(0.2), {
-      'metadata.version': this.oneOf([25, 29, 30, 30]),
+      'metadata.version': this.oneOf([25, 29, 30, 33]),
       'eligible.leader.replicas.version': this.oneOf([0, 1, 1]),
     })
     for (const id of BROKERS) if (this.chance(0.9)) await this.#register(id)
@@ -299,7 +299,7 @@ export class ControllerHistory extends Choices {
   async #updateFeatures() {
     const feature = this.oneOf([...Object.keys(FEATURES).filter((name) => name !== 'kraft.version'), 'unheard.of'])
     const maxVersionLevel =
-      feature === 'metadata.version' ? this.oneOf([25, 28, 29, 30, 31]) : this.oneOf([-1, 0, 1, 1, 2, 3])
+      feature === 'metadata.version' ? this.oneOf([25, 28, 29, 30, 31, 32, 33, 34]) : this.oneOf([-1, 0, 1, 1, 2, 3])
     const update = { feature, maxVersionLevel, allowDowngrade: false, upgradeType: this.oneOf([1, 1, 1, 2, 2, 3]) }
     await this.pair.call(updateFeaturesCodec, 2, {
       timeoutMs: 1000,

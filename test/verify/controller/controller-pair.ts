@@ -100,6 +100,11 @@ export class ControllerPair {
       ...ids,
     )
     if (theirs.error?.startsWith('FAILS')) throw new KafkaFails(theirs.error)
+    // Only Kafka refuses a manual assignment to a cordoned broker. The history goes on if the request has changed nothing.
+    if (Buffer.from(theirs.response ?? []).includes('but all its log directories are cordoned')) {
+      if (theirs.records.length === 0) return []
+      throw new KafkaFails('a part of the request names a cordoned broker')
+    }
     const records: AnyMetadataRecord[] = []
     const api = controllerApis.cold.get(codec.key)!
     const response = await api.handle(
@@ -198,8 +203,12 @@ export class ControllerPair {
       newUuid: () => ids.shift()!,
       internalTopics: new Map(),
       brokerConfigs: [],
+      balancer: () => null,
     }
-    return { ...used, caller: {}, quorum: () => ({ voters: [] }) } as unknown as ControlContext & ShardContext
+    // Kafka heeds every registered controller, so all of them are running here.
+    const observers = Array.from(this.image.controllers.keys(), (id) => ({ id }))
+    return { ...used, caller: {}, quorum: () => ({ voters: [], observers }) } as unknown as ControlContext &
+      ShardContext
   }
 
   #fenced(): number[] {
