@@ -21,6 +21,7 @@ const PROGRAMS = [
   'console/console-worker',
   'registry/registry-worker',
   'tier/tier-worker',
+  'mirror/mirror-worker',
   'testing/node-worker',
 ]
 /** What programs load when they need it, from dist/esm/ if it is no program. */
@@ -32,6 +33,7 @@ const LOADED_APART = [
   'native/load',
   'registry/record-codecs',
   'broker/threads/shard-thread',
+  'shard/mirror/mirror-leader',
 ]
 
 /** What the package exports, by its name in dist/esm/ and dist/cjs/. */

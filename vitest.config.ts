@@ -34,6 +34,7 @@ const SLOW = [
   'docs/{authentication,command,programs,sessions}',
   'engine/{hosts,processes}',
   'full-memory',
+  'mirror/!(copying|settings)',
   'native/{bench,corrupt-streams,deadlines,decompressed-batches,handshaker,load,names,reactor-threads}',
   'node-api/!(engine)',
   'quota/own-client',

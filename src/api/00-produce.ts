@@ -14,6 +14,7 @@ import type { BrokersImage } from '../metadata/brokers.ts'
 import type { PartitionImage } from '../metadata/topics.ts'
 import { Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { readOnlyMessage } from '../model/mirror.ts'
 import { QuotaKey } from '../model/quota.ts'
 import type { Quotas } from '../quota/quotas.ts'
 import type { Authorizer } from '../security/authorizer.ts'
@@ -119,6 +120,7 @@ export class ProduceCall extends Call {
     row.errorCode = errorOnWire(error)
     if (isRecordError(error) && this.apiVersion >= RECORD_ERRORS_FROM)
       this.#addRecordErrors(rowIndex, error, appendTimeMs)
+    if (error === ErrorCode.PolicyViolation) this.#nameMirror(rowIndex)
     if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM)
       this.#setCurrentLeader(rowIndex)
     row.baseOffset = error === ErrorCode.None || error === ErrorCode.OffsetOutOfRange ? baseOffset : -1
@@ -219,6 +221,12 @@ export class ProduceCall extends Call {
     const row = this.#rows.at(rowIndex)
     addRecordErrors(row, error, batch, { settings, validatedAtMs }, countMax)
     this.#recordErrors += row.recordErrors.count
+  }
+
+  #nameMirror(rowIndex: number): void {
+    const topic = this.#requestedAt(rowIndex).route?.image.name ?? ''
+    const { mirror } = this.#context.settingsOf(topic)
+    this.#rows.at(rowIndex).errorMessage = mirror && readOnlyMessage(topic, mirror)
   }
 
   #setCurrentLeader(rowIndex: number): void {

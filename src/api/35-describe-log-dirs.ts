@@ -11,6 +11,7 @@ import {
   describeLogDirsCodec,
 } from '../wire/generated/35-describe-log-dirs.ts'
 import { defineControlApi, type LogSize } from './define-api.ts'
+import { serveMirrorQuery } from './mirrors.ts'
 
 const PROBLEM_LENGTH_MAX = 1000
 
@@ -19,6 +20,7 @@ export const describeLogDirs = defineControlApi(
   async (request, context) => {
     const nothing = { errorCode: ErrorCode.None, results: [], tiers: null, queueNotices: [], loads: null }
     if (request.onlyLoad) return { ...nothing, loads: [context.load()].filter((load) => load !== null) }
+    if (request.mirrorQuery) return { ...nothing, mirrorResult: await serveMirrorQuery(request.mirrorQuery, context) }
     if (request.onlyConnections) return { ...nothing, ...(await context.connections()) }
     const isRequested = filterOf(request)
     const directories = await context.describeLogDirs()
@@ -41,6 +43,7 @@ export const describeLogDirs = defineControlApi(
       ),
       loads: null,
       ...(tierAdvice.length > 0 && { tierAdvice }),
+      ...(context.mirrors?.isActive && { hasMirrors: true }),
       ...(notices.length > 0 && { metadataNotices: notices.map((text) => text.slice(0, PROBLEM_LENGTH_MAX)) }),
       ...(request.probe !== undefined && { seesProbe: (await context.store?.seesProbe(request.probe)) ?? false }),
       tiers: tier && [

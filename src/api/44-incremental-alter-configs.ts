@@ -3,10 +3,12 @@
 import { incrementalAlterConfigsCodec } from '../wire/generated/44-incremental-alter-configs.ts'
 import { alterConfigs, rejectProtective } from './alter-configs.ts'
 import { defineControlApi } from './define-api.ts'
+import { serveMirrorChanges } from './mirrors.ts'
 
 export const incrementalAlterConfigs = defineControlApi(
   incrementalAlterConfigsCodec,
-  async ({ resources, validateOnly }, context) => {
+  async ({ resources, validateOnly, mirrorChanges }, context) => {
+    if (mirrorChanges) return { responses: await serveMirrorChanges(mirrorChanges, validateOnly, context) }
     return { responses: await alterConfigs(resources, false, validateOnly, context) }
   },
   { rejectForwarding: (request, context) => rejectProtective(request, false, context) },

@@ -35,7 +35,9 @@ const SUMMARIES: ReadonlyMap<number, Summary> = new Map([
   summary(deleteTopicsCodec, (_, { responses }) => responses.map(({ name, topicId }) => name ?? topicId)),
   summary(createPartitionsCodec, ({ topics }) => topics.map(({ name, count }) => `${name}: ${count} partitions`)),
   summary(alterConfigsCodec, configs),
-  summary(incrementalAlterConfigsCodec, configs),
+  summary(incrementalAlterConfigsCodec, (request, { responses }) =>
+    request.mirrorChanges ? responses.map(({ resourceName }) => `${resourceName}: mirror`) : configs(request),
+  ),
   summary(createAclsCodec, ({ creations }) =>
     creations.map((acl) => formatAcl({ ...acl, patternType: acl.resourcePatternType })),
   ),

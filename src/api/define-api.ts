@@ -14,6 +14,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { Operation } from '../model/acl.ts'
 import type { Caller } from '../model/caller.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
+import type { MirrorQuery } from '../model/mirror.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { NodeLoad } from '../observe/load.ts'
 import type { Quotas } from '../quota/quotas.ts'
@@ -148,6 +149,8 @@ export interface ControlContext extends RequestContext {
   tier(): Promise<TierReport | null>
   /** It is missing on a node without a store. */
   readonly store?: { advice(): string[]; seesProbe(id: string): Promise<boolean> } | undefined
+  /** It is missing on a node without shards. */
+  readonly mirrors?: { readonly isActive: boolean; query(query: MirrorQuery): Promise<unknown> } | undefined
   /** It is missing without millrace.state.secret. */
   readonly sealer?: Sealer | undefined
   queueNotices(): Promise<readonly QueueNotice[]>

@@ -151,7 +151,7 @@ class ControllerNode implements RunningNode {
     const errors = new ErrorCounts(errorCounts, 0)
     const { clock } = env
     await listeners.serve(plane, new ControlRequests({ clock, shared, forwarding: null, counters, errors, log }))
-    this.#http = settings['millrace.http.listener'] && new MetricsPort(security, null, null)
+    this.#http = settings['millrace.http.listener'] && new MetricsPort(security, null, null, null)
     await this.#http?.open({
       plane,
       balancer: listeners.balancer,

@@ -22,6 +22,7 @@ export function registrationOf(
     listeners: registeredListeners(settings, listeners),
     features: featureRanges(),
     rack: settings['broker.rack'],
+    knowsMirrors: true,
   }
 }
 

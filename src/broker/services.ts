@@ -1,6 +1,7 @@
 // The list of a broker's services. One that is off is null: nothing of it is built, and no thread loads its program.
 import { MetricsPort } from './http/metrics-port.ts'
 import { RegistryThread } from './http/registry-thread.ts'
+import { NodeMirrors } from './mirror/node-mirrors.ts'
 import type { NodeSecurity } from './security/node-security.ts'
 import type { Service } from './service.ts'
 import { NodeTier } from './tier/node-tier.ts'
@@ -12,6 +13,7 @@ export function servicesOf(security: NodeSecurity, holds: SharedArrayBuffer, onF
   const { env, settings, log } = security.options
   const registry = settings['millrace.schema.registry.listener'] && new RegistryThread(security)
   const tier = settings.tier && new NodeTier({ env, settings, log, holds, onFatal })
-  const http = settings['millrace.http.listener'] && new MetricsPort(security, registry, tier)
-  return { registry, http, tier } satisfies Record<string, Service | null>
+  const mirrors = new NodeMirrors(security.options)
+  const http = settings['millrace.http.listener'] && new MetricsPort(security, registry, tier, mirrors)
+  return { registry, mirrors, http, tier } satisfies Record<string, Service | null>
 }

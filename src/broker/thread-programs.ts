@@ -8,3 +8,4 @@ export const consoleWorker = new URL(`../console/console-worker.${extension}`, i
 export const registryWorker = new URL(`../registry/registry-worker.${extension}`, import.meta.url)
 export const tierWorker = new URL(`../tier/tier-worker.${extension}`, import.meta.url)
 export const nodeWorker = new URL(`../testing/node-worker.${extension}`, import.meta.url)
+export const mirrorWorker = new URL(`../mirror/mirror-worker.${extension}`, import.meta.url)

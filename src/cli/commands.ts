@@ -11,6 +11,7 @@ import { addExamples } from './examples.ts'
 import { addFeatureCommands } from './feature.ts'
 import { addFormatCommand } from './format.ts'
 import { addGroupCommands } from './group/commands.ts'
+import { addMirrorCommands } from './mirror/commands.ts'
 import { addLogCommands } from './offline/commands.ts'
 import { addPerfCommands } from './perf/commands.ts'
 import { addProfileCommands } from './profile/commands.ts'
@@ -40,6 +41,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addTransactionCommands(command, terminal)
   addSchemaCommands(command, terminal)
   addTierCommands(command, terminal)
+  addMirrorCommands(command, terminal)
   addAclCommands(command, terminal)
   addUserCommands(command, terminal)
   addQuotaCommands(command, terminal)

@@ -153,6 +153,17 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   'schema check': ['millrace schema check orders-value order.avsc'],
   'schema delete': ['millrace schema delete orders-value:1', 'millrace schema delete orders-value --permanent'],
+  mirror: ["millrace mirror start east --topics 'orders.*'", 'millrace mirror status'],
+  'mirror start': [
+    "millrace mirror start east --topics '.*' --acls",
+    'millrace mirror start east --bytes-per-second 50000000',
+  ],
+  'mirror status': ['millrace mirror status east --json'],
+  'mirror pause': ['millrace mirror pause east'],
+  'mirror resume': ['millrace mirror resume east', 'millrace mirror resume east --topics orders --discard'],
+  'mirror promote': ['millrace mirror promote east --dry-run', "millrace mirror promote east --topics 'orders.*'"],
+  'mirror failover': ['millrace mirror failover east'],
+  'mirror reverse': ['millrace mirror reverse west', 'millrace mirror reverse west --discard'],
   tier: ['millrace tier list server.properties', 'millrace tier restore server.properties --all'],
   'tier list': [
     'millrace tier list server.properties',

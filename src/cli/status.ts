@@ -8,6 +8,7 @@ import { summaryOf } from '../client/admin/health/unhealthy-partitions.ts'
 import { topicsOf } from '../client/admin/topics.ts'
 import { VIEW_TIMEOUT_MS } from '../client/routing/connections.ts'
 import { balanceLine, moveLines } from './cluster/balance.ts'
+import { mirrorLine } from './mirror/status.ts'
 import { type RemoteOptions, remote, runRemote, usingCluster } from './remote.ts'
 import { type Cell, shownText, table } from './table.ts'
 import type { Terminal } from './terminal.ts'
@@ -49,6 +50,7 @@ function textOf(status: Status): string {
       ...(quorum === null ? ['as last known'] : []),
     ].join(', '),
     ...tierLine(status),
+    ...(status.mirrors?.map(mirrorLine) ?? []),
     '',
     nodeTable(status),
     ...unhealthyTable(status),

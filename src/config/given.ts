@@ -52,7 +52,11 @@ export function withoutListener(key: string): string {
 /** The parameters of a config provider may be its credentials. */
 export const PROVIDER_SETTING = /^config\.providers\.[^.]+\.(class|param\..+)$/
 
+/** The prefix of a mirror source's settings, any of which may be a credential. */
+export const MIRROR_SETTING = /^millrace\.mirror\.source\.([\w-]{1,64})\./
+
 export function factsOf(key: string): KeyFacts | undefined {
+  if (MIRROR_SETTING.test(key)) return { type: 'PASSWORD', default: null }
   if (PROVIDER_SETTING.test(key)) return { type: key.endsWith('.class') ? 'CLASS' : 'PASSWORD', default: null }
   const plainKey = withoutListener(key)
   return (

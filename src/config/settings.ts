@@ -10,6 +10,7 @@ import { addEnvironment, type Environment } from './environment.ts'
 import { factsOf, type Given, KNOWN_NAMES, PROVIDER_SETTING, quote, withoutUrlPassword } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
+import { type MirrorSource, takeMirrorSources } from './mirror-sources.ts'
 import { validateIgnoredSetting } from './protective-settings.ts'
 import type { Report } from './report.ts'
 import type { ResolvedValues } from './resolve.ts'
@@ -28,6 +29,7 @@ export type Settings = ResolvedValues & {
   /** The settings that were written, in canonical form, without secrets and unknown names. */
   readonly given: Readonly<Record<string, string>>
   readonly security: SecuritySettings
+  readonly mirrorSources: readonly MirrorSource[]
 }
 
 export interface SettingsSources {
@@ -75,6 +77,7 @@ export function loadSettings(
   }
   addEnvironment(given, sources.environment ?? {}, warnings, notes)
   resolveVariables(given, sources.environment ?? process.env)
+  const mirrorSources = takeMirrorSources(given, sources.environment ?? {}, problems, warnings)
 
   const written: Record<string, Value | null> = {}
   for (const { name, ...facts } of DEFINITIONS.values()) {
@@ -106,7 +109,7 @@ export function loadSettings(
   const security = resolveSecurity(resolved, scope, report)
   const unused = ignored.filter((key) => !scope.used.has(key))
   if (unused.length > 0) warnings.push(`settings of Kafka that have no effect here: ${unused.join(', ')}`)
-  const settings: Settings = { ...resolved, security, given: textsOf(given.values()) }
+  const settings: Settings = { ...resolved, security, mirrorSources, given: textsOf(given.values()) }
   problems.push(...scope.problems)
   warnings.push(...scope.warnings)
   problems.push(...assertLimits(settings))

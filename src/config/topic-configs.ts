@@ -3,6 +3,7 @@
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 
 import { codecNamed } from '../model/codec.ts'
+import type { MirrorState } from '../model/mirror.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'
 import {
   atLeast,
@@ -482,6 +483,8 @@ export interface TopicSettings {
   readonly minCleanableDirtyRatio: number
   readonly minCompactionLagMs: number
   readonly minInSyncReplicas: number
+  /** It is no config: `LogManager` adds it. It is null for a topic that was never a mirror. */
+  readonly mirror: MirrorState | null
   readonly retentionBytes: number
   readonly retentionHold: HoldLimits & { readonly groups: readonly string[] }
   readonly retentionMs: number
@@ -531,6 +534,7 @@ export function topicSettings(own: ReadonlyMap<string, string> | undefined, serv
     minCleanableDirtyRatio: number('min.cleanable.dirty.ratio'),
     minCompactionLagMs: number('min.compaction.lag.ms'),
     minInSyncReplicas: number('min.insync.replicas'),
+    mirror: null,
     retentionBytes: isPaused ? Number.POSITIVE_INFINITY : limit('retention.bytes'),
     retentionHold: {
       groups: [...new Set(listOf(text('millrace.retention.hold.groups')))],

@@ -1,6 +1,7 @@
 // Defines the controller's commands and their results. Plain data.
 import type { Acl, AclFilter } from '../model/acl.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
+import type { MirrorLink, TopicChange } from '../model/mirror.ts'
 import type { QuotaEntity } from '../model/quota.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AlterClientQuotasRequest } from '../wire/generated/49-alter-client-quotas.ts'
@@ -115,6 +116,8 @@ export interface Registration {
   readonly unprovenTopics?: readonly Uuid[]
   /** The incarnations since that epoch that have acknowledged nothing. */
   readonly idleRuns?: readonly Uuid[]
+  /** Any other broker would let producers write to a mirror topic. */
+  readonly knowsMirrors?: boolean
 }
 
 export type CredentialChange = UserScramCredentialRecord | RemoveUserScramCredentialRecord
@@ -252,6 +255,13 @@ export interface Commands {
     result: readonly boolean[]
   }
   /** NO_BROKER removes the mark. */
+  'alter-mirrors': {
+    command: {
+      readonly links: readonly MirrorLink[]
+      readonly topics: readonly (TopicChange & { readonly newId: Uuid })[]
+    }
+    result: readonly { readonly name: string; readonly error: ApiError | null }[]
+  }
   'mark-slow': { command: { readonly brokerId: number }; result: null }
   'assign-directories': {
     command: AssignReplicasToDirsRequest

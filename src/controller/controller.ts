@@ -29,6 +29,7 @@ import { updateFeatures } from './feature-updates.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
 import { asWhole } from './log-batches.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
+import { alterMirrors } from './mirrors.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker, unregisterController } from './registration.ts'
@@ -78,6 +79,7 @@ const handlers: {
   'alter-reassignments': alterReassignments,
   'apply-moves': applyMoves,
   'mark-slow': markSlow,
+  'alter-mirrors': alterMirrors,
   'assign-directories': assignDirectories,
   'create-acls': createAcls,
   'delete-acls': deleteAcls,

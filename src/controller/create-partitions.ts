@@ -1,7 +1,9 @@
 // Decides CreatePartitions: a topic only grows. One topic's error does not affect the others. Pure.
 
+import { mirrorStateOf } from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isReadOnly, readOnlyMessage } from '../model/mirror.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import {
   type Assignment,
@@ -28,13 +30,27 @@ export function createPartitions(
     let countBefore = 0
     for (const [name, topic] of byName) {
       const records: MetadataRecord[] = []
-      const error = topic === 'repeated' ? repeated : grow(state, topic, countBefore, records, directories)
+      const error =
+        topic === 'repeated'
+          ? repeated
+          : (validateWritable(state, name) ?? grow(state, topic, countBefore, records, directories))
       result.push({ name, error })
       countBefore += records.length
       if (!validateOnly) yield records
     }
   }
   return { records: changes(), result }
+}
+
+/** A mirror topic grows with its source. */
+export function addedPartitions(state: ControllerState, name: string, count: number): MetadataRecord[] | ApiError {
+  const records: MetadataRecord[] = []
+  return grow(state, { name, count, assignments: null }, 0, records, new DirectoryChoice(state)) ?? records
+}
+
+function validateWritable({ image }: ControllerState, name: string): ApiError | null {
+  const mirror = mirrorStateOf(image, name)
+  return isReadOnly(mirror) ? { code: ErrorCode.PolicyViolation, message: readOnlyMessage(name, mirror) } : null
 }
 
 const repeated: ApiError = { code: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' }

@@ -1,5 +1,6 @@
 // Decides DeleteTopics. Pure.
 
+import { mirrorStateRecords } from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
@@ -31,7 +32,7 @@ export function deleteTopics(
     if (references.get(topic)! > 1) {
       return { name, topicId, error: invalid('The provided topic name maps to an ID that was already supplied.') }
     }
-    records.push({ type: 'RemoveTopicRecord', topicId })
+    records.push({ type: 'RemoveTopicRecord', topicId }, ...mirrorStateRecords(state.image, topicId, null))
     return { name, topicId, error: null }
   })
   return { records, result }

@@ -4,9 +4,11 @@
 import { brokerStates } from '../config/balance-definitions.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
+import { allMirrors } from '../metadata/mirrors.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { isReserved } from '../model/directory-ids.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isReadOnly } from '../model/mirror.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from '../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
 import { configRecords } from './configs/config-changes.ts'
@@ -115,6 +117,10 @@ function validateRegistration(
   if (registration.isMigratingZkBroker) {
     const message = 'A broker that migrates from ZooKeeper cannot register.'
     return { code: ErrorCode.BrokerIdNotRegistered, message }
+  }
+  if (!registration.knowsMirrors && allMirrors(state.image).topics.some((each) => isReadOnly(each.state))) {
+    const message = 'The cluster has mirror topics, and the broker does not know that they are read-only.'
+    return { code: ErrorCode.UnsupportedVersion, message }
   }
   return validateDirectories(state, registration) ?? validateFeatures(state, registration)
 }

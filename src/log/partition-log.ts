@@ -15,6 +15,7 @@
 import type { TopicSettings } from '../config/topic-configs.ts'
 import { assert, broken } from '../lib/assert.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { localProducersFrom } from '../model/mirror.ts'
 import type { LeaderEpochs } from '../replication/leader-epochs.ts'
 import type { AppendedBatch } from './appended-batch.ts'
 import { type Arrivals, forgetArrivals, newArrivals, noteArrival } from './arrivals.ts'
@@ -193,6 +194,7 @@ export class PartitionLog extends LogProgress {
     if (baseOffset < this.endOffset || nextOffset <= baseOffset) {
       broken('a batch begins at the log end or later', { baseOffset, nextOffset, endOffset: this.endOffset })
     }
+    if (this.config.mirror !== null && baseOffset >= this.localProducersFrom) this.forgetMirroredProducers()
     batch.gap = baseOffset - this.endOffset
     if (batch.gap > 0 || recordCount < nextOffset - baseOffset) {
       batch.kind = ENTRY_APPEND_SPARSE
@@ -234,6 +236,19 @@ export class PartitionLog extends LogProgress {
     this.beforeRowChange()
     this.isSparse = true
     this.checkpoint.onSparse()
+  }
+
+  /** See model/mirror.ts. */
+  get localProducersFrom(): number {
+    return localProducersFrom(this.config.mirror, this.identity.partition)
+  }
+
+  /** This comes before each local batch of a promoted mirror, and acts before the first: local producers may have the same ids. */
+  forgetMirroredProducers(): void {
+    if (this.endOffset > this.localProducersFrom) return
+    this.beforeRowChange()
+    this.producers = null
+    this.transactions?.forgetEnded()
   }
 
   /** Returns the log's producer state, which is created for the first idempotent producer. */

@@ -67,6 +67,8 @@ export class SchemasTopic {
       const { code } = error as RefusedError
       if (code === ErrorCode.MessageTooLarge)
         refuse(Code.SchemaTooLarge, `The change exceeds max.message.bytes of ${TOPIC}.`)
+      if (code === ErrorCode.PolicyViolation)
+        refuse(Code.NotPermitted, `The registry is read-only while ${TOPIC} is a mirror.`)
       if (code !== ErrorCode.OutOfOrderSequenceNumber) throw error
     }
   }

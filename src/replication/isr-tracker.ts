@@ -141,6 +141,11 @@ export class IsrTracker {
     return this.#others
   }
 
+  /** Whether each follower that could be elected has fetched at `offset`, and so has no record beyond it. */
+  allEndAt(offset: number): boolean {
+    return this.#proposed === null && this.#others.inSync.every((id) => this.#find(id)?.end === offset)
+  }
+
   /** Whether the state has `partitionEpoch`, and no proposal is in flight. */
   isSettledAt(partitionEpoch: number): boolean {
     return this.#proposed === null && this.#others.partitionEpoch === partitionEpoch

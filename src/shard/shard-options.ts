@@ -77,6 +77,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   areRegistered?: AreRegistered
   /** Calls the tier's thread. If omitted, nothing is uploaded. */
   tier?: RelayToTier
+  /** Counts bytes against the rate of a mirror's source, and resolves to the pause that follows. If omitted, there is none. */
+  chargeMirror?: (source: string, bytes: number) => Promise<number>
   /** Called when the broker cannot go on. */
   onFatal: (error: Error) => void
   /** Called when another shard is short of memory. */

@@ -9,6 +9,7 @@ import { ClientTelemetry } from '../telemetry/client-telemetry.ts'
 import { assembleCoordination, type Coordination } from './coordination.ts'
 import { assembleReading, type Reading } from './fetch/reading.ts'
 import { LocalLogs } from './local-logs.ts'
+import { ShardMirrors } from './mirror/shard-mirrors.ts'
 import { MovingPartition } from './moving-partition.ts'
 import { Produces } from './produce/produces.ts'
 import { assembleReplication, type Replication } from './replica/replication.ts'
@@ -34,6 +35,7 @@ export abstract class ShardParts {
   readonly coordination: Coordination
   readonly shareGroups: Lazy<ShareGroups>
   readonly shownBrokers: ShownBrokers
+  readonly mirrors: ShardMirrors
   readonly reports: ShardReports
   readonly telemetry: ClientTelemetry
   protected readonly moving: MovingPartition
@@ -63,6 +65,7 @@ export abstract class ShardParts {
       () => assembleShareGroups(core, logs, reading, coordination, options),
       () => this.#listParts(),
     )
+    this.mirrors = new ShardMirrors(core, logs, options.chargeMirror)
     this.shownBrokers = new ShownBrokers(image.brokers, clock, settings['broker.session.timeout.ms'])
     this.reports = new ShardReports({
       ...core,
@@ -82,7 +85,8 @@ export abstract class ShardParts {
     // The log manager listens before the coordinators and the replica fetchers, because they need the partition's log.
     if (replication !== null)
       for (const each of [replication.throttles, replication.copies, replication.slowReplicas]) image.listen(each)
-    for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers]) image.listen(each)
+    for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers, this.mirrors])
+      image.listen(each)
     if (replication?.followers) image.listen(replication.followers)
   }
 
@@ -115,6 +119,7 @@ export abstract class ShardParts {
       reading.fetches,
       replication?.isrChanges,
       replication?.slowReplicas,
+      this.mirrors,
       this.#messages,
     ]
     this.parts.set(parts.flatMap((part) => part ?? []))
@@ -145,6 +150,7 @@ export abstract class ShardParts {
       onLost: () => {
         this.coordination.coordinators.close()
         this.replication?.followers?.close()
+        this.mirrors.close()
       },
     })
   }

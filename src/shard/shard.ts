@@ -41,6 +41,7 @@ export class Shard extends ShardParts {
       this.logs.tier.built?.replicas.open()
       this.logs.upkeep.open(this.options.env.clock.nowMs())
       this.replication?.followers?.open(this.logs.manager.localRoutes())
+      this.mirrors.open()
     })
   }
 
@@ -67,6 +68,7 @@ export class Shard extends ShardParts {
 
   /** Step 2, on the old owner. Resolves to false if the partition has to stay. */
   async givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
+    if (this.mirrors.leader !== null) await this.mirrors.leader.idle(this.moving.route!.log!)
     return this.replication?.followers?.isChanging !== true && this.logs.moves.give(this.moving.route!, to, take)
   }
 

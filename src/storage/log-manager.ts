@@ -19,9 +19,11 @@ import { TierState } from '../log/tier-state.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { ImageListener } from '../metadata/listener.ts'
+import { mirroredTopicOf, mirrorStateOf } from '../metadata/mirrors.ts'
 import { serverPropertyOf } from '../metadata/topic-defaults.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isReadOnly } from '../model/mirror.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { InternTable } from '../wire/intern.ts'
 import type { RowChanges } from './checkpoint/row-changes.ts'
@@ -35,6 +37,9 @@ import type { PartitionRoute } from './routes.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 import type { DirectWrites } from './write/direct-writes.ts'
 import type { Drainer } from './write/drainer.ts'
+
+/** A mirror's log start follows the source's, and must never pass it. */
+const NO_RETENTION = { retentionMs: Number.POSITIVE_INFINITY, retentionBytes: Number.POSITIVE_INFINITY }
 
 export interface LogManagerOptions extends ReplicaRolesOptions {
   shardIndex: number
@@ -134,6 +139,10 @@ export class LogManager implements ImageListener {
     this.#roles.leadAfterClaim(log)
   }
 
+  leadAfterTruncation(log: PartitionLog): Promise<void> {
+    return this.#roles.leadAfterTruncation(log)
+  }
+
   /** Tiering is off, and the tier is empty. */
   endTiering(log: PartitionLog): void {
     log.tier = null
@@ -225,7 +234,9 @@ export class LogManager implements ImageListener {
   }
 
   configsChanged(resourceType: number, resourceName: string): void {
-    if (resourceType === RESOURCE_TOPIC) this.#configure(resourceName)
+    const topic =
+      resourceType === RESOURCE_TOPIC ? resourceName : mirroredTopicOf(this.#options.image, resourceType, resourceName)
+    if (topic !== undefined) this.#configure(topic)
     else if (resourceType === RESOURCE_BROKER && (resourceName === '' || resourceName === `${this.#options.nodeId}`)) {
       this.#defaults = null
       for (const { name } of this.#options.image.topics.all()) this.#configure(name)
@@ -335,6 +346,8 @@ export class LogManager implements ImageListener {
           retentionHold: { ...config.retentionHold, groups: [] },
         }
       }
+      const mirror = mirrorStateOf(this.#options.image, topic)
+      if (mirror !== null) config = { ...config, mirror, ...(isReadOnly(mirror) && NO_RETENTION) }
       if (this.#options.routes.topicByName(topic) !== undefined) this.#configs.set(topic, config)
     }
     return config

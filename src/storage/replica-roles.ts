@@ -49,7 +49,7 @@ export class ReplicaRoles {
     if (image.leader !== this.#options.nodeId) {
       if (partition.isLeader || !isSameEpoch) partition.makeFollower()
     } else if (log.isTruncating) {
-      if (!isSameEpoch) this.#leadAfterTruncation(log)
+      if (!isSameEpoch) this.leadAfterTruncation(log)
     } else if (isSameEpoch) {
       if (partition.isLeader || log.tier === null) this.updateIsr(log, image)
     } else if (!this.awaitsTier(log, image)) this.#lead(log, image)
@@ -88,8 +88,8 @@ export class ReplicaRoles {
     this.#options.onLed(log)
   }
 
-  /** The log is still being truncated to an earlier leader's end. Until then nobody may read the records that are about to go. */
-  async #leadAfterTruncation(log: PartitionLog): Promise<void> {
+  /** The log is being truncated, to an earlier leader's end or for a mirror. Until then nobody may read the records that are about to go. */
+  async leadAfterTruncation(log: PartitionLog): Promise<void> {
     const { partition, identity } = log
     const { leaderEpoch } = partition
     partition.makeFollower()

@@ -10,7 +10,7 @@ import { forEachBatch } from '../log/read/segment-walk.ts'
 import { dropAborted, reopenAborted, replaceAborted } from '../log/segment/aborted-index.ts'
 import type { Segment } from '../log/segment/segment.ts'
 import { TRANSACTIONS_TOPIC } from '../model/ids.ts'
-import { batchIsTransactional } from '../wire/record-batch.ts'
+import { batchBaseOffset, batchIsTransactional } from '../wire/record-batch.ts'
 
 export interface TransactionRecoveryOptions {
   disk: Disk
@@ -19,6 +19,7 @@ export interface TransactionRecoveryOptions {
   /** All segments; the last ends at `endOffset`. */
   segments: readonly Segment[]
   endOffset: number
+  localProducersFrom: number
   checkpointRow: PartitionCheckpoint
   /** The log was truncated after the row was written, so transactions may be open again. */
   wasTruncated: boolean
@@ -31,18 +32,18 @@ export async function recoverTransactions(options: TransactionRecoveryOptions): 
   const known = checkpointRow.transactions
   if (known === undefined && stored.size === 0 && !(await mayHaveUnrecorded(options))) return null
   const isMissing = known?.abortedSegments.some((base) => !stored.has(base) && segments.some(isAt(base))) ?? true
-  if (isMissing || wasTruncated) return rebuildTransactions(disk, segments, endOffset)
+  if (isMissing || wasTruncated) return rebuildTransactions(disk, options)
   const listed = new Set(known!.abortedSegments)
   for (const segment of segments) {
     const { baseOffset } = segment
     if (!stored.has(baseOffset)) continue
     if (!listed.has(baseOffset)) {
       // Compaction has created the file since, or a power cut has brought it back from before a truncation.
-      if (baseOffset !== checkpointRow.segmentBaseOffset) return rebuildTransactions(disk, segments, endOffset)
+      if (baseOffset !== checkpointRow.segmentBaseOffset) return rebuildTransactions(disk, options)
       await dropAborted(disk, segment)
       continue
     }
-    if (!(await reopenAborted(disk, segment, endOffset))) return rebuildTransactions(disk, segments, endOffset)
+    if (!(await reopenAborted(disk, segment, endOffset))) return rebuildTransactions(disk, options)
     if (segment !== segments.at(-1)) unload(segment)
   }
   return Transactions.of(known!.producers, endOffset)
@@ -71,12 +72,22 @@ async function mayHaveUnrecorded({ disk, segments, checkpointRow }: TransactionR
 /** Rebuilds the transaction indexes from the segment files, and returns the transactions at the log end. */
 export async function rebuildTransactions(
   disk: Disk,
-  segments: readonly Segment[],
-  endOffset: number,
+  {
+    segments,
+    endOffset,
+    localProducersFrom,
+  }: Pick<TransactionRecoveryOptions, 'segments' | 'endOffset' | 'localProducersFrom'>,
 ): Promise<Transactions> {
   const transactions = new Transactions()
+  const add = (bytes: Uint8Array) => {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    const aborted = transactions.add(bytes, view, 0)
+    // A mirrored producer's epochs would fence the local one with its id.
+    if (batchBaseOffset(view, 0) < localProducersFrom) transactions.forgetEnded()
+    return aborted
+  }
   for (const segment of segments) {
-    const aborted = segment.drainedBytes > 0 ? await abortedIn(disk, segment, transactions) : []
+    const aborted = segment.drainedBytes > 0 ? await abortedIn(disk, segment, add) : []
     await replaceAborted(disk, segment, aborted)
     if (segment !== segments.at(-1)) unload(segment)
   }
@@ -84,7 +95,11 @@ export async function rebuildTransactions(
   return transactions
 }
 
-async function abortedIn(disk: Disk, segment: Segment, transactions: Transactions): Promise<AbortedTransaction[]> {
+async function abortedIn(
+  disk: Disk,
+  segment: Segment,
+  add: (batch: Uint8Array) => AbortedTransaction | null,
+): Promise<AbortedTransaction[]> {
   const found: AbortedTransaction[] = []
   const file = await disk.open(segment.path, 'read')
   try {
@@ -92,7 +107,7 @@ async function abortedIn(disk: Disk, segment: Segment, transactions: Transaction
       mayFollow: () => true,
       onBatch: (bytes, view, at) => {
         if (!batchIsTransactional(view, at)) return true
-        const aborted = transactions.add(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0)
+        const aborted = add(bytes)
         if (aborted !== null) found.push(aborted)
         return true
       },

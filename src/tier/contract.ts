@@ -45,6 +45,7 @@ export interface TierApi {
   claim(place: Place, leader: Leader, forgetsProducers: boolean): Promise<Manifest>
   align(place: Place, leader: Leader, mayTruncate: boolean): Promise<Manifest>
   clear(place: Place, leader: Leader): Promise<Manifest>
+  discard(place: Place, leader: Leader, offset: number): Promise<Manifest>
   upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest>
   compact(place: Place, leader: Leader, job: Compaction): Promise<void>
   /** Uploads the offsets of the runs `old` again. */

@@ -107,6 +107,10 @@ export class Tier implements TierApi {
     return this.#change(place, leader, ({ writer }) => writer.clear(leader))
   }
 
+  discard(place: Place, leader: Leader, offset: number): Promise<Manifest> {
+    return this.#change(place, leader, ({ writer }) => writer.discard(leader, offset))
+  }
+
   upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest> {
     return this.#change(place, leader, ({ object, writer }) => writer.append(leader, uploads, this.#put(object)))
   }

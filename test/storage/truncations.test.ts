@@ -140,7 +140,7 @@ describe('the producer state at an offset', () => {
     batchOf(['v'], { baseOffset, producerId, producerEpoch: 0, baseSequence: baseOffset })
 
   async function at(disk: FakeDisk, offset: number): Promise<ProducerState | null> {
-    return producersAt({ disk, directory: DIRECTORY, crc32c, nowMs: 5 }, offset, null)
+    return producersAt({ disk, directory: DIRECTORY, crc32c, nowMs: 5, localProducersFrom: -1 }, offset, null)
   }
 
   /** A log of three segments, with a producer for each batch, as a node leaves it. */

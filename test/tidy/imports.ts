@@ -9,7 +9,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['log', 'tls', 'sasl'],
   ['journal', 'cleaner', 'client'],
   ['metadata', 'raft', 'controller', 'coordinator', 'share', 'security', 'quota', 'telemetry'],
-  ['balance', 'storage', 'registry', 'backup', 'tier'],
+  ['balance', 'storage', 'registry', 'backup', 'tier', 'mirror'],
   ['api', 'node-api'],
   ['upkeep'],
   ['shard'],
@@ -40,8 +40,9 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'transactions',
     'reports',
     'share',
+    'mirror',
   ],
-  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'tier', 'http'],
+  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'tier', 'mirror', 'http'],
 }
 
 /** These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */

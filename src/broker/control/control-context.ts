@@ -30,7 +30,7 @@ interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
 }
 
 export interface ControlContextOptions
-  extends Pick<ControlContext, 'load' | 'tier' | 'store' | 'queueNotices' | 'balancer'> {
+  extends Pick<ControlContext, 'load' | 'tier' | 'store' | 'mirrors' | 'queueNotices' | 'balancer'> {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -85,6 +85,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     load: options.load,
     tier: options.tier,
     store: options.store,
+    mirrors: options.mirrors,
     sealer: Sealer.of(settings['millrace.state.secret']),
     queueNotices: options.queueNotices,
     describeLogDirs: async () => {

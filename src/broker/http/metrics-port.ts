@@ -14,6 +14,7 @@ import { Histograms } from '../../observe/histograms.ts'
 import { LimitedLog } from '../../observe/limited-log.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import { cannotListen } from '../listeners.ts'
+import type { NodeMirrors } from '../mirror/node-mirrors.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import type { Service, ServingNode } from '../service.ts'
 import { type NodeTier, tierReport } from '../tier/node-tier.ts'
@@ -21,6 +22,7 @@ import { BrokerMetrics } from './broker-metrics.ts'
 import { consoleNode, consoleRoutes } from './console-node.ts'
 import { ConsoleThread } from './console-thread.ts'
 import { httpsOptions } from './http-users.ts'
+import { mirrorMetrics } from './mirror-metrics.ts'
 import { quorumMetrics } from './quorum-metrics.ts'
 import { unreadiness } from './readiness.ts'
 import type { RegistryThread } from './registry-thread.ts'
@@ -36,10 +38,17 @@ export class MetricsPort implements Service {
   readonly #security: NodeSecurity
   readonly #registry: RegistryThread | null
   readonly #tier: NodeTier | null
+  readonly #mirrors: NodeMirrors | null
   /** A node that serves no clients has no console. */
   #console: ConsoleThread | null = null
 
-  constructor(security: NodeSecurity, registry: RegistryThread | null, tier: NodeTier | null) {
+  constructor(
+    security: NodeSecurity,
+    registry: RegistryThread | null,
+    tier: NodeTier | null,
+    mirrors: NodeMirrors | null,
+  ) {
+    this.#mirrors = mirrors
     this.#security = security
     this.#registry = registry
     this.#tier = tier
@@ -50,7 +59,7 @@ export class MetricsPort implements Service {
     const { options, certificates } = this.#security
     const { settings, log } = options
     const listener = settings['millrace.http.listener']!
-    const metrics = metricsOf(node, this.#security, this.#tier)
+    const metrics = metricsOf(node, this.#security, this.#tier, this.#mirrors)
     if (listeners.length > 0) {
       const routes = () => consoleRoutes(settings, listeners, certificates.current)
       this.#console = new ConsoleThread(consoleNode(settings, node, this.#registry !== null), this.#registry, routes)
@@ -83,7 +92,12 @@ export class MetricsPort implements Service {
   }
 }
 
-function metricsOf(node: ServingNode, { options, certificates }: NodeSecurity, tier: NodeTier | null): BrokerMetrics {
+function metricsOf(
+  node: ServingNode,
+  { options, certificates }: NodeSecurity,
+  tier: NodeTier | null,
+  mirrors: NodeMirrors | null,
+): BrokerMetrics {
   const { plane, listeners, shards, shared, counters, directories, failure } = node
   const { settings } = options
   const { histograms, errors } = shared
@@ -110,6 +124,7 @@ function metricsOf(node: ServingNode, { options, certificates }: NodeSecurity, t
       const report = shards.length === 0 ? null : await tierReport(tier, plane.image, async () => states)
       return report === null ? [] : tierMetrics({ ...report, ...((await tier?.traffic()) ?? NO_TRAFFIC) })
     },
+    mirrors: async () => (mirrors?.isActive ? mirrorMetrics(await mirrors.facts()) : []),
     groupLagsMax: LIMITS.groupLagsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,
     stateTimeoutMs: SHARD_STATE_TIMEOUT_MS,

@@ -5,6 +5,8 @@ import { formatAddress, isWildcard } from '../../config/listeners.ts'
 import { requiresLogins } from '../../config/security/exposure.ts'
 import { brokerListeners } from '../../config/settings.ts'
 import { setTimeout } from '../../lib/timers.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { mirroredTopicOf, mirrorStateOf } from '../../metadata/mirrors.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../model/acl.ts'
 import { version } from '../../observe/process-metrics.ts'
 import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../registry/contract.ts'
@@ -57,6 +59,7 @@ export class RegistryThread implements Service {
 
   open(node: ServingNode): Promise<void> {
     this.#node = node
+    this.#watchTruncations(node.plane.image)
     return this.#start()
   }
 
@@ -70,6 +73,22 @@ export class RegistryThread implements Service {
     this.#isClosed = true
     this.#isServing = false
     return this.#thread.close()
+  }
+
+  /** A reversed mirror truncates `_schemas`, and only a new thread forgets the schemas that are gone. */
+  #watchTruncations(image: MetadataImage): void {
+    let wasTruncating = mirrorStateOf(image, '_schemas')?.phase === 'truncating'
+    const configsChanged = (type: number, name: string) => {
+      if (mirroredTopicOf(image, type, name) !== '_schemas') return
+      const isTruncating = mirrorStateOf(image, '_schemas')?.phase === 'truncating'
+      if (wasTruncating && !isTruncating && this.#isServing) {
+        this.#isServing = false
+        this.#thread.stop(new Error('_schemas was truncated'))
+        this.#restart()
+      }
+      wasTruncating = isTruncating
+    }
+    image.listen({ configsChanged })
   }
 
   #restart(): void {

@@ -14,6 +14,7 @@ import type { RequestFaults } from '../../net/requests.ts'
 import type { Log } from '../../observe/log.ts'
 import { packMetadata } from '../../raft/packed-metadata.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
+import type { ChargeMirror } from '../../shard/mirror/mirror-leader.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
@@ -70,6 +71,7 @@ export interface RunStart {
   readonly security: NodeSecurity
   readonly areRegistered: AreRegistered
   readonly connectTier: ConnectTier
+  readonly chargeMirror: ChargeMirror
   readonly runEpoch: number
   /** The recovery points of another broker, such as Apache Kafka, that ran on these directories before. */
   readonly recoveryPoints: readonly PartitionOffset[]
@@ -298,6 +300,7 @@ export class BrokerShards {
         createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
         areRegistered: run.areRegistered,
         connectTier: run.connectTier,
+        chargeMirror: run.chargeMirror,
         verifyJwt: security.verifyJwt,
         storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),
         storeCleanOffsets: (changes) => directory.cleanOffsets!.store(changes).catch(onDirectoryLost),

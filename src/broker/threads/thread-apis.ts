@@ -17,6 +17,7 @@ import type { ControlThreadRequests } from '../../net/cold-requests.ts'
 import type { PackedMetadata } from '../../raft/packed-metadata.ts'
 import type { IsrChange, IsrChangeResponse } from '../../replication/isr-tracker.ts'
 import type { JwtVerdict } from '../../sasl/server/exchange.ts'
+import type { ChargeMirror, ShardMirrorReport } from '../../shard/mirror/mirror-leader.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { GroupLags } from '../../shard/reports/group-lags.ts'
@@ -86,6 +87,8 @@ export interface ShardApi {
   state(): ShardState
   groupLags(): Promise<GroupLags>
   clientMetrics(): ClientMetrics
+  /** It is null if the shard has never seen a mirror topic. */
+  mirrors(): ShardMirrorReport | null
   partitionOffsets(): AllPartitionOffsets
   connections(): ConnectionList
   /** It has the traffic since the last call. */
@@ -124,6 +127,7 @@ export interface ControlApi extends ControlThreadRequests {
   /** Only the shards of a node with a schema registry call it. */
   areRegistered: AreRegistered
   connectTier: ConnectTier
+  chargeMirror: ChargeMirror
   verifyJwt(listenerName: string, token: string): Promise<JwtVerdict>
   /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
   storeLogStarts(changes: readonly OffsetChange[]): Promise<void>

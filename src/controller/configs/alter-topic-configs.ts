@@ -3,7 +3,9 @@
 import { isTrue, RESTORE_CONFIGS, TIERED, validateTieringChange } from '../../config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../../config/topic-configs.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
+import { mirrorStateOf } from '../../metadata/mirrors.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { isLocalConfig, isReadOnly, readOnlyMessage } from '../../model/mirror.ts'
 import type { MetadataRecord } from '../../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { clearedBy } from '../eligible-replicas.ts'
@@ -42,7 +44,14 @@ function alter(
     validateInternalTopic(name, after) ??
     validateExistence(state, name)
   if (error !== null) return error
-  records.push(...configRecords(RESOURCE_TOPIC, name, before, after))
+  const changed = [...configRecords(RESOURCE_TOPIC, name, before, after)]
+  const [mirror, copied] = [mirrorStateOf(state.image, name), changed.find((each) => !isLocalConfig(each.name))]
+  if (isReadOnly(mirror) && copied !== undefined)
+    return {
+      code: ErrorCode.PolicyViolation,
+      message: `${copied.name} follows the source. ${readOnlyMessage(name, mirror)}`,
+    }
+  records.push(...changed)
   return null
 }
 

@@ -134,6 +134,10 @@ export class Transactions {
     }
   }
 
+  forgetEnded(): void {
+    this.expire(Number.POSITIVE_INFINITY)
+  }
+
   #firstOpenOffset(): number {
     for (const { firstOffset } of this.#open.values()) return firstOffset
     return Number.POSITIVE_INFINITY

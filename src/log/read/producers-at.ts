@@ -17,6 +17,8 @@ export interface ProducersAtOptions {
   crc32c: Crc32c
   /** The wall-clock time that becomes each producer's last activity. */
   nowMs: number
+  /** A state beyond this offset has no producer from before it: see model/mirror.ts. */
+  localProducersFrom: number
 }
 
 /** `known` is a state of the same log at this or a later offset. Its batches before `offset` are kept. */
@@ -53,13 +55,14 @@ export async function producersAt(
   return producers.size > 0 ? producers : null
 }
 
-/** Loads the newest intact snapshot, or returns an empty state at offset 0. */
+/** Loads the newest intact snapshot, or returns the empty state with which the producers began. */
 async function newestSnapshot(
-  { disk, directory, crc32c, nowMs }: ProducersAtOptions,
+  { disk, directory, crc32c, nowMs, localProducersFrom }: ProducersAtOptions,
   names: readonly string[],
   offset: number,
 ): Promise<{ producers: ProducerState; endOffset: number }> {
-  const offsets = snapshotOffsets(names).filter((each) => each <= offset)
+  const from = offset > localProducersFrom ? localProducersFrom : -1
+  const offsets = snapshotOffsets(names).filter((each) => each <= offset && each > from)
   for (const endOffset of offsets.sort((a, b) => b - a)) {
     const path = segmentPath(directory, endOffset, 'snapshot')
     const file = await disk.open(path, 'read')
@@ -74,5 +77,5 @@ async function newestSnapshot(
       await file.close()
     }
   }
-  return { producers: new ProducerState(), endOffset: 0 }
+  return { producers: new ProducerState(), endOffset: from }
 }

@@ -4,6 +4,7 @@
 // is fsynced before it is served.
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
+import { localProducersFrom } from '../../model/mirror.ts'
 import type { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -173,6 +174,11 @@ function take({ config, nowMs }: WalkOptions, walked: Walked, segment: Segment, 
   const maxTimestamp = batchMaxTimestamp(view, at)
   const length = batchBytes(view, at)
   segment.append(lastOffset, { baseOffset, length, maxTimestamp }, config.indexIntervalBytes)
+  const localFrom = localProducersFrom(config.mirror, segment.identity.partition)
+  if (walked.endOffset <= localFrom && baseOffset >= localFrom) {
+    walked.producers.expire(Number.POSITIVE_INFINITY)
+    walked.transactions?.forgetEnded()
+  }
   walked.leaderEpochs.endAt(walked.endOffset, batchLeaderEpoch(view, at))
   walked.endOffset = lastOffset + 1
   walked.leaderEpochs.assign(batchLeaderEpoch(view, at), baseOffset)

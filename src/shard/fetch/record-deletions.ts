@@ -4,6 +4,7 @@
 import type { DeletionResult, OwnerArgument } from '../../api/owner-calls.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { isReadOnly } from '../../model/mirror.ts'
 import type { LogStarts } from '../../upkeep/log-starts.ts'
 import type { Replication } from '../replica/replication.ts'
 import type { CommitWaits } from './commit-waits.ts'
@@ -31,7 +32,7 @@ export class RecordDeletions {
     if (!Number.isSafeInteger(offset)) return failed(ErrorCode.OffsetOutOfRange)
     if (log === null) return failed(ErrorCode.UnknownTopicOrPartition)
     if (log.isClosed) return failed(log.closedError)
-    if (!log.config.cleanupPolicy.delete) return failed(ErrorCode.PolicyViolation)
+    if (!log.config.cleanupPolicy.delete || isReadOnly(log.config.mirror)) return failed(ErrorCode.PolicyViolation)
     if (offset === HIGH_WATERMARK || offset > log.highWatermark) await this.#options.commits.committed(log)
     if (log.isClosed) return failed(log.closedError)
     const target = offset === HIGH_WATERMARK ? log.highWatermark : offset

@@ -214,6 +214,13 @@ export class Appends {
     if (log.isClosed) return log.closedError
     // A partition moves to another shard only while nothing is appended, but a marker may arrive late.
     if (!log.partition.isLeader || log.isMoving) return ErrorCode.NotLeaderOrFollower
+    const { mirror } = log.config
+    if (mirror !== null) {
+      // A fence may still be lifted, so transactions end as their coordinators have decided.
+      if (mirror.phase === 'writable' || (mirror.phase === 'fenced' && append.marker !== null))
+        log.forgetMirroredProducers()
+      else return ErrorCode.PolicyViolation
+    }
     if (append.acks === -1 && !log.partition.hasEnoughInSync) return ErrorCode.NotEnoughReplicas
     const length = rows[at + BATCH_LENGTH]!
     const { verifications } = this.#options

@@ -358,6 +358,8 @@ export class ReplicaFetcher implements LinkUser {
       this.#onError(partition, ErrorCode.UnknownServerError)
       return
     }
+    // A mirror that is copied anew starts earlier than before.
+    partition.leaderStartOffset = Math.min(partition.leaderStartOffset, offset)
     const { endOffset, highWatermark } = log
     const fields = { ...nameOf(partition), leader: this.#options.leaderId, offset, endOffset, highWatermark }
     if (offset >= highWatermark) this.#options.log.info(fields, 'truncating records that the leader does not have')

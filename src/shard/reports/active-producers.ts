@@ -4,13 +4,15 @@
 import type { ActiveProducer, PartitionName } from '../../api/define-api.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { snapshotOf } from '../../log/segment/producer-snapshot.ts'
+import { isReadOnly } from '../../model/mirror.ts'
 import type { Routes } from '../../storage/routes.ts'
 
 /** Returns one list for each partition, empty if another shard owns the partition. */
 export function activeProducers(routes: Routes, partitions: readonly PartitionName[]): ActiveProducer[][] {
   return partitions.map(({ topic, partition }) => {
     const log = routes.logOf(routes.topicByName(topic)?.partitions[partition])
-    return log ? producersOf(log) : []
+    // Mirrored producers are another cluster's.
+    return log && !isReadOnly(log.config.mirror) && log.endOffset > log.localProducersFrom ? producersOf(log) : []
   })
 }
 

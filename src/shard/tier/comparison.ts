@@ -23,7 +23,8 @@ export async function compareAt(
   options: ComparisonOptions,
 ): Promise<'same' | 'different' | 'unknown'> {
   if (offset < Math.max(log.localStartOffset, manifest.startOffset)) return 'unknown'
-  const local = await localFingerprint(log, offset, options)
+  const header = await headerAt(log, offset, options)
+  const local = header && fingerprintOf(header, offset)
   if (local === null) return 'unknown'
   const listed = manifest.runs.findLast(({ endOffset }) => endOffset === offset + 1)?.lastFingerprint
   const tiered = listed === undefined ? await options.call('fingerprintAt', placeOf(log), offset) : listed
@@ -31,11 +32,12 @@ export async function compareAt(
   return tiered === local ? 'same' : 'different'
 }
 
-async function localFingerprint(
+/** Resolves to the header of the first batch on this disk that reaches `offset`, or to null. */
+export async function headerAt(
   log: PartitionLog,
   offset: number,
-  { disk, storage }: ComparisonOptions,
-): Promise<number | null> {
+  { disk, storage }: Omit<ComparisonOptions, 'call'>,
+): Promise<DataView | null> {
   if (offset >= log.drainedOffset) await log.durable(offset + 1)
   await storage.drainer.drainTo(log, offset + 1)
   // The cleaner cannot replace the segment meanwhile.
@@ -54,7 +56,7 @@ async function localFingerprint(
         if (lastOffset < offset) continue
         const header = new Uint8Array(BATCH_HEADER_BYTES)
         await file.read(header, position)
-        return fingerprintOf(new DataView(header.buffer), offset)
+        return new DataView(header.buffer)
       }
       return null
     } finally {

@@ -14,7 +14,7 @@ export { TierTimeout } from './tier-calls.ts'
 export type { Lease } from './tier-reads.ts'
 
 export interface ShardTier {
-  readonly replicas: Pick<Tiering, 'open' | 'close' | 'claim' | 'catchUp'>
+  readonly replicas: Pick<Tiering, 'open' | 'close' | 'claim' | 'catchUp' | 'discard'>
   readonly files: Pick<TierFiles, 'advanceStart'>
   readonly reads: Pick<TierReads, 'read' | 'hasFailed' | 'lease' | 'copy'>
   readonly offsets: TierOffsets

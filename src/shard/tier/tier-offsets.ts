@@ -16,6 +16,10 @@ export class TierOffsets {
     this.#within = (timeoutMs) => calls.within(timeoutMs > 0 ? timeoutMs : TIMEOUT_MS)
   }
 
+  fingerprintAt(log: PartitionLog, offset: number): Promise<number | null> {
+    return this.#within(TIMEOUT_MS)('fingerprintAt', placeOf(log), offset)
+  }
+
   /** Finds the last uploaded offset, or the first that is not uploaded. */
   async end(log: PartitionLog, isInclusive: boolean, timeoutMs: number): Found {
     const manifest = await this.#within(timeoutMs)('read', placeOf(log))

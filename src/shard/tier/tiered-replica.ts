@@ -118,6 +118,8 @@ export class TieredReplica {
   async round(): Promise<boolean> {
     const [{ log }, { call }, still] = [this, this.#options, guardOf(this.log, this.#options.storage)]
     if (log.config.tiering.isCleared) return this.#clear(still).then(() => false)
+    // A round would restore from the tier what the mirror truncates, or upload it again.
+    if (log.config.mirror?.phase === 'truncating') return false
     this.#roll()
     if (this.#isIdle()) return false
     this.#isStale = false
@@ -140,6 +142,12 @@ export class TieredReplica {
     const isNewer = this.log.lastRecordEpoch > epochAt(manifest.epochs, manifest.endOffset)
     if (hasDiverged ? !isNewer : manifest.endOffset > this.log.endOffset) await this.#beginAt(manifest, call, still)
     this.#isFromBackup = false
+  }
+
+  async discard(offset: number): Promise<void> {
+    const still = guardOf(this.log, this.#options.storage)
+    this.#isStale = true
+    this.#adopt(still(await this.#options.call('discard', this.#place, this.#leader, offset)))
   }
 
   /** A follower skips what the tier has. A tier beyond the leader's high watermark may not be that leader's. */

@@ -65,6 +65,11 @@ export class Tiering {
       .catch(() => undefined)
   }
 
+  /** Removes the tier's records from `offset` on. The log must be a leader's. */
+  discard(log: PartitionLog, offset: number): Promise<void> {
+    return this.#of(log).discard(offset)
+  }
+
   nextDeadlineMs(): number {
     return this.#isOpen && this.#options.manager.tiered.size > 0 ? this.#nextScanMs : Number.POSITIVE_INFINITY
   }

@@ -37,6 +37,7 @@ export async function prepareUploads(
       },
       ...{
         hasProducers: log.producers !== null,
+        localProducersFrom: log.localProducersFrom,
         hasGaps: log.hasGaps,
         lastEpoch: log.leaderEpochs.at(endOffset - 1),
       },

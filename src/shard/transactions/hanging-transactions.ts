@@ -7,6 +7,7 @@
 // timestamps of their records.
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { isReadOnly } from '../../model/mirror.ts'
 import type { Log } from '../../observe/log.ts'
 import type { TransactionState } from '../../wire/generated/65-describe-transactions.ts'
 import type { TransactionOwners } from './transaction-owners.ts'
@@ -107,7 +108,8 @@ export class HangingTransactions {
 
   #oldestOf(log: PartitionLog, nowMs: number): OpenTransaction | null {
     const [oldest] = log.transactions?.open ?? []
-    if (oldest === undefined) return null
+    // The transactions of a mirror have their coordinators in the source.
+    if (oldest === undefined || isReadOnly(log.config.mirror)) return null
     const { nodeId, image } = this.#options
     const { topicId, partition } = log.identity
     if (image.topics.byId(topicId)?.partitions[partition]?.leader !== nodeId) return null

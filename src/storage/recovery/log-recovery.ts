@@ -28,6 +28,7 @@ import { removeLaterSnapshots, stateOf } from '../../log/segment/producer-snapsh
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
 import { removeAllSegments, removeSegmentFiles } from '../../log/segment/segment-files.ts'
 import { loadTier, type StoredTier, seedAt, TIER_FILE } from '../../log/tier-state.ts'
+import { localProducersFrom } from '../../model/mirror.ts'
 import { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import { endBefore } from '../removal/truncations.ts'
 import { recoverTransactions } from '../transaction-recovery.ts'
@@ -87,7 +88,14 @@ async function recoverFiles(options: RecoveryOptions, names: readonly string[]):
   const found = wasTruncated
     ? await recoverTruncated(options, bases, checkpointRow)
     : await recoverFromRow(options, bases, checkpointRow)
-  found.transactions = await recoverTransactions({ disk, names, checkpointRow, wasTruncated, ...found })
+  found.transactions = await recoverTransactions({
+    disk,
+    names,
+    checkpointRow,
+    wasTruncated,
+    ...promotionOf(options),
+    ...found,
+  })
   return found
 }
 
@@ -245,7 +253,14 @@ async function recoverOnward(
     await openActive(disk, active, drainedOffset, config, false)
     walked.segments.push(active)
   }
-  walked.transactions = await recoverTransactions({ disk, names, checkpointRow, wasTruncated: false, ...walked })
+  walked.transactions = await recoverTransactions({
+    disk,
+    names,
+    checkpointRow,
+    wasTruncated: false,
+    ...promotionOf(options),
+    ...walked,
+  })
   const onward = bases.filter((base) => base >= from)
   await walkSegments(options, walked, onward)
   await leaveLostSegment(options, walked)
@@ -313,13 +328,22 @@ function recovered(leaderEpoch: number, logStartOffset: number, walked: Walked):
  * files are read.
  */
 async function producersOf(
-  { disk, identity, truncationOffset, crc32c, nowMs }: RecoveryOptions,
+  options: RecoveryOptions,
   bases: readonly number[],
   checkpointRow: PartitionCheckpoint,
 ): Promise<ProducerState | null> {
+  const { disk, identity, truncationOffset, crc32c, nowMs } = options
   const known = restoreProducers(checkpointRow)
   if (truncationOffset === Number.POSITIVE_INFINITY || bases.length === 0) return known
-  return producersAt({ disk, directory: identity.directory, crc32c, nowMs }, checkpointRow.drainedOffset, known)
+  return producersAt(
+    { disk, directory: identity.directory, crc32c, nowMs, ...promotionOf(options) },
+    checkpointRow.drainedOffset,
+    known,
+  )
+}
+
+function promotionOf({ config, identity }: RecoveryOptions) {
+  return { localProducersFrom: localProducersFrom(config.mirror, identity.partition) }
 }
 
 function restoreProducers(checkpointRow: PartitionCheckpoint): ProducerState | null {

@@ -160,10 +160,17 @@ export class Truncations {
   }
 
   /** The producers as of `offset`. A log that has none now had none before. */
-  async #producersAt({ identity, producers }: PartitionLog, offset: number): Promise<ProducerState | null> {
+  async #producersAt(
+    { identity, producers, localProducersFrom }: PartitionLog,
+    offset: number,
+  ): Promise<ProducerState | null> {
     if (producers === null) return null
     const { disk, crc32c, wallMs } = this.#options
-    return producersAt({ disk, directory: identity.directory, crc32c, nowMs: wallMs() }, offset, producers)
+    return producersAt(
+      { disk, directory: identity.directory, crc32c, nowMs: wallMs(), localProducersFrom },
+      offset,
+      producers,
+    )
   }
 
   /**
@@ -223,13 +230,13 @@ export class Truncations {
    */
   async #recoverTransactions(log: PartitionLog): Promise<void> {
     const { disk } = this.#options
-    const { transactions, segments, active, endOffset } = log
+    const { transactions, active, endOffset } = log
     if (transactions === null || log.isClosed) return
     // Most segments have no aborted transaction, and so no such file.
     const hasNone = active.aborted?.length === 0 && !(await disk.exists(active.indexPath('txnindex')))
     const isKnown =
       transactions.settledOffset <= endOffset && (hasNone || (await reopenAborted(disk, active, endOffset)))
-    if (!isKnown) log.restoreTransactions(await rebuildTransactions(disk, segments, endOffset))
+    if (!isKnown) log.restoreTransactions(await rebuildTransactions(disk, log))
   }
 
   /** Resolves to null if the segment is gone. */

@@ -64,6 +64,15 @@ export class TierWriter {
     })
   }
 
+  /** Removes the records from `offset` on, which a mirror is about to truncate. The disk may have evicted some of them. */
+  discard(leader: Leader, offset: number): Promise<Manifest> {
+    return this.change({ ...leader, localStartOffset: Math.min(leader.localStartOffset, offset) }, async (manifest) =>
+      manifest.endOffset <= offset
+        ? manifest
+        : { ...endingAt(manifest, offset), startOffset: Math.min(manifest.startOffset, offset) },
+    )
+  }
+
   /** Removes all runs, because tiering is switched off. */
   clear(leader: Leader): Promise<Manifest> {
     return this.change(leader, async (manifest) => ({

@@ -24,6 +24,7 @@ export interface Upload extends Span {
   readonly segmentEndOffset: number
   readonly aborted: readonly Aborted[]
   readonly hasProducers: boolean
+  readonly localProducersFrom: number
   /** Compaction may have removed offsets. */
   readonly hasGaps: boolean
   readonly lastEpoch: number
@@ -35,10 +36,10 @@ export async function uploadSegment(
   { disk, clock }: Env,
   { crc32c }: Transfers,
 ): Promise<Run> {
-  const { identity, path, bytes, baseOffset, endOffset, aborted, hasGaps } = upload
+  const { identity, path, bytes, baseOffset, endOffset, aborted, hasGaps, localProducersFrom } = upload
   const { directory } = identity
   const state = upload.hasProducers
-    ? await producersAt({ disk, directory, crc32c, nowMs: clock.wallMs() }, endOffset, null)
+    ? await producersAt({ disk, directory, crc32c, nowMs: clock.wallMs(), localProducersFrom }, endOffset, null)
     : null
   const [file, buffer] = [await disk.open(path, 'read'), new Uint8Array(READ_BYTES)]
   try {

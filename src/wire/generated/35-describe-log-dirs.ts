@@ -30,6 +30,7 @@ export interface DescribeLogDirsRequest {
   onlyLoad: boolean
   probe?: string
   onlyConnections?: boolean
+  mirrorQuery?: Uint8Array
 }
 
 export function readDescribeLogDirsRequest(reader: Reader, version: number): DescribeLogDirsRequest {
@@ -50,6 +51,8 @@ export function readDescribeLogDirsRequest(reader: Reader, version: number): Des
         into.probe = reader.readString(true)
       } else if (tag === 10013) {
         into.onlyConnections = reader.readBool()
+      } else if (tag === 10015) {
+        into.mirrorQuery = reader.readBytes(true)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -81,6 +84,12 @@ export function writeDescribeLogDirsRequest(writer: Writer, version: number, val
     if (value.onlyConnections !== undefined) {
       const mark = writer.beginTag(10013)
       writer.writeBool(value.onlyConnections)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.mirrorQuery !== undefined) {
+      const mark = writer.beginTag(10015)
+      writer.writeBytes(value.mirrorQuery, true)
       writer.endTag(mark)
       tags++
     }
@@ -124,6 +133,8 @@ export interface DescribeLogDirsResponse {
   queueNotices: string[]
   connectionCount?: number
   connections?: ListedConnection[]
+  mirrorResult?: Uint8Array
+  hasMirrors?: boolean
   metadataNotices?: string[]
 }
 
@@ -160,6 +171,10 @@ export function readDescribeLogDirsResponse(reader: Reader, version: number): De
         into.connectionCount = reader.readInt32()
       } else if (tag === 10014) {
         into.connections = readItems(reader, version, reader.readArrayCount(true, 38, 176), readListedConnection)
+      } else if (tag === 10015) {
+        into.mirrorResult = reader.readBytes(true)
+      } else if (tag === 10016) {
+        into.hasMirrors = reader.readBool()
       } else if (tag === 10044) {
         into.metadataNotices = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
       } else reader.position = tagEnd
@@ -233,6 +248,18 @@ export function writeDescribeLogDirsResponse(
       const mark = writer.beginTag(10014)
       writer.writeArrayCount(value.connections.length, true)
       for (const item of value.connections) writeListedConnection(writer, version, item)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.mirrorResult !== undefined) {
+      const mark = writer.beginTag(10015)
+      writer.writeBytes(value.mirrorResult, true)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.hasMirrors !== undefined) {
+      const mark = writer.beginTag(10016)
+      writer.writeBool(value.hasMirrors)
       writer.endTag(mark)
       tags++
     }

@@ -18,6 +18,7 @@ export const incrementalAlterConfigsCodec = /* @__PURE__ */ codecOf(
 export interface IncrementalAlterConfigsRequest {
   resources: IncrementalAlterConfigsResource[]
   validateOnly: boolean
+  mirrorChanges?: Uint8Array
 }
 
 export function readIncrementalAlterConfigsRequest(reader: Reader, version: number): IncrementalAlterConfigsRequest {
@@ -33,7 +34,16 @@ export function readIncrementalAlterConfigsRequest(reader: Reader, version: numb
     readIncrementalAlterConfigsResource,
   )
   into.validateOnly = reader.readBool()
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        into.mirrorChanges = reader.readBytes(true)
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -46,7 +56,17 @@ export function writeIncrementalAlterConfigsRequest(
   writer.writeArrayCount(value.resources.length, flexible)
   for (const item of value.resources) writeIncrementalAlterConfigsResource(writer, version, item)
   writer.writeBool(value.validateOnly)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.mirrorChanges !== undefined) {
+      const mark = writer.beginTag(10000)
+      writer.writeBytes(value.mirrorChanges, true)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export interface IncrementalAlterConfigsResource {

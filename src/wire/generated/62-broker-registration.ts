@@ -34,6 +34,7 @@ export interface BrokerRegistrationRequest {
   incompleteBrokerEpoch: number
   unprovenTopics: string[]
   idleRuns: string[]
+  knowsMirrors?: boolean
 }
 
 export function readBrokerRegistrationRequest(reader: Reader, version: number): BrokerRegistrationRequest {
@@ -74,6 +75,8 @@ export function readBrokerRegistrationRequest(reader: Reader, version: number): 
       into.unprovenTopics = reader.readUuids(reader.readArrayCount(true, 16, 16))
     } else if (tag === 10002 && version >= 3) {
       into.idleRuns = reader.readUuids(reader.readArrayCount(true, 16, 16))
+    } else if (tag === 10003 && version >= 3) {
+      into.knowsMirrors = reader.readBool()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -122,6 +125,12 @@ export function writeBrokerRegistrationRequest(
     const mark = writer.beginTag(10002)
     writer.writeArrayCount(value.idleRuns.length, true)
     writer.writeUuids(value.idleRuns)
+    writer.endTag(mark)
+    tags++
+  }
+  if (version >= 3 && value.knowsMirrors !== undefined) {
+    const mark = writer.beginTag(10003)
+    writer.writeBool(value.knowsMirrors)
     writer.endTag(mark)
     tags++
   }

@@ -29,6 +29,7 @@ interface BrokerFacts {
   readonly fullDirectories: readonly string[]
   readonly failedDirectories: readonly string[]
   readonly queueNotices?: readonly string[]
+  readonly hasMirrors?: boolean | undefined
   /** It is missing without tiered topics. */
   readonly tier?: BrokerTier | undefined
   readonly tierAdvice?: readonly string[] | undefined
@@ -68,6 +69,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
     queueNotices: directories.queueNotices,
     isElrOn: elr,
+    hasMirrors: directories.hasMirrors,
     metadataNotices: directories.metadataNotices,
     tier: directories.tiers?.[0],
     tierAdvice: directories.tierAdvice,

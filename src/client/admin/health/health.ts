@@ -5,11 +5,12 @@
 import { Operation } from '../../../model/acl.ts'
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
-import { describeBrokers } from '../../routing/brokers.ts'
+import { describeBrokers, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { surveyBrokers } from './brokers.ts'
 import { surveyControllers } from './controllers.ts'
 import { judge } from './judgement.ts'
+import { surveyMirrors } from './mirrors.ts'
 import { surveyPartitions } from './partition-reasons.ts'
 import type { Status } from './report.ts'
 import { countHiddenTopics, requireClusterRights } from './rights.ts'
@@ -34,5 +35,15 @@ export async function statusOf(
   const lacking = await surveyPartitions(client, cluster, topics, reassignments, brokers)
   const hasAcls = brokers.some(({ facts }) => 'hasAuthorizer' in facts && facts.hasAuthorizer)
   const hiddenTopics = hasAcls ? await countHiddenTopics(client, topics) : 0
-  return judge({ clusterId: described.clusterId, controllers, brokers, topics, hiddenTopics, lacking, transactions })
+  const mirrors = await surveyMirrors(cluster, brokers).catch(unknownOf)
+  return judge({
+    clusterId: described.clusterId,
+    controllers,
+    brokers,
+    topics,
+    hiddenTopics,
+    lacking,
+    transactions,
+    mirrors,
+  })
 }

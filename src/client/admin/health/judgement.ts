@@ -8,8 +8,18 @@ import type { Unknown } from '../../routing/brokers.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
+import { judgeMirrors } from './mirrors.ts'
 import { queueAdvice } from './queues.ts'
-import type { Balance, NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
+import type {
+  Balance,
+  MirrorStatus,
+  NodeState,
+  NodeStatus,
+  Quorum,
+  Replica,
+  Status,
+  UnhealthyPartition,
+} from './report.ts'
 import { judgeTier, tierAdvice } from './tier.ts'
 import { DENIED, type StuckTransaction } from './transactions.ts'
 import { summaryOf, unhealthyTopics } from './unhealthy-partitions.ts'
@@ -32,6 +42,7 @@ export interface Survey {
   readonly hiddenTopics: number
   readonly lacking: readonly UnhealthyPartition[]
   readonly transactions: readonly StuckTransaction[] | Unknown | typeof DENIED
+  readonly mirrors?: readonly MirrorStatus[] | Unknown
 }
 
 type Fault = readonly [state: NodeState, text: string]
@@ -42,6 +53,7 @@ export function judge(survey: Survey): Status {
   const quorum = known?.quorum ?? null
   const judged = nodeIdsOf(brokers, quorum).map((node) => judgeNode(node, brokers, quorum, topics))
   const { tier, problems: tierProblems } = judgeTier(brokers)
+  const { mirrors, ...ofMirrors } = judgeMirrors(survey.mirrors ?? [])
   const problems = [
     ...('unknown' in controllers ? [noControllerProblem(controllers)] : []),
     ...judged.flatMap(({ problem }) => problem ?? []),
@@ -52,6 +64,7 @@ export function judge(survey: Survey): Status {
       : []),
     ...(transactions === DENIED ? [] : transactionProblems(transactions)),
     ...tierProblems,
+    ...ofMirrors.problems,
   ]
   const advice = [
     ...metadataAdvice(brokers),
@@ -59,6 +72,7 @@ export function judge(survey: Survey): Status {
     ...queueAdvice(brokers),
     ...openListenerAdvice(brokers),
     ...tierAdvice(brokers),
+    ...ofMirrors.advice,
     ...elrAdvice(brokers),
     ...(transactions === DENIED ? [TRANSACTIONS_DENIED] : []),
   ]
@@ -73,6 +87,7 @@ export function judge(survey: Survey): Status {
     ...unhealthyTopics(lacking, topics),
     ...(known?.balance && { balance: known.balance }),
     ...(tier && { tier }),
+    ...(mirrors && { mirrors }),
   }
 }
 

@@ -23,6 +23,8 @@ export interface Status {
   readonly lackingTopicCount: number
   /** It is missing unless the active controller has a balancer. */
   readonly balance?: Balance
+  /** It is missing without mirrors. */
+  readonly mirrors?: readonly MirrorStatus[]
   /** The sums over the brokers that responded. It is missing without tiered topics. */
   readonly tier?: {
     readonly tieredBytes: number
@@ -130,4 +132,26 @@ export interface UnhealthyPartition {
 export interface UnhealthyTopic extends UnhealthyPartition {
   /** It counts all unhealthy partitions of the topic, such as `2 offline, 5 under-replicated`. */
   readonly summary: string
+}
+
+export interface MirrorStatus {
+  readonly source: string
+  /** New topics and ACLs follow. */
+  readonly isFollowing: boolean
+  /** These are the sum and the largest of the read-only topics. They are null if any is unknown. */
+  readonly lagRecords: number | null
+  readonly lagSeconds: number | null
+  readonly stoppedCount: number
+  readonly topics: readonly MirrorTopicStatus[]
+  /** Stopped partitions and missed records. They stay until `millrace mirror resume`. */
+  readonly findings: readonly string[]
+  /** These errors are being retried. */
+  readonly problems: readonly string[]
+  readonly notices: readonly string[]
+}
+
+export interface MirrorTopicStatus extends Pick<MirrorStatus, 'lagRecords' | 'lagSeconds' | 'stoppedCount'> {
+  readonly topic: string
+  readonly state: string
+  readonly partitionCount: number
 }

@@ -1,0 +1,79 @@
+// Serves the private tags of mirrors: queries in DescribeLogDirs, and changes in IncrementalAlterConfigs. Runs on the control thread.
+
+import type { ApiError } from '../controller/commands.ts'
+import { RESOURCE_TOPIC } from '../metadata/configs.ts'
+import { Operation } from '../model/acl.ts'
+import { ErrorCode } from '../model/error-codes.ts'
+import { type MirrorChanges, type MirrorState, NEVER_MIRRORED, NEW_LINK, NO_QUERY, PHASES } from '../model/mirror.ts'
+import type { ControlContext } from './define-api.ts'
+import { errorFields } from './errors.ts'
+import { clusterDenied, isClusterAllowed } from './permissions.ts'
+
+const JSON_BYTES_MAX = 8 << 20
+
+const STATE: MirrorState = {
+  ...NEVER_MIRRORED,
+  ...{ targets: [0], keptStarts: [0], copiedEnds: [0], localStarts: [0] },
+  aborted: [{ partition: 0, producerId: 0, firstOffset: 0 }],
+  findings: [{ partition: 0, isStop: false, text: '' }],
+}
+
+const CHANGES: MirrorChanges = {
+  links: [{ ...NEW_LINK, acls: [''] }],
+  topics: [
+    { name: '', topicId: '', partitionCount: 0, state: STATE, configs: [{ name: '', value: '' }], leaderEpochs: [0] },
+  ],
+}
+
+/** The result is JSON, with either `result` or `error`. */
+export async function serveMirrorQuery(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
+  const result = async () => {
+    const query = parsedLike(bytes, { ...NO_QUERY, names: [''] })
+    if (query === null || context.mirrors === undefined) throw new Error('this node serves no such query')
+    // The broker reads a source with its own credentials.
+    if (query.type !== 'stored' && query.type !== 'broker' && !isClusterAllowed(context, Operation.Alter))
+      throw new Error('this needs Alter on the cluster')
+    return { result: await context.mirrors.query(query) }
+  }
+  return Buffer.from(JSON.stringify(await result().catch(({ message }: Error) => ({ error: message }))))
+}
+
+export async function serveMirrorChanges(bytes: Uint8Array, validateOnly: boolean, context: ControlContext) {
+  const row = (resourceName: string, error: ApiError | null) => ({
+    ...errorFields(error),
+    resourceType: RESOURCE_TOPIC,
+    resourceName,
+  })
+  if (!isClusterAllowed(context, Operation.Alter)) return [row('mirrors', clusterDenied)]
+  const changes = parsedLike(bytes, CHANGES)
+  const isValid =
+    changes?.links.every(({ name }) => /^[\w-]{1,64}$/.test(name)) &&
+    changes.topics.every(({ state }) => PHASES.includes(state.phase))
+  if (!isValid || validateOnly)
+    return [row('mirrors', { code: ErrorCode.InvalidRequest, message: 'The changes are malformed.' })]
+  const topics = changes!.topics.map((each) => ({ ...each, newId: context.newUuid() }))
+  return (await context.submit('alter-mirrors', { links: changes!.links, topics })).map(({ name, error }) =>
+    row(name, error),
+  )
+}
+
+/** Returns null unless the JSON has the members and types of the example. Every shard will read what is stored. */
+function parsedLike<Value>(bytes: Uint8Array, example: Value): Value | null {
+  try {
+    const value = bytes.length > JSON_BYTES_MAX ? null : JSON.parse(Buffer.from(bytes).toString())
+    return isLike(value, example) ? value : null
+  } catch {
+    return null
+  }
+}
+
+function isLike(value: unknown, example: unknown): boolean {
+  if (Array.isArray(example)) return Array.isArray(value) && value.every((item) => isLike(item, example[0]))
+  if (typeof example === 'number') return Number.isInteger(value)
+  if (typeof example !== 'object') return typeof value === typeof example
+  const members = Object.entries(example!)
+  return (
+    Object.keys(value ?? {}).length === members.length &&
+    members.every(([key, each]) => isLike(Reflect.get(value!, key), each))
+  )
+}

@@ -1,0 +1,60 @@
+// Resolves `millrace.mirror.source.<name>.<key>`: each source's address, and a client's security settings.
+
+import { groupBy } from '../lib/group-by.ts'
+import { listOf } from './config-value.ts'
+import type { Environment } from './environment.ts'
+import { type Given, MIRROR_SETTING, quote } from './given.ts'
+import { type Endpoint, parseEndpoint } from './listeners.ts'
+import { connectionSecurityOf } from './security/client-properties.ts'
+import type { ConnectionSecurity } from './security/security-settings.ts'
+
+export interface MirrorSource {
+  readonly name: string
+  readonly bootstrap: readonly Pick<Endpoint, 'host' | 'port'>[]
+  readonly security: ConnectionSecurity
+}
+
+/** Removes their entries from `given`, so that no secret of theirs is ever described. */
+export function takeMirrorSources(
+  given: Map<string, Given>,
+  environment: Environment,
+  problems: string[],
+  warnings: string[],
+): MirrorSource[] {
+  const all = [...given.values()].filter(({ key }) => MIRROR_SETTING.test(key))
+  for (const { key } of all) given.delete(key)
+  return [...groupBy(all, ({ key }) => MIRROR_SETTING.exec(key)![1]!)].flatMap(([name, prefixed]) => {
+    const entries = prefixed.map((entry) => ({ ...entry, key: entry.key.replace(MIRROR_SETTING, '') }))
+    const named = (line: string) => `the mirror source ${name}: ${line}`
+    try {
+      requireKnown(entries)
+      const security = connectionSecurityOf(entries, environment, (line) => warnings.push(named(line)))
+      return { name, bootstrap: bootstrapOf(entries), security }
+    } catch (error) {
+      problems.push(...(error as Error).message.split('\n').map(named))
+      return []
+    }
+  })
+}
+
+function requireKnown(entries: readonly Given[]): void {
+  const hasProtocol = entries.some(({ key }) => key === 'security.protocol')
+  for (const entry of entries.filter(({ key }) => key !== 'bootstrap.servers' && key !== 'security.protocol')) {
+    if (!/^(ssl|sasl)\./.test(entry.key))
+      throw new Error(
+        `${quote(entry)} is unknown: a source takes bootstrap.servers, security.protocol, ssl.* and sasl.*`,
+      )
+    if (!hasProtocol) throw new Error(`${quote(entry)} needs security.protocol`)
+  }
+}
+
+function bootstrapOf(entries: readonly Given[]): MirrorSource['bootstrap'] {
+  const entry = entries.find(({ key }) => key === 'bootstrap.servers')
+  const items = listOf(entry?.text ?? '')
+  if (entry === undefined || items.length === 0) throw new Error('bootstrap.servers is not set')
+  return items.map((item) => {
+    const { host, port } = parseEndpoint(`SOURCE://${item}`) ?? {}
+    if (!host || !port) throw new Error(`${quote(entry)} ${entry.unresolved ?? 'is not a list of host:port'}`)
+    return { host, port }
+  })
+}

@@ -1,0 +1,85 @@
+// Decides changes of mirrors. A topic's state changes at once with its partitions and configs. Pure.
+//
+// Invariant: a topic becomes writable, and begins or ends a truncation, only with new leader epochs. So no replica fetches a later
+// batch before it knows the state, and no offset is used twice in one epoch.
+
+import { validateTopicConfigs } from '../config/topic-configs.ts'
+import { RESOURCE_TOPIC } from '../metadata/configs.ts'
+import { linkOf, linkRecords, mirrorStateOf, mirrorStateRecords } from '../metadata/mirrors.ts'
+import type { TopicImage } from '../metadata/topics.ts'
+import { ErrorCode } from '../model/error-codes.ts'
+import { type MirrorLink, NEVER_MIRRORED, type Phase, type TopicChange } from '../model/mirror.ts'
+import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
+import type { ApiError, CommandOf, ResultOf } from './commands.ts'
+import { configRecords } from './configs/config-changes.ts'
+import { addedPartitions } from './create-partitions.ts'
+import { createTopics } from './create-topics.ts'
+import { noChange } from './partition-change.ts'
+import { type ControllerState, type Outcome, PAUSE, type Parts } from './state.ts'
+import { isInternalTopic } from './topic-names.ts'
+
+type Decided = readonly AnyMetadataRecord[] | ApiError
+
+const STALE: ApiError = { code: ErrorCode.InvalidUpdateVersion, message: 'The mirror has changed meanwhile.' }
+
+export function alterMirrors(
+  state: ControllerState,
+  { links, topics }: CommandOf<'alter-mirrors'>,
+): Outcome<ResultOf<'alter-mirrors'>> {
+  const result: { name: string; error: ApiError | null }[] = []
+  function* parts(): Parts {
+    for (const change of [...links, ...topics]) {
+      const decided = !('state' in change)
+        ? alterLink(state, change)
+        : change.topicId === ''
+          ? create(state, change)
+          : alterTopic(state, change)
+      result.push({ name: change.name, error: 'code' in decided ? decided : null })
+      // The next change is validated and placed with this one in the image.
+      if (!('code' in decided)) yield* [decided, PAUSE]
+    }
+  }
+  return { records: parts(), result }
+}
+
+function alterLink({ image }: ControllerState, link: MirrorLink): Decided {
+  return link.version === (linkOf(image, link.name)?.version ?? 0) + 1 ? linkRecords(image, link) : STALE
+}
+
+function create(state: ControllerState, change: TopicChange & { readonly newId: string }): Decided {
+  const link = linkOf(state.image, change.state.source)
+  if (!link?.isFollowing || isInternalTopic(change.name)) return STALE
+  const topic = { ...change, topicId: change.newId, replicationFactor: link.replicationFactor, assignments: [] }
+  const { records, result } = createTopics(state, { topics: [topic], validateOnly: false })
+  const created = (records as Parts).next().value
+  return result[0]!.error ?? [...created, ...mirrorStateRecords(state.image, topic.topicId, change.state)]
+}
+
+function alterTopic(state: ControllerState, change: TopicChange): Decided {
+  const [{ image }, { name, topicId, leaderEpochs, partitionCount }] = [state, change]
+  const [topic, before] = [image.topics.byName(name), mirrorStateOf(image, name) ?? NEVER_MIRRORED]
+  if (topic?.topicId !== topicId || change.state.version !== before.version + 1 || isInternalTopic(name)) return STALE
+  if (partitionCount < topic.partitions.length) return STALE
+  if (leaderEpochs.length > 0 && topic.partitions.some(({ leaderEpoch }, i) => leaderEpoch !== leaderEpochs[i]))
+    return STALE
+  const configs = new Map(change.configs.map((each) => [each.name, each.value]))
+  const message = validateTopicConfigs(configs)
+  if (message !== null) return { code: ErrorCode.InvalidConfig, message }
+  const added = partitionCount === topic.partitions.length ? [] : addedPartitions(state, name, partitionCount)
+  if ('code' in added) return added
+  return [
+    ...mirrorStateRecords(image, topicId, change.state),
+    ...configRecords(RESOURCE_TOPIC, name, new Map(), configs),
+    ...(needsEpoch(before.phase, change.state.phase) ? newEpochs(topic) : []),
+    ...added,
+  ]
+}
+
+function needsEpoch(from: Phase, to: Phase): boolean {
+  return from !== to && (to === 'writable' || to === 'truncating' || from === 'truncating')
+}
+
+/** A partition without a leader gets its new epoch with the next one. */
+function newEpochs({ topicId, partitions }: TopicImage): AnyMetadataRecord[] {
+  return partitions.flatMap(({ leader }, i) => (leader < 0 ? [] : { ...noChange(topicId, i), leader }))
+}

@@ -1,0 +1,82 @@
+// Decides a mirror topic's next state from the reports of its leaders, and from its source. Pure.
+
+import { findingsOf, type ViewedTopic } from '../client/admin/mirrors.ts'
+import {
+  changeOf,
+  isReadOnly,
+  type MirrorLink,
+  type MirrorState,
+  NEVER_MIRRORED,
+  type PartitionReport,
+  type TopicChange,
+} from '../model/mirror.ts'
+import { ZERO_UUID } from '../model/uuid.ts'
+
+/** Returns the change that needs no source, or null. So a failover never waits for one. */
+export function nextChange(topic: ViewedTopic): TopicChange | null {
+  const { state } = topic
+  if (!isReadOnly(state)) return null
+  const findings = findingsOf(topic)
+  if (findings.length > state.findings.length) return changeOf(topic, { findings })
+  const reports = settledReports(topic)
+  if (reports === null) return null
+  const next = (fields: Partial<MirrorState>) =>
+    changeOf(topic, fields, { leaderEpochs: reports.map(({ leaderEpoch }) => leaderEpoch) })
+  const [ends, aborted] = [reports.map(({ highWatermark }) => highWatermark), reports.flatMap(({ open }) => open)]
+  const writable = { phase: 'writable', localStarts: ends, targets: [], findings: [] } as const
+  switch (state.phase) {
+    case 'stopping':
+      return next({ copiedEnds: ends, aborted, ...(aborted.length > 0 ? { phase: 'aborting' } : writable) })
+    case 'aborting':
+      return next(writable)
+    case 'truncating':
+      return next({ phase: 'mirroring', targets: [] })
+    default:
+      return null
+  }
+}
+
+/** Returns null unless every leader has settled in the topic's present state. */
+export function settledReports({ state, reports }: ViewedTopic): readonly PartitionReport[] | null {
+  return reports.every((each) => each?.isSettled && each.version === state.version)
+    ? (reports as PartitionReport[])
+    : null
+}
+
+/** Whether a topic that is being promoted has all that its source had when the promotion began. */
+export function hasReachedTargets(topic: ViewedTopic): boolean {
+  const [{ phase, targets }, reports] = [topic.state, settledReports(topic)]
+  const isThere = (each: PartitionReport) =>
+    each.isVerified && each.highWatermark === targets[each.partition] && each.open.length === 0
+  return (
+    phase === 'promoting' &&
+    reports?.length === targets.length &&
+    reports.every(isThere) &&
+    findingsOf(topic).length === 0
+  )
+}
+
+export function newState({ name, clusterId, fromMs }: MirrorLink, sourceTopicId: string): MirrorState {
+  return {
+    ...NEVER_MIRRORED,
+    version: 1,
+    phase: 'mirroring',
+    source: name,
+    sourceClusterId: clusterId,
+    sourceTopicId,
+    generation: 1,
+    fromMs,
+  }
+}
+
+/** A source that is upgraded gives ids to topics that had none. */
+export function isSameTopic({ sourceTopicId }: MirrorState, topicId: string): boolean {
+  return sourceTopicId === topicId || sourceTopicId === ZERO_UUID || topicId === ZERO_UUID
+}
+
+/** Returns the first offset of each partition whose meaning may differ between a promoted topic and its former source. */
+export function forkOffsets({ copiedEnds, aborted }: MirrorState, partitionCount: number): number[] {
+  const offsets = Array.from({ length: partitionCount }, (_, partition) => copiedEnds[partition] ?? 0)
+  for (const { partition, firstOffset } of aborted) offsets[partition] = Math.min(offsets[partition]!, firstOffset)
+  return offsets
+}

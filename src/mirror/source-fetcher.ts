@@ -1,0 +1,275 @@
+// Fetches a shard's mirror partitions from one source, as a consumer does, with one request in flight to each of its leaders.
+//
+// Owner: the shard. The next fetch leaves once a response is appended, so the network and the disk work at the same time.
+// Invariant: a response is applied only if its partition has not been doubted since the request was made.
+import { fetch } from '../client/apis.ts'
+import { type Client, throwIfError } from '../client/client.ts'
+import { SIZE_BYTES } from '../client/frames.ts'
+import { offsetsAt } from '../client/offset-requests.ts'
+import { nameOf, type TopicPartition } from '../client/partitions.ts'
+import { fetchRequest } from '../client/record-requests.ts'
+import { metadataOf, NO_LEADER } from '../client/routing/metadata.ts'
+import { BACKOFF_MS, isTransient, pause } from '../client/routing/retries.ts'
+import { Alarm } from '../lib/alarm.ts'
+import { freeIfAlone } from '../lib/free-now.ts'
+import { groupBy } from '../lib/group-by.ts'
+import { realClock } from '../lib/real-env.ts'
+import { ErrorCode, errorName } from '../model/error-codes.ts'
+import type { MirrorLink, MirrorState } from '../model/mirror.ts'
+import { EARLIEST, LATEST } from '../model/offset-marks.ts'
+import { ZERO_UUID } from '../model/uuid.ts'
+import type { PartitionData } from '../wire/generated/01-fetch.ts'
+import type { MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
+import { type Fetched, isWholeBatch, type PartitionCopy } from './partition-copy.ts'
+import { isSameTopic } from './phases.ts'
+import { firstLineOf, requireCluster, type Source } from './source.ts'
+
+const WAIT_MS = 500
+const RESPONSE_BYTES_MAX = 8 << 20
+const REFRESH_MS = 5000
+const RETRY_MS = 250
+/** A source without leader epochs may have had other leaders in a longer time between two responses. */
+const TRUSTED_MS = 3000
+const FETCH_BY_ID = { ...fetch, minVersion: 13, maxVersion: 16 }
+
+const CAUSES: Readonly<Record<number, string>> = {
+  [ErrorCode.UnknownTopicOrPartition]: 'the source has no such partition',
+  [ErrorCode.TopicAuthorizationFailed]: 'the source denies Read on the topic',
+  [ErrorCode.LeaderNotAvailable]: 'it has no leader in the source',
+}
+
+/** A partition that the shard leads. */
+export interface Destination extends TopicPartition {
+  readonly state: MirrorState
+  /** It is null while the log takes no records. */
+  readonly copy: PartitionCopy | null
+  problem: string | null
+  /** Resolves when the bytes are no longer needed. It never rejects. */
+  apply(fetched: Fetched): Promise<void>
+}
+
+export interface SourceFetcherOptions {
+  readonly source: Source
+  readonly link: () => MirrorLink
+  /** Counts fetched bytes, and resolves to the pause that the link's rate requires. */
+  readonly onFetched: (bytes: number) => Promise<number>
+}
+
+class Route {
+  readonly to: Destination
+  leaderId = NO_LEADER
+  leaderEpoch = -1
+  topicId: string = ZERO_UUID
+  /** The connection, and the time of its last response for this partition. */
+  client: Client | null = null
+  heardMs = 0
+  /** Partitions that got records longest ago go first, because a response may have no room for the last. */
+  servedMs = 0
+  retryMs = 0
+
+  constructor(to: Destination) {
+    this.to = to
+  }
+}
+
+export class SourceFetcher {
+  readonly #options: SourceFetcherOptions
+  readonly #closed: AbortSignal
+  readonly #refresh = new Alarm()
+  readonly #lanes = new Set<number>()
+  readonly #checked = new WeakSet<Client>()
+  #routes: Route[] = []
+
+  constructor(options: SourceFetcherOptions, destinations: readonly Destination[]) {
+    this.#options = options
+    this.#closed = options.source.router.closed
+    this.assign(destinations)
+    this.#keepRouted()
+  }
+
+  assign(destinations: readonly Destination[]): void {
+    const known = new Map(this.#routes.map((route) => [route.to, route]))
+    this.#routes = destinations.map((to) => known.get(to) ?? new Route(to))
+    if (destinations.some((to) => !known.has(to))) this.#refresh.ring()
+  }
+
+  close(): void {
+    this.#options.source.router.close()
+    this.#refresh.ring()
+  }
+
+  async #keepRouted(): Promise<void> {
+    const { source, link } = this.#options
+    while (!this.#closed.aborted) {
+      const routes = this.#routes
+      try {
+        const { topics } = await source.metadata(new Set(routes.map(({ to }) => to.topic)), link().clusterId)
+        for (const route of routes) this.#route(route, topics.get(route.to.topic))
+      } catch (error) {
+        await this.#onFailure(
+          routes.filter(({ heardMs }) => realClock.nowMs() - heardMs > WAIT_MS || heardMs === 0),
+          error,
+        )
+      }
+      await pause(RETRY_MS, this.#closed)
+      await this.#refresh.wait(REFRESH_MS)
+    }
+  }
+
+  #route(route: Route, topic: MetadataResponseTopic | undefined): void {
+    const { to } = route
+    const { leaderId = NO_LEADER, leaderEpoch = -1 } = topic?.partitions[to.partition] ?? {}
+    const isOther = topic !== undefined && !isSameTopic(to.state, topic.topicId)
+    if (isOther && to.copy !== null) to.copy.stop = 'the topic was deleted in the source, and created again'
+    if (isOther || leaderId !== route.leaderId || leaderEpoch !== route.leaderEpoch) route.client = null
+    Object.assign(route, {
+      leaderId: isOther ? NO_LEADER : leaderId,
+      leaderEpoch,
+      topicId: topic?.topicId ?? ZERO_UUID,
+    })
+    if (route.leaderId >= 0) this.#runLane(leaderId)
+    else
+      this.#onError(
+        route,
+        topic?.errorCode ||
+          (topic?.partitions[to.partition] ? ErrorCode.LeaderNotAvailable : ErrorCode.UnknownTopicOrPartition),
+      )
+  }
+
+  async #runLane(leaderId: number): Promise<void> {
+    if (this.#lanes.has(leaderId)) return
+    this.#lanes.add(leaderId)
+    while (!this.#closed.aborted) {
+      const [led, nowMs] = [this.#routes.filter((route) => route.leaderId === leaderId), realClock.nowMs()]
+      if (led.length === 0) break
+      const ready = led.filter(({ to, retryMs }) => to.copy !== null && retryMs <= nowMs)
+      try {
+        if (ready.length === 0) await pause(BACKOFF_MS, this.#closed)
+        else await this.#fetch(leaderId, ready, ready.length < led.length ? BACKOFF_MS : WAIT_MS)
+      } catch (error) {
+        await this.#onFailure(
+          ready.filter((route) => route.leaderId === leaderId),
+          error,
+        )
+      }
+    }
+    this.#lanes.delete(leaderId)
+  }
+
+  async #fetch(leaderId: number, ready: readonly Route[], maxWaitMs: number): Promise<void> {
+    const { source, link, onFetched } = this.#options
+    const { client, asked, bytes, response } = await source.at(leaderId, async (client) => {
+      if (!this.#checked.has(client)) requireCluster(await metadataOf(client, []), link().clusterId)
+      this.#checked.add(client)
+      await this.#listRanges(
+        client,
+        ready.filter(({ to }) => to.copy?.needsRange),
+      )
+      const routes = ready.filter((route) => route.leaderId === leaderId && route.to.copy?.needsRange === false)
+      const isById =
+        routes.every(({ topicId }) => topicId !== ZERO_UUID) &&
+        client.versionOf({ ...FETCH_BY_ID, minVersion: 0 }) >= FETCH_BY_ID.minVersion
+      const { request, asked } = this.#request(client, routes, isById, maxWaitMs)
+      return { client, asked, ...(await client.request(isById ? FETCH_BY_ID : fetch, request)) }
+    })
+    throwIfError(response.errorCode)
+    const applied: Promise<void>[] = []
+    let recordBytes = 0
+    for (let i = 0; i < response.responses.count; i++) {
+      const { topic, topicId, partitions } = response.responses.at(i)
+      for (let j = 0; j < partitions.count; j++) {
+        const data = partitions.at(j)
+        const { route, offset } = asked.get(`${topic || topicId} ${data.partitionIndex}`) ?? {}
+        recordBytes += Math.max(0, data.recordsLength)
+        if (route?.client === client && route.to.copy?.fetchOffset === offset)
+          applied.push(this.#apply(route, data, bytes))
+      }
+    }
+    await Promise.all(applied)
+    freeIfAlone(bytes, SIZE_BYTES)
+    const pauseMs = await onFetched(recordBytes)
+    if (pauseMs > 0) await pause(pauseMs, this.#closed)
+  }
+
+  #request(client: Client, routes: Route[], isById: boolean, maxWaitMs: number) {
+    const [{ bytesPerSecond }, nowMs] = [this.#options.link(), realClock.nowMs()]
+    const maxBytes = Math.ceil(
+      bytesPerSecond > 0 ? Math.min(RESPONSE_BYTES_MAX, bytesPerSecond / 4) : RESPONSE_BYTES_MAX,
+    )
+    const request = fetchRequest('', [], { maxWaitMs, maxBytes })
+    const asked = new Map<string, { route: Route; offset: number }>()
+    routes.sort((a, b) => a.servedMs - b.servedMs)
+    for (const [topic, ofTopic] of groupBy(routes, ({ to }) => to.topic)) {
+      const { partitions, topicId } = Object.assign(request.topics.add(), { topic, topicId: ofTopic[0]!.topicId })
+      for (const route of ofTopic) {
+        const [copy, row] = [route.to.copy!, partitions.add()]
+        // A comparison is not repeated at once, or a low rate would leave no room for anything else.
+        const isOld = route.leaderEpoch < 0 && nowMs - route.heardMs > TRUSTED_MS && !copy.hasOnlyCompared
+        if (route.client !== client || isOld) copy.doubt()
+        route.client = client
+        row.partition = route.to.partition
+        row.currentLeaderEpoch = route.leaderEpoch
+        row.fetchOffset = copy.fetchOffset
+        row.partitionMaxBytes = Math.ceil(maxBytes / Math.min(routes.length, 2))
+        asked.set(`${isById ? topicId : topic} ${row.partition}`, { route, offset: row.fetchOffset })
+      }
+    }
+    return { request, asked }
+  }
+
+  async #apply(route: Route, data: PartitionData, bytes: Uint8Array): Promise<void> {
+    const { errorCode, recordsOffset, recordsLength, highWatermark, logStartOffset } = data
+    if (errorCode === ErrorCode.OffsetOutOfRange) route.to.copy!.onOutOfRange()
+    if (errorCode !== ErrorCode.None) return this.#onError(route, errorCode)
+    const records = new DataView(
+      bytes.buffer,
+      bytes.byteOffset + Math.max(0, recordsOffset),
+      Math.max(0, recordsLength),
+    )
+    route.heardMs = realClock.nowMs()
+    if (isWholeBatch(records, 0)) route.servedMs = route.heardMs
+    await route.to.apply({ records, highWatermark, logStartOffset })
+    if (route.to.problem !== null) route.retryMs = realClock.nowMs() + RETRY_MS
+  }
+
+  async #listRanges(client: Client, routes: readonly Route[]): Promise<void> {
+    for (const [timeMs, some] of groupBy(routes, ({ to }) => to.copy!.wantedTimeMs)) {
+      const wanted = some.map(({ to: { topic, partition }, leaderEpoch }) => ({
+        topic,
+        partition,
+        currentLeaderEpoch: leaderEpoch,
+      }))
+      // A broker serves the requests of a connection in their order.
+      const lists = await Promise.all(
+        [EARLIEST, LATEST, ...(timeMs < 0 ? [] : [timeMs])].map((mark) => offsetsAt(client, wanted, mark)),
+      )
+      const found = groupBy(lists.flat(), nameOf)
+      for (const route of some) {
+        const rows = found.get(nameOf(route.to)) ?? []
+        const error =
+          rows.length === lists.length ? rows.find((row) => row.errorCode)?.errorCode : ErrorCode.UnknownServerError
+        if (error) this.#onError(route, error)
+        else route.to.copy?.onRange(rows[0]!.offset, rows[1]!.offset, rows[2]?.offset ?? -1)
+      }
+    }
+  }
+
+  #onError(route: Route, errorCode: number): void {
+    this.#backOff(route, CAUSES[errorCode] ?? `the source responds with ${errorName(errorCode)}`)
+  }
+
+  #onFailure(routes: readonly Route[], error: unknown): Promise<void> {
+    for (const route of routes) this.#backOff(route, `the source cannot be read: ${firstLineOf(error)}`)
+    // A rejected login must not flood the source's log.
+    return pause(isTransient(error) ? 0 : REFRESH_MS, this.#closed)
+  }
+
+  #backOff(route: Route, problem: string): void {
+    if (this.#closed.aborted) return
+    route.client = null
+    route.retryMs = realClock.nowMs() + RETRY_MS
+    route.to.problem = problem
+    route.to.copy?.doubt()
+    this.#refresh.ring()
+  }
+}

@@ -1,0 +1,211 @@
+// The stored state of mirrors, and what nodes and commands tell each other about it. All of it travels as JSON. Pure.
+
+/** mirror/README.md has the transitions. Only a `writable` topic takes records from producers. */
+export const PHASES = [
+  'mirroring',
+  'paused',
+  'promoting',
+  'stopping',
+  'aborting',
+  'writable',
+  'fenced',
+  'truncating',
+] as const
+export type Phase = (typeof PHASES)[number]
+
+/** What this cluster takes from one source. */
+export interface MirrorLink {
+  readonly name: string
+  /** Each change raises it by one, and the controller rejects any other, so that no decision rests on a stale state. */
+  readonly version: number
+  readonly clusterId: string
+  /** Both are regular expressions for whole names. */
+  readonly topics: string
+  readonly groups: string
+  readonly hasAcls: boolean
+  /** These three are -1 unless they are set. */
+  readonly fromMs: number
+  readonly bytesPerSecond: number
+  readonly replicationFactor: number
+  readonly skipsDeleted: boolean
+  /** New topics and ACLs follow. A pause, a promotion or a failover of all topics ends that. */
+  readonly isFollowing: boolean
+  /** The digests of the ACLs that the source had. Only those are deleted when it drops them. */
+  readonly acls: readonly string[]
+}
+
+export interface OpenTransaction {
+  readonly partition: number
+  readonly producerId: number
+  readonly firstOffset: number
+}
+
+/** A difference from the source. It stays until an operator resumes the topic. */
+export interface Finding {
+  readonly partition: number
+  readonly isStop: boolean
+  readonly text: string
+}
+
+/** The lists of offsets go by partition. */
+export interface MirrorState {
+  /** See `MirrorLink`. */
+  readonly version: number
+  readonly phase: Phase
+  readonly source: string
+  readonly sourceClusterId: string
+  /** It is the zero id for a source without topic ids. */
+  readonly sourceTopicId: string
+  /** A reversal takes the other site's and adds one, so the site with the higher one was promoted last. */
+  readonly generation: number
+  /** Leaders forget their findings when it changes. */
+  readonly attempt: number
+  readonly fromMs: number
+  /** `promoting`: where the source ended. `truncating`: where the log is to end, or -1. */
+  readonly targets: readonly number[]
+  /** The source's log starts at a reversal. Older records were never the source's to delete. */
+  readonly keptStarts: readonly number[]
+  /** Where the copy ended at the last promotion or failover, and the transactions that were open there. */
+  readonly copiedEnds: readonly number[]
+  readonly aborted: readonly OpenTransaction[]
+  /** From these offsets on, producer ids are this cluster's. They follow the markers of `aborted`. */
+  readonly localStarts: readonly number[]
+  readonly findings: readonly Finding[]
+}
+
+export interface MirrorTopic {
+  readonly name: string
+  readonly topicId: string
+  readonly partitionCount: number
+  readonly state: MirrorState
+}
+
+/** An empty `topicId` creates the topic. */
+export interface TopicChange extends MirrorTopic {
+  readonly configs: readonly { readonly name: string; readonly value: string }[]
+  /** Unless it is empty, the change rests on reports from leaders of these epochs. */
+  readonly leaderEpochs: readonly number[]
+}
+
+export interface MirrorChanges {
+  readonly links: readonly MirrorLink[]
+  readonly topics: readonly TopicChange[]
+}
+
+export interface PartitionReport {
+  readonly topicId: string
+  readonly partition: number
+  /** The leader acts on this version of the topic's state. */
+  readonly version: number
+  readonly leaderEpoch: number
+  readonly startOffset: number
+  readonly highWatermark: number
+  /** Both are null while they are unknown. */
+  readonly lagRecords: number | null
+  readonly lagMs: number | null
+  /** The log is known to continue the source's. */
+  readonly isVerified: boolean
+  /** The phase's work is done, and every replica that could lead ends at the high watermark. */
+  readonly isSettled: boolean
+  readonly open: readonly OpenTransaction[]
+  readonly findings: readonly Finding[]
+  /** The error that is being retried. */
+  readonly problem: string | null
+}
+
+/** The outcome of the coordinator's last pass over a source. */
+export interface Pass {
+  readonly source: string
+  readonly linkVersion: number
+  readonly problems: readonly string[]
+  readonly notices: readonly string[]
+}
+
+export interface StoredMirrors {
+  readonly clusterId: string
+  readonly links: readonly MirrorLink[]
+  readonly topics: readonly MirrorTopic[]
+}
+
+export interface BrokerMirrors {
+  /** The sources that the broker's settings name. */
+  readonly sources: readonly string[]
+  readonly partitions: readonly PartitionReport[]
+  readonly passes: readonly Pass[]
+}
+
+export interface SurveyedTopic {
+  readonly name: string
+  readonly topicId: string
+  readonly starts: readonly number[]
+  readonly ends: readonly number[]
+  readonly hasOpenTransaction: boolean
+}
+
+export interface SourceSurvey {
+  readonly clusterId: string
+  readonly topics: readonly SurveyedTopic[]
+  /** The groups that have members, and may read those topics. */
+  readonly activeGroups: readonly string[]
+}
+
+/** `survey` covers the topics in `names`, and those that match `topics`. */
+export interface MirrorQuery {
+  readonly type: keyof MirrorResults
+  readonly source: string
+  readonly names: readonly string[]
+  readonly topics: string
+  readonly groups: string
+}
+
+export interface MirrorResults {
+  readonly stored: StoredMirrors
+  readonly broker: BrokerMirrors
+  readonly survey: SourceSurvey
+  readonly storedAtSource: StoredMirrors
+}
+
+export const NEW_LINK: MirrorLink = {
+  ...{ name: '', version: 0, clusterId: '', topics: '', groups: '.*', hasAcls: false, fromMs: -1, bytesPerSecond: -1 },
+  ...{ replicationFactor: -1, skipsDeleted: false, isFollowing: true, acls: [] },
+}
+
+/** The state of a topic that was never a mirror. */
+export const NEVER_MIRRORED: MirrorState = {
+  ...{ version: 0, phase: 'writable', source: '', sourceClusterId: '', sourceTopicId: '', generation: 0, attempt: 0 },
+  ...{ fromMs: -1, targets: [], keptStarts: [], copiedEnds: [], aborted: [], localStarts: [], findings: [] },
+}
+
+export const NO_QUERY: MirrorQuery = { type: 'stored', source: '', names: [], topics: '', groups: '' }
+
+/** A phase that this release does not know is read-only too. */
+export function isReadOnly(state: MirrorState | null): state is MirrorState {
+  return state !== null && state.phase !== 'writable'
+}
+
+export function isCopying({ phase }: MirrorState): boolean {
+  return phase === 'mirroring' || phase === 'promoting'
+}
+
+export function readOnlyMessage(topic: string, { source }: MirrorState): string {
+  return `The topic ${topic} is a read-only mirror of ${source}: see millrace mirror status.`
+}
+
+/** Producer ids before this offset were another cluster's. It is -1 for a partition that was never promoted. */
+export function localProducersFrom(state: MirrorState | null, partition: number): number {
+  return state?.localStarts[partition] ?? -1
+}
+
+export function changeOf(topic: MirrorTopic, state: Partial<MirrorState>, rest?: Partial<TopicChange>): TopicChange {
+  const { name, topicId, partitionCount } = topic
+  const next = { ...topic.state, ...state, version: topic.state.version + 1 }
+  return { name, topicId, partitionCount, configs: [], leaderEpochs: [], ...rest, state: next }
+}
+
+const LOCAL_CONFIG =
+  /^(min\.insync\.replicas|unclean\.leader\.election\.enable|preallocate)$|\.throttled\.replicas$|^(remote|local|flush|millrace)\./
+
+/** Replication, durability and tiering are each site's own. All other configs of a mirror topic follow the source. */
+export function isLocalConfig(name: string): boolean {
+  return LOCAL_CONFIG.test(name)
+}

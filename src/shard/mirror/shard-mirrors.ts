@@ -1,0 +1,61 @@
+// Watches the metadata for the first mirror topic, and loads the code for it only then.
+//
+// Owner: the shard.
+
+import type { ImageListener } from '../../metadata/listener.ts'
+import { allMirrors, isMirrorResource } from '../../metadata/mirrors.ts'
+import { isReadOnly } from '../../model/mirror.ts'
+import type { LocalLogs } from '../local-logs.ts'
+import type { ShardCore } from '../shard-core.ts'
+import type { ShardPart } from '../shard-part.ts'
+import type { ChargeMirror, MirrorLeader } from './mirror-leader.ts'
+
+export class ShardMirrors implements ShardPart, ImageListener {
+  /** It is null until there is a mirror topic. */
+  leader: MirrorLeader | null = null
+  readonly #core: ShardCore
+  readonly #logs: LocalLogs
+  readonly #charge: ChargeMirror
+  #isOpen = false
+  #hasChanged = true
+
+  constructor(core: ShardCore, logs: LocalLogs, charge: ChargeMirror = async () => 0) {
+    this.#core = core
+    this.#logs = logs
+    this.#charge = charge
+  }
+
+  /** The logs are recovered, and the journal is open. */
+  open(): void {
+    this.#isOpen = true
+    this.onMetadataApplied()
+  }
+
+  configsChanged(resourceType: number, resourceName: string): void {
+    this.#hasChanged ||= isMirrorResource(resourceType, resourceName)
+  }
+
+  onMetadataApplied(): void {
+    if (!this.#isOpen) return
+    if (this.leader !== null) this.leader.onMetadata(this.#hasChanged)
+    else if (this.#hasChanged && allMirrors(this.#core.image).topics.some(({ state }) => isReadOnly(state)))
+      this.#load()
+    this.#hasChanged = false
+  }
+
+  beginClose(): void {
+    this.close()
+  }
+
+  async close(): Promise<void> {
+    this.#isOpen = false
+    await this.leader?.close()
+  }
+
+  async #load(): Promise<void> {
+    const { MirrorLeader } = await import('./mirror-leader.ts')
+    if (!this.#isOpen) return
+    this.leader ??= new MirrorLeader(this.#core, this.#logs, this.#charge)
+    this.leader.onMetadata(true)
+  }
+}
