@@ -164,6 +164,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A segment on {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for its upload.'
+      - alert: MillraceMirrorDiffers
+        expr: millrace_mirror_stopped_partitions + millrace_mirror_incomplete_partitions > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.topic }} differs from its source {{ $labels.source }}: millrace mirror status shows why.'
+      - alert: MillraceMirrorBehind
+        expr: millrace_mirror_lag_seconds > 300 or millrace_mirror_failing_partitions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The mirror of {{ $labels.topic }} is behind {{ $labels.source }}, or cannot read it.'
+      - alert: MillraceMirrorFailing
+        expr: millrace_mirror_problems > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Topics, configs, offsets or ACLs of {{ $labels.source }} are not copied: millrace mirror status shows why.'
       - alert: MillraceCertificateExpiresSoon
         expr: millrace_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

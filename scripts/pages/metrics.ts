@@ -10,7 +10,7 @@ import { ErrorCode } from '../../src/model/error-codes.ts'
 import { HISTOGRAM } from '../../src/observe/histograms.ts'
 import type { Family } from '../../src/observe/prometheus.ts'
 import { totalOf } from '../../src/tier/contract.ts'
-import { STATE, shardWith, stage } from '../../test/broker/staged-metrics.ts'
+import { STATE, shardWith, stage, stagedMirror } from '../../test/broker/staged-metrics.ts'
 import { code, sections } from './markdown.ts'
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
@@ -26,6 +26,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Retention and compaction', /^millrace_(retention|held|unread|cleaner)/],
   ['KRaft quorum and controller', /^millrace_(quorum|node|unclean|controller|brokers)/],
   ['Balancing', /^millrace_balance_/],
+  ['Mirrors', /^millrace_mirror_/],
   ['Tiered storage', /^millrace_tier_/],
   ['Security and quotas', /^millrace_(tls|login|denied|quota|certificate|listener)/],
   ['Shards and process', /^millrace_(shard|arena|event_loop|build)|process_/],
@@ -89,6 +90,7 @@ function stagedFamilies(): Promise<Family[]> {
     // A help text quotes this value of a real node.
     stateTimeoutMs: 2000,
     quorum: () => quorumMetrics(plane as unknown as ControlPlane, true, balancer as unknown as BalanceDriver),
+    mirrors: stagedMirror(),
     tier: async () => tierMetrics({ ...totalOf([]), uploaded: 0, downloaded: 0, cached: 0 }),
     security: () =>
       securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: 0 }], openListeners: ['PLAINTEXT'] }),

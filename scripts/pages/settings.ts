@@ -25,6 +25,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Segments', /^log\.(segment|index|roll|message)\./],
   ['Retention', /^log\.(retention|cleanup|initial)\.|^millrace\.retention\./],
   ['Balancing', /^(millrace\.balance|cordoned)\./],
+  ['Mirrors', /^millrace\.mirror\./],
   ['Tiered storage', /^(remote|log\.(local|remote)|millrace\.(tier|state))\./],
   ['Compaction', /^log\.cleaner\./],
   ['Share groups', /(^|\.)share\.|^errors\.deadletterqueue\./],

@@ -7,7 +7,8 @@ import { HIDDEN_BROKER, RESOURCE_BROKER, type ResourceConfigs } from './configs.
 import type { MetadataImage } from './image.ts'
 
 const PREFIX = `${HIDDEN_BROKER}.mirror.`
-const [LINK, TOPIC] = [`${PREFIX}link.`, `${PREFIX}topic.`]
+export const LINK_PREFIX = `${PREFIX}link.`
+export const TOPIC_PREFIX = `${PREFIX}topic.`
 /** A value holds 32,767 bytes, and a character takes up to four. The pieces are named 0, 1 and so on. */
 const PIECE = /.{1,8000}/gsu
 
@@ -17,23 +18,25 @@ export function isMirrorResource(type: number, name: string): boolean {
 
 /** Returns the name of the topic whose state the resource is, if that exists. */
 export function mirroredTopicOf({ topics }: MetadataImage, type: number, name: string): string | undefined {
-  return type === RESOURCE_BROKER && name.startsWith(TOPIC) ? topics.byId(name.slice(TOPIC.length))?.name : undefined
+  return type === RESOURCE_BROKER && name.startsWith(TOPIC_PREFIX)
+    ? topics.byId(name.slice(TOPIC_PREFIX.length))?.name
+    : undefined
 }
 
 export function linkOf({ configs }: MetadataImage, name: string): MirrorLink | null {
-  return parsed(configs.of(RESOURCE_BROKER, LINK + name))
+  return parsed(configs.of(RESOURCE_BROKER, LINK_PREFIX + name))
 }
 
 export function mirrorStateOf({ configs, topics }: MetadataImage, topic: string): MirrorState | null {
-  return parsed(configs.of(RESOURCE_BROKER, TOPIC + topics.byName(topic)?.topicId))
+  return parsed(configs.of(RESOURCE_BROKER, TOPIC_PREFIX + topics.byName(topic)?.topicId))
 }
 
 export function allMirrors(image: MetadataImage): { links: MirrorLink[]; topics: MirrorTopic[] } {
   const [links, topics]: [MirrorLink[], MirrorTopic[]] = [[], []]
   for (const { type, name, configs } of image.configs.all()) {
     if (!isMirrorResource(type, name)) continue
-    const topic = image.topics.byId(name.slice(TOPIC.length))
-    if (name.startsWith(LINK)) links.push(parsed(configs)!)
+    const topic = image.topics.byId(name.slice(TOPIC_PREFIX.length))
+    if (name.startsWith(LINK_PREFIX)) links.push(parsed(configs)!)
     else if (topic !== undefined)
       topics.push({
         name: topic.name,
@@ -46,12 +49,12 @@ export function allMirrors(image: MetadataImage): { links: MirrorLink[]; topics:
 }
 
 export function linkRecords(image: MetadataImage, link: MirrorLink): MetadataRecord[] {
-  return recordsOf(image, LINK + link.name, link)
+  return recordsOf(image, LINK_PREFIX + link.name, link)
 }
 
 /** Null removes the state. */
 export function mirrorStateRecords(image: MetadataImage, topicId: string, state: MirrorState | null): MetadataRecord[] {
-  return recordsOf(image, TOPIC + topicId, state)
+  return recordsOf(image, TOPIC_PREFIX + topicId, state)
 }
 
 function parsed<Value>(pieces: ResourceConfigs | undefined): Value | null {

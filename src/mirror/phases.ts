@@ -56,7 +56,8 @@ export function hasReachedTargets(topic: ViewedTopic): boolean {
   )
 }
 
-export function newState({ name, clusterId, fromMs }: MirrorLink, sourceTopicId: string): MirrorState {
+/** A registry needs all of its schemas, however old. */
+export function newState({ name, clusterId, fromMs }: MirrorLink, topic: string, sourceTopicId: string): MirrorState {
   return {
     ...NEVER_MIRRORED,
     version: 1,
@@ -65,7 +66,7 @@ export function newState({ name, clusterId, fromMs }: MirrorLink, sourceTopicId:
     sourceClusterId: clusterId,
     sourceTopicId,
     generation: 1,
-    fromMs,
+    fromMs: topic === '_schemas' ? -1 : fromMs,
   }
 }
 

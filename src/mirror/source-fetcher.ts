@@ -28,6 +28,8 @@ const WAIT_MS = 500
 const RESPONSE_BYTES_MAX = 8 << 20
 const REFRESH_MS = 5000
 const RETRY_MS = 250
+/** A source that responds at once without a batch must not keep the shard busy. */
+const EMPTY_FETCH_MS_MIN = 20
 /** A source without leader epochs may have had other leaders in a longer time between two responses. */
 const TRUSTED_MS = 3000
 const FETCH_BY_ID = { ...fetch, minVersion: 13, maxVersion: 16 }
@@ -158,6 +160,7 @@ export class SourceFetcher {
 
   async #fetch(leaderId: number, ready: readonly Route[], maxWaitMs: number): Promise<void> {
     const { source, link, onFetched } = this.#options
+    const sentMs = realClock.nowMs()
     const { client, asked, bytes, response } = await source.at(leaderId, async (client) => {
       if (!this.#checked.has(client)) requireCluster(await metadataOf(client, []), link().clusterId)
       this.#checked.add(client)
@@ -187,8 +190,20 @@ export class SourceFetcher {
     }
     await Promise.all(applied)
     freeIfAlone(bytes, SIZE_BYTES)
-    const pauseMs = await onFetched(recordBytes)
-    if (pauseMs > 0) await pause(pauseMs, this.#closed)
+    const isServed = ready.some(({ servedMs }) => servedMs >= sentMs)
+    await this.#rest(
+      Math.max((await onFetched(recordBytes)) + realClock.nowMs(), isServed ? 0 : sentMs + EMPTY_FETCH_MS_MIN),
+    )
+  }
+
+  /** A new rate ends the pause. */
+  async #rest(untilMs: number): Promise<void> {
+    const { link } = this.#options
+    for (
+      const rate = link().bytesPerSecond;
+      realClock.nowMs() < untilMs && link().bytesPerSecond === rate && !this.#closed.aborted;
+    )
+      await pause(Math.min(WAIT_MS, untilMs - realClock.nowMs()), this.#closed)
   }
 
   #request(client: Client, routes: Route[], isById: boolean, maxWaitMs: number) {
@@ -221,6 +236,8 @@ export class SourceFetcher {
     const { errorCode, recordsOffset, recordsLength, highWatermark, logStartOffset } = data
     if (errorCode === ErrorCode.OffsetOutOfRange) route.to.copy!.onOutOfRange()
     if (errorCode !== ErrorCode.None) return this.#onError(route, errorCode)
+    if (data.preferredReadReplica >= 0)
+      return this.#backOff(route, 'the source refers to a follower, and a mirror reads only leaders')
     const records = new DataView(
       bytes.buffer,
       bytes.byteOffset + Math.max(0, recordsOffset),

@@ -85,7 +85,7 @@ export async function createMirrors(
       name,
       topicId: '',
       partitionCount: partitions.length,
-      state: newState(link, topicId),
+      state: newState(link, name, topicId),
       configs: configs.map(plain),
       leaderEpochs: [],
     }

@@ -2,8 +2,10 @@
 
 import { tmpdir } from 'node:os'
 import { BrokerMetrics, type BrokerMetricsOptions } from '../../src/broker/http/broker-metrics.ts'
+import { mirrorMetrics } from '../../src/broker/http/mirror-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { NEVER_MIRRORED, type PartitionReport } from '../../src/model/mirror.ts'
 import { Counters, createCountersMemory } from '../../src/observe/counters.ts'
 import { createErrorCountsMemory, ErrorCounts } from '../../src/observe/error-counts.ts'
 import { createHistogramsMemory, Histograms } from '../../src/observe/histograms.ts'
@@ -75,4 +77,17 @@ export function stage(options: Partial<BrokerMetricsOptions> = {}) {
     ...options,
   })
   return { metrics, counters, histograms, errors, controlErrors }
+}
+
+/** The metrics of one mirror partition, which has caught up unless the arguments say otherwise. */
+export function stagedMirror(report: Partial<PartitionReport> = {}, problems: string[] = []) {
+  const healthy = { topicId: 'id', partition: 0, lagRecords: 0, lagMs: 400, findings: [], problem: null }
+  return async () =>
+    mirrorMetrics({
+      sources: ['east'],
+      topics: [{ name: 'orders', topicId: 'id', partitionCount: 1, state: { ...NEVER_MIRRORED, source: 'east' } }],
+      partitions: [{ ...healthy, ...report } as PartitionReport],
+      passes: [{ source: 'east', linkVersion: 1, problems, notices: [] }],
+      fetchedBytes: [new Map([['east', 0]])],
+    })
 }

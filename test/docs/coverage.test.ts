@@ -9,6 +9,7 @@ import { isSetterConfig } from '../../src/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
 import { DEFAULT_MODE, MOVE_PREFIX, SLOW_BROKER } from '../../src/metadata/balance-state.ts'
 import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
+import { LINK_PREFIX, TOPIC_PREFIX } from '../../src/metadata/mirrors.ts'
 import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
 /** sessions.test.ts and command.test.ts run all of their blocks. A script must name each of its own. */
@@ -69,6 +70,7 @@ test('npm scripts, settings and metrics in the prose exist', () => {
         !DEFINITIONS.has(setting) &&
         !topicConfigs.has(setting) &&
         !isSetterConfig(setting) &&
+        ![LINK_PREFIX, TOPIC_PREFIX].includes(setting) &&
         ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER, MOVE_PREFIX].includes(setting) &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))
       )

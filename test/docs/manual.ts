@@ -32,6 +32,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['test/verify/hosts/listeners.ts', ({ page }) => page === 'docs/listeners.md'],
   ['test/verify/kubernetes/plays.ts', ({ page }) => page === 'docs/kubernetes.md'],
   ['test/verify/hosts/migration.ts', ({ page }) => page === 'docs/migration.md'],
+  ['test/verify/mirror-sites.ts', ({ page }) => page === 'docs/mirroring.md'],
   ['test/verify/secure-hosts.ts', ({ page }) => page === 'docs/security.md'],
   ['test/verify/secure-rolling.ts', ({ page }) => page === 'docs/securing.md'],
   ['test/verify/queue-worker.ts', ({ heading }) => heading === 'Write a worker'],

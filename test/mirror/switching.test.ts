@@ -199,7 +199,7 @@ test('schemas follow with their ids, the registry is read-only meanwhile, and it
   }
   expect(await call('east', '/subjects/a/versions', 'int')).toMatchObject({ id: 1 })
   expect(await call('west', '/subjects')).toEqual([])
-  await west.ok('mirror start east --topics orders --schemas')
+  await west.ok('mirror start east --topics orders --schemas --from 2100-01-01T00:00Z')
   await expect.poll(() => call('west', '/schemas/ids/1')).toMatchObject({ schema: '"int"' })
   expect(await call('west', '/subjects/b/versions', 'long')).toMatchObject({ error_code: 42205 })
   await west.ok('mirror failover east')

@@ -11,7 +11,7 @@ import { tierMetrics } from '../../src/broker/http/tier-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { totalOf } from '../../src/tier/contract.ts'
-import { late, STATE, shardWith, stage } from '../broker/staged-metrics.ts'
+import { late, STATE, shardWith, stage, stagedMirror } from '../broker/staged-metrics.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { ALERTS, firingAlerts, hasPromtool, rulesText } from './promtool.ts'
 
@@ -57,6 +57,7 @@ function healthyNode(described = {}): Promise<string> {
     quorum: quorumOf(new MetadataImage(), described),
     security: securityOf(15, []),
     tier: tierOf({ pendingMs: 30_000 }),
+    mirrors: stagedMirror(),
   }).metrics.text()
 }
 
@@ -95,6 +96,9 @@ function faultyNode(): Promise<string> {
     logDirectories: [{ path: '/second', failure: new Error('EIO') }],
     security: securityOf(13, ['PLAINTEXT']),
     tier: tierOf({ pendingMs: 2_000_000, failures: 1 }),
+    mirrors: stagedMirror({ lagMs: null, problem: 'down', findings: [{ partition: 0, isStop: true, text: '' }] }, [
+      'denied',
+    ]),
   })
   counters.set(COUNTER.damagedSegments, 1)
   counters.set(COUNTER.unreadBytes, 4096)

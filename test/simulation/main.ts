@@ -7,6 +7,7 @@
 //   npm run sim -- --transactions --seeds 1000     coordinators, partitions and clients: the classes that decide, without disks
 //   npm run sim -- --share --seeds 1000            share partitions, their coordinator and their workers
 //   npm run sim -- --balance --seeds 1000          the balancer and its controller, with models of brokers
+//   npm run sim -- --mirror --seeds 1000           a mirror partition until it is writable, with models of brokers
 //   npm run sim -- --nodes --seeds 1000            whole nodes: with their disks, and with what they send encoded
 //   npm run sim -- --cluster --seeds 1000          whole brokers: partitions that are replicated, and clients
 //
@@ -16,6 +17,7 @@ import { parseArgs } from 'node:util'
 import { World as WorldOfBalance } from './balance/world.ts'
 import { World as WorldOfBrokers } from './cluster/world.ts'
 import { playOnEveryCore, serveSeeds } from './every-core.ts'
+import { World as WorldOfMirrors } from './mirror/world.ts'
 import { World } from './quorum/world.ts'
 import { World as WorldOfNodes } from './quorum-nodes/world.ts'
 import { World as WorldOfReplicas } from './replication/world.ts'
@@ -41,13 +43,15 @@ const { values } = parseArgs({
     cluster: { type: 'boolean', default: false },
     replication: { type: 'boolean', default: false },
     transactions: { type: 'boolean', default: false },
+    mirror: { type: 'boolean', default: false },
     balance: { type: 'boolean', default: false },
     share: { type: 'boolean', default: false },
     workers: { type: 'string' },
   },
 })
 const Coordinated = values.share ? WorldOfShares : values.transactions ? WorldOfTransactions : null
-const Quick = Coordinated ?? (values.replication ? WorldOfReplicas : values.balance ? WorldOfBalance : World)
+const Modelled = values.mirror ? WorldOfMirrors : values.balance ? WorldOfBalance : World
+const Quick = Coordinated ?? (values.replication ? WorldOfReplicas : Modelled)
 const Played = values.cluster ? WorldOfBrokers : values.nodes ? WorldOfNodes : Quick
 const seedsAtOnce = Played === Quick ? SEEDS_AT_ONCE : 1
 const firstSeed = Number(values.seed ?? 1)

@@ -162,6 +162,15 @@ describe('the producer state at an offset', () => {
     expect(Array.from(producers!.newest(), ({ producerId }) => producerId)).toEqual([0, 1, 2])
   })
 
+  test("lacks the producers from before a mirror's promotion, also those of its snapshot", async () => {
+    const producers = await producersAt(
+      { disk: await diskOfNode(), directory: DIRECTORY, crc32c, nowMs: 5, localProducersFrom: 4 },
+      5,
+      null,
+    )
+    expect(Array.from(producers!.newest(), ({ producerId }) => producerId)).toEqual([4])
+  })
+
   test('comes from an older snapshot, or from the batches alone, when a power cut has torn one', async () => {
     const disk = await diskOfNode()
     for (const offset of [4, 2]) {

@@ -11,6 +11,7 @@ const HOSTS_PARTS = ['failures', 'migration', 'tiering', 'backup', 'ranApart', '
 const PLAYS = [
   'secure-rolling',
   'kubernetes',
+  'mirror-sites',
   ...HOSTS_PARTS.map((part) => `hosts --small --part ${part}`),
   'secure-hosts',
   'clone --small',

@@ -9,6 +9,7 @@ const KINDS = [
   { name: 'replicated partitions', seeds: 20_000, smallSeeds: 40, flags: ['--replication'] },
   { name: 'transactions', seeds: 10_000, smallSeeds: 20, flags: ['--transactions'] },
   { name: 'share groups', seeds: 20_000, smallSeeds: 40, flags: ['--share'] },
+  { name: 'mirrors', seeds: 5000, smallSeeds: 40, flags: ['--mirror'] },
   { name: 'whole nodes', seeds: 400, smallSeeds: 1, flags: ['--nodes'] },
   { name: 'whole brokers', seeds: 100, smallSeeds: 1, flags: ['--cluster'] },
 ]

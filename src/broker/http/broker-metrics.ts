@@ -54,7 +54,7 @@ export interface BrokerMetricsOptions {
   /** The metrics of the metadata quorum. A single node has none. */
   readonly quorum?: () => QuorumMetrics
   readonly security?: () => Family[]
-  readonly mirrors?: () => Promise<Family[]>
+  readonly mirrors?: (hasResponded: (shard: number) => boolean) => Promise<Family[]>
   readonly tier?: (states: readonly ShardState[]) => Promise<Family[]>
 }
 
@@ -189,8 +189,7 @@ export class BrokerMetrics {
       ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
       ...(quorum?.families ?? []),
       ...(this.#options.security?.() ?? []),
-      // A shard that hangs must not hold up the scrape.
-      ...((states.includes(null) ? null : await this.#options.mirrors?.()) ?? []),
+      ...((await this.#options.mirrors?.((shard) => states[shard] !== null)) ?? []),
       ...((await this.#options.tier?.(states.filter((each) => each !== null))) ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...this.#groups(lags.filter((each) => each !== null)),

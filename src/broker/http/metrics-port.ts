@@ -124,7 +124,7 @@ function metricsOf(
       const report = shards.length === 0 ? null : await tierReport(tier, plane.image, async () => states)
       return report === null ? [] : tierMetrics({ ...report, ...((await tier?.traffic()) ?? NO_TRAFFIC) })
     },
-    mirrors: async () => (mirrors?.isActive ? mirrorMetrics(await mirrors.facts()) : []),
+    mirrors: async (hasResponded) => (mirrors?.isActive ? mirrorMetrics(await mirrors.facts(hasResponded)) : []),
     groupLagsMax: LIMITS.groupLagsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,
     stateTimeoutMs: SHARD_STATE_TIMEOUT_MS,

@@ -37,7 +37,7 @@ export class NodeMirrors implements Service {
   readonly #thread: ServiceThread<MirrorThreadApi, MirrorThreadHost>
   readonly #passes = new Map<string, Pass>()
   /** By source: the time until which its rate is used up. */
-  readonly #spentUntilMs = new Map<string, number>()
+  readonly #spent = new Map<string, { readonly rate: number; readonly untilMs: number }>()
   #node: ServingNode | null = null
   #stored: Omit<StoredMirrors, 'clusterId'> = { links: [], topics: [] }
   #isCoordinating = false
@@ -110,10 +110,10 @@ export class NodeMirrors implements Service {
     return this.#thread.use().call.querySource(query)
   }
 
-  async facts(): Promise<MirrorFacts> {
-    const reports = (await Promise.all(this.#node?.shards.map(({ shared }) => shared.mirrors()) ?? [])).filter(
-      (each) => each !== null,
-    )
+  /** A scrape leaves out the shards that hang. */
+  async facts(isAsked: (shard: number) => boolean = () => true): Promise<MirrorFacts> {
+    const shards = this.#node?.shards.filter((_, shard) => isAsked(shard)) ?? []
+    const reports = (await Promise.all(shards.map(({ shared }) => shared.mirrors()))).filter((each) => each !== null)
     const isLoginMissing = this.#isCoordinating && !this.#node?.ownRoute?.()
     const passOf = ({ name: source, version: linkVersion }: MirrorLink) =>
       isLoginMissing ? { source, linkVersion, problems: [NO_ROUTE], notices: [] } : (this.#passes.get(source) ?? [])
@@ -132,9 +132,10 @@ export class NodeMirrors implements Service {
       this.#stored.links.find(({ name }) => name === source)?.bytesPerSecond ?? -1,
     ]
     if (rate <= 0) return 0
+    const spent = this.#spent.get(source)
     // The time that the fetch took counts, up to a second.
-    const untilMs = Math.max(this.#spentUntilMs.get(source) ?? nowMs, nowMs - 1000) + (bytes * 1000) / rate
-    this.#spentUntilMs.set(source, untilMs)
+    const untilMs = Math.max(spent?.rate === rate ? spent.untilMs : nowMs, nowMs - 1000) + (bytes * 1000) / rate
+    this.#spent.set(source, { rate, untilMs })
     return untilMs - nowMs
   }
 

@@ -44,6 +44,8 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
   readonly options: Options
   readonly terminal: Terminal
   readonly #brokers: KnownBrokers
+  /** By topic id: the versions that this command has stored. A broker with older ones has not caught up. */
+  readonly #versions = new Map<string, number>()
   #hasConnected = false
 
   constructor(name: string, options: Options, terminal: Terminal) {
@@ -70,8 +72,10 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
   /** `decide` runs again until all of its changes are accepted, so it must leave out what is done. */
   change(decide: (view: MirrorView) => Partial<MirrorChanges>): Promise<MirrorView> {
     return this.wait('the controller has not accepted the change', async ({ cluster, view }) => {
-      const { isStale, errors } = await changeMirrors(cluster, decide(view))
+      const changes = decide(view)
+      const { isStale, errors } = await changeMirrors(cluster, changes)
       if (errors.length > 0) throw refusal(errors)
+      if (!isStale) for (const { topicId, state } of changes.topics ?? []) this.#versions.set(topicId, state.version)
       return isStale ? ['the mirror keeps changing'] : []
     })
   }
@@ -82,7 +86,10 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
     return this.#connected(async (look) => {
       for (let noticeMs = performance.now() + 3 * NOTICE_MS; ; await pause(POLL_MS)) {
         const local = await look()
-        const lines = await awaited(local)
+        const isBehind = local.view.topics.some(
+          ({ topicId, state }) => state.version < (this.#versions.get(topicId) ?? 0),
+        )
+        const lines = isBehind ? ['the broker lacks the newest metadata'] : await awaited(local)
         if (lines.length === 0) return local.view
         if (performance.now() > untilMs) throw refusal([`after ${this.options.timeout} s, ${failure}`, ...lines])
         if (performance.now() < noticeMs) continue

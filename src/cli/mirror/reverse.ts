@@ -72,8 +72,10 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   await operation.wait(
     `the topics stay fenced: run this again, or undo it with \`millrace mirror resume ${name}\``,
     ({ view }) => {
-      const left = view.topics.filter((topic) => names.includes(topic.name) && settledReports(topic) === null)
-      return [...problemLines(left), ...left.map((topic) => `the replicas of ${topic.name} are not level`)]
+      const fenced = view.topics.filter(({ state }) => state.phase === 'fenced')
+      const level = new Set(namesOf(fenced.filter(settledReports)))
+      const left = names.filter((topic) => !level.has(topic)).map((topic) => `the replicas of ${topic} are not level`)
+      return left.length === 0 ? [] : [...problemLines(fenced), ...left]
     },
   )
   const final = await operation.use((local) => plan(local, reversals))

@@ -64,7 +64,10 @@ export async function startMirror(operation: MirrorOperation<StartOptions>): Pro
   await operation.change((now) => {
     const link = { ...linkFrom(now, operation), clusterId }
     const left = empty.filter(({ topicId }) => !now.topics.some((each) => each.topicId === topicId))
-    return { links: [link], topics: left.map((topic) => changeOf(topic, newState(link, topic.sourceTopicId))) }
+    return {
+      links: [link],
+      topics: left.map((topic) => changeOf(topic, newState(link, topic.name, topic.sourceTopicId))),
+    }
   })
   const { notices } = await untilFlowing(operation, namesOf(mirrored))
   return {

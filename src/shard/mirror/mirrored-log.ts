@@ -242,7 +242,8 @@ export class MirroredLog implements Destination {
   }
 
   async #restart(offset: number): Promise<void> {
-    const [{ log }, { logs }] = [this, this.#host]
+    const [{ log, topic, partition }, { core, logs }] = [this, this.#host]
+    if (log.endOffset > 0 && offset > log.endOffset) core.log.warn({ topic, partition }, this.#copy!.loss!)
     if (log.tier !== null) await logs.tier.get().files.advanceStart(log, offset)
     if (this.#mayChange && this.isWanted)
       await this.#whileNotLeading(logs.followed.truncations.truncateFully(log, offset))

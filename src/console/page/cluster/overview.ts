@@ -8,6 +8,7 @@ import { table } from '../table.ts'
 import { keepPolling, type ViewContext } from '../view.ts'
 import { balanceParts } from './balance.ts'
 import { LoadPlots } from './load-plots.ts'
+import { mirrorParts } from './mirrors.ts'
 
 const POLL_MS = 5000
 /** The last state is not shown for longer than this while the node does not respond. */
@@ -97,7 +98,7 @@ function unhealthyTable({ lackingCount, lackingTopics, lackingTopicCount }: Stat
   ]
 }
 
-function drawNodes(section: HTMLElement, { quorum, brokers, nodes, balance }: Status): void {
+function drawNodes(section: HTMLElement, { quorum, brokers, nodes, balance, mirrors = [] }: Status): void {
   const brokerOf = (id: number) => brokers.find(({ node }) => node === id)
   const rolesOf = ({ node, roles }: NodeStatus) =>
     roles.map((role) => (role === 'controller' && node === quorum?.leader ? 'active controller' : role)).join(', ')
@@ -119,6 +120,7 @@ function drawNodes(section: HTMLElement, { quorum, brokers, nodes, balance }: St
       ],
       nodes,
     ),
+    ...mirrors.flatMap(mirrorParts),
     ...(balance !== undefined && balance.brokers.length > 1 ? balanceParts(balance) : []),
   )
 }

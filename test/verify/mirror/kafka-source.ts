@@ -1,0 +1,212 @@
+// Three brokers of Apache Kafka are mirrored by three of millrace, under Java's transactions, while brokers on both sides are killed.
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { compiled, jarsOf } from '../../../scripts/clients/lib/java.ts'
+import { queryMirrors } from '../../../src/client/admin/mirrors.ts'
+import { throwIfError } from '../../../src/client/client.ts'
+import { fetchRequest } from '../../../src/client/record-requests.ts'
+import { batchesIn } from '../../../src/client/records.ts'
+import { pause } from '../../../src/client/routing/retries.ts'
+import { fetchWithinQuota } from '../../../src/client/within-quota.ts'
+import { fingerprintOf } from '../../../src/tier/format/manifest.ts'
+import { batchLastOffset, setBatchLeaderEpoch } from '../../../src/wire/record-batch.ts'
+import { createTopics, metadataOf, partitionsOf, withClient } from '../../kit/admin.ts'
+import { millraceCommand } from '../../kit/broker-process.ts'
+import { type Cluster, startCluster } from '../../kit/cluster.ts'
+import { kafkaClassPath, QUICK_JVM } from '../../kit/kafka.ts'
+import { NodeProcess } from '../../kit/node-process.ts'
+import { Random } from '../../kit/random.ts'
+import { runToEnd } from '../../kit/run.ts'
+import { retry, until } from '../../kit/until.ts'
+import type { Report } from '../lib/verify.ts'
+import { startOldKafka } from './old-kafka.ts'
+
+const [IDS, PARTITIONS, TOPICS] = [
+  [1, 2, 3],
+  [0, 1, 2, 3],
+  ['plain', 'compacted'],
+]
+const TIMEOUT_MS = 240_000
+const BOTH = {
+  'min.insync.replicas': 2,
+  'default.replication.factor': 3,
+  'log.cleaner.backoff.ms': 2000,
+  'offsets.topic.num.partitions': 3,
+  'transaction.state.log.num.partitions': 3,
+  'group.initial.rebalance.delay.ms': 0,
+}
+
+type Side = Pick<Cluster, 'addressOf' | 'portOf' | 'start' | 'kill'>
+
+export async function mirrorKafka(
+  { directory, say, check }: Report,
+  isOld: boolean,
+  kills: number,
+  seed: number,
+): Promise<void> {
+  const bootstrapOf = (side: Side) => IDS.map(side.addressOf).join()
+  const source: Side = isOld
+    ? await startOldKafka(join(directory, 'kafka'), BOTH)
+    : await startCluster(join(directory, 'kafka'), {
+        isKafka: () => true,
+        clusterId: '5L6g3nShT-eMCtK--X86sw',
+        settings: BOTH,
+      })
+  const settings = { ...BOTH, 'millrace.mirror.source.kafka.bootstrap.servers': bootstrapOf(source) }
+  const mirror = await startCluster(mkdirSync(join(directory, 'mirror'), { recursive: true })!, {
+    settings,
+    launch: () => ({ shards: 2 }),
+  })
+  const command = (...words: string[]) =>
+    runToEnd(millraceCommand(['mirror', ...words, '--bootstrap', bootstrapOf(mirror)]), { timeoutSeconds: 400 })
+  // The clients of release 4 need brokers of 2.1 or later.
+  const oldClients = jarsOf(['org.apache.kafka:kafka-clients:2.8.2'])
+  const classPath = `${isOld ? oldClients : kafkaClassPath()}:${compiled(new URL('Clients.java', import.meta.url), oldClients)}`
+  const java = (role: string, side: Side, ...words: string[]) => [
+    'java',
+    ...QUICK_JVM,
+    '-cp',
+    classPath,
+    'Clients',
+    role,
+    bootstrapOf(side),
+    ...words,
+  ]
+  const launch = (role: string, ...words: string[]) =>
+    new NodeProcess(java(role, source, join(directory, role), ...words), {
+      stderrPath: join(directory, `${role}.stderr`),
+    })
+  const stop = async (role: string, client: NodeProcess) => {
+    writeFileSync(join(directory, role), '')
+    await until(() => !client.isRunning, TIMEOUT_MS)
+    check((await client.exited) === 0, `Java has ceased to ${role}`)
+  }
+
+  await retry(async () => {
+    const { controllerId } = await withClient({ port: source.portOf(1) }, (client) => metadataOf(client, []))
+    const configs = { 'cleanup.policy': 'compact', 'segment.ms': 3000, 'min.cleanable.dirty.ratio': 0.01 }
+    const topics = TOPICS.map((name) => ({
+      name,
+      partitions: PARTITIONS.length,
+      replicationFactor: 3,
+      configs: name === 'plain' ? {} : configs,
+    }))
+    await withClient({ port: source.portOf(controllerId) }, (client) => createTopics(client, topics))
+  })
+  const [producer, consumer] = [launch('produce'), launch('consume', 'readers', 'plain')]
+  const transactions = () => producer.output.split('\n').length - 1
+  const moreTransactions = (count: number, from = transactions()) =>
+    until(() => transactions() >= from + count, TIMEOUT_MS)
+  // The source has compacted by then, so the mirror begins with gaps.
+  await moreTransactions(100)
+  say((await command('start', 'kafka', '--topics', '.*')).trim())
+  const random = new Random(seed)
+  for (let round = 1; round <= kills; round++) {
+    const victims = [source, mirror].map((side) => [side, random.oneOf(IDS)] as const)
+    await Promise.all(victims.map(([side, id]) => side.kill(id)))
+    await moreTransactions(5)
+    await Promise.all(victims.map(([side, id]) => side.start(id).then(() => untilInSync(side, id))))
+    await moreTransactions(20)
+    say(
+      `round ${round}: killed Kafka's ${victims[0]![1]} and millrace's ${victims[1]![1]}; ${transactions()} transactions`,
+    )
+  }
+  await stop('consume', consumer)
+  await moreTransactions(20)
+  await stop('produce', producer)
+
+  const promotion = retry(() => command('promote', 'kafka'), 60_000)
+  await until(
+    async () =>
+      (await mirror.withClient(1, (client) => queryMirrors(client, 'stored'))).topics.every(
+        ({ state }) => state.phase !== 'mirroring',
+      ),
+    70_000,
+  ).catch(() => promotion)
+  const controller = await mirror.activeController()
+  await mirror.kill(controller)
+  check(/plain is writable/.test(await promotion), `the promotion outlasts the active controller, node ${controller}`)
+  await mirror.start(controller)
+  await untilInSync(mirror, controller)
+
+  for (const topic of TOPICS) {
+    const [theirs, ours] = [await retry(() => batchesOf(source, topic)), await retry(() => batchesOf(mirror, topic))]
+    const compared = [...theirs].filter(([place]) => topic === 'plain' || ours.has(place))
+    const isEqual =
+      compared.every(([place, bytes]) => ours.get(place) === bytes) && (topic !== 'plain' || ours.size === theirs.size)
+    check(
+      isEqual && compared.length > PARTITIONS.length,
+      `${topic}: the ends and ${compared.length - PARTITIONS.length} batches that no cleaner has changed are equal at their offsets`,
+    )
+  }
+  const read = async (side: Side, group: string, topic: string) =>
+    linesOf(await runToEnd(java('consume', side, '-', group, topic)))
+  const [before, after, all] = [
+    linesOf(consumer.output),
+    await read(mirror, 'readers', 'plain'),
+    await read(source, 'all', 'plain'),
+  ]
+  check(
+    before.length > 0 && after.length > 0 && isDeepStrictEqual([...before, ...after].sort(), all.sort()),
+    `the group read ${before.length} records in Kafka and ${after.length} here, of ${all.length}, without a gap or a duplicate`,
+  )
+  const tableOf = (lines: string[]) =>
+    new Map(
+      [...new Map(lines.map((line) => line.split(' ').slice(2) as [string, string]))].filter(
+        ([, value]) => value !== 'null',
+      ),
+    )
+  const [theirs, ours] = [
+    tableOf(await read(source, 'table', 'compacted')),
+    tableOf(await read(mirror, 'table', 'compacted')),
+  ]
+  check(
+    ours.size > 0 && isDeepStrictEqual(theirs, ours),
+    `compacted: all ${theirs.size} keys have the same committed value`,
+  )
+}
+
+function linesOf(output: string): string[] {
+  return output.split('\n').filter((line) => /^\d+ \d+ k/.test(line))
+}
+
+function untilInSync(side: Side, id: number): Promise<void> {
+  const isInSync = async () => {
+    const { topics } = await withClient({ port: side.portOf(id) }, (client) =>
+      metadataOf(client, [...TOPICS, '__consumer_offsets', '__transaction_state']),
+    )
+    await pause(300)
+    return (
+      topics.some(({ partitions }) => partitions.length > 0) &&
+      topics.every(({ partitions }) => partitions.every(({ isrNodes }) => isrNodes.length === IDS.length))
+    )
+  }
+  return until(() => isInSync().catch(() => false), TIMEOUT_MS)
+}
+
+/** Resolves to each partition's end, and to the bytes of each batch that compaction has left alone, without the leader epoch. */
+async function batchesOf(side: Side, topic: string): Promise<Map<string, string>> {
+  const found = new Map<string, string>()
+  for (const { partitionIndex: partition, leaderId } of await withClient({ port: side.portOf(1) }, (client) =>
+    partitionsOf(client, topic),
+  )) {
+    await withClient({ port: side.portOf(leaderId) }, async (client) => {
+      for (let [offset, end] = [0, 1]; offset < end; ) {
+        const { bytes, data } = await fetchWithinQuota(client, fetchRequest(topic, [[partition, offset]]))
+        throwIfError(data.errorCode)
+        end = data.highWatermark
+        found.set(`${partition}`, `${end}`)
+        for (const { batch, view } of batchesIn(
+          bytes.subarray(data.recordsOffset, data.recordsOffset + data.recordsLength),
+        )) {
+          offset = batchLastOffset(view, 0) + 1
+          setBatchLeaderEpoch(view, 0, 0)
+          if (fingerprintOf(view, offset - 1) !== null)
+            found.set(`${partition} ${offset}`, Buffer.from(batch).toString('latin1'))
+        }
+      }
+    })
+  }
+  return found
+}
