@@ -13,7 +13,7 @@ import { type AboutPartition, alikeRecord } from '../wire/alike-records.ts'
 import type { RegisterControllerRecord } from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord, KeptRecord } from '../wire/metadata-record.ts'
 import { type BrokerImage, BrokersImage } from './brokers.ts'
-import { ConfigsImage, type ConfiguredResource, RESOURCE_TOPIC } from './configs.ts'
+import { ConfigsImage, type ConfiguredResource, HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
 import { type ImageListener, Notices } from './listener.ts'
 import { MetadataError } from './metadata-error.ts'
 import { isSecurityRecord, SecurityImage, type SecurityRecord } from './security.ts'
@@ -224,6 +224,8 @@ export class MetadataImage {
       case 'ConfigRecord':
         this.configs.set(record)
         this.notices.configsChanged(record.resourceType, record.resourceName)
+        if (record.resourceType === RESOURCE_BROKER && record.resourceName === HIDDEN_BROKER)
+          this.notices.hiddenConfigChanged(record.name)
         break
       case 'RegisterBrokerRecord':
         this.brokers.register(record)

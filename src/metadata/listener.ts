@@ -15,6 +15,8 @@ export interface ImageListener {
   partitionChanged?(topic: TopicImage, partition: number): void
   /** This may be called several times for one resource. */
   configsChanged?(resourceType: number, resourceName: string): void
+  /** This is called for each changed config of the hidden broker. */
+  hiddenConfigChanged?(name: string): void
   /** This is called once for a batch that has changed ACLs. */
   aclsChanged?(): void
   /** This is called once for each batch, after the others. The image has everything up to this offset. */
@@ -29,6 +31,7 @@ const KINDS = [
   'partitionAdded',
   'partitionChanged',
   'configsChanged',
+  'hiddenConfigChanged',
   'aclsChanged',
 ] as const
 
@@ -68,6 +71,10 @@ export class Notices {
   configsChanged(resourceType: number, resourceName: string): void {
     if (!this.heard.has('configsChanged')) return
     this.pending.push((listener) => listener.configsChanged?.(resourceType, resourceName))
+  }
+
+  hiddenConfigChanged(name: string): void {
+    if (this.heard.has('hiddenConfigChanged')) this.pending.push((listener) => listener.hiddenConfigChanged?.(name))
   }
 
   aclsChanged(): void {

@@ -1,51 +1,51 @@
 // Reads and writes the state of mirrors in the metadata. Pure.
 //
-// Each link and each topic is JSON in the configs of a broker that cannot exist, so every release and Apache Kafka can replay it.
+// Each link and each topic is JSON in configs of the hidden broker, so every release and Apache Kafka can replay it. The JSON is cut
+// into pieces, whose names end in .0, .1 and so on.
+
 import type { MirrorLink, MirrorState, MirrorTopic } from '../model/mirror.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
-import { HIDDEN_BROKER, RESOURCE_BROKER, type ResourceConfigs } from './configs.ts'
+import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
 import type { MetadataImage } from './image.ts'
+import type { TopicImage } from './topics.ts'
 
-const PREFIX = `${HIDDEN_BROKER}.mirror.`
-export const LINK_PREFIX = `${PREFIX}link.`
-export const TOPIC_PREFIX = `${PREFIX}topic.`
-/** A value holds 32,767 bytes, and a character takes up to four. The pieces are named 0, 1 and so on. */
+export const LINK_PREFIX = 'millrace.mirror.link.'
+export const TOPIC_PREFIX = 'millrace.mirror.topic.'
+/** A value holds 32,767 bytes, and a character takes up to four. */
 const PIECE = /.{1,8000}/gsu
 
-export function isMirrorResource(type: number, name: string): boolean {
-  return type === RESOURCE_BROKER && name.startsWith(PREFIX)
+export function isMirrorConfig(name: string): boolean {
+  return name.startsWith(LINK_PREFIX) || name.startsWith(TOPIC_PREFIX)
 }
 
-/** Returns the name of the topic whose state the resource is, if that exists. */
-export function mirroredTopicOf({ topics }: MetadataImage, type: number, name: string): string | undefined {
-  return type === RESOURCE_BROKER && name.startsWith(TOPIC_PREFIX)
-    ? topics.byId(name.slice(TOPIC_PREFIX.length))?.name
-    : undefined
+/** Returns the topic whose state the hidden config is a piece of, if that exists. */
+export function mirroredTopicOf({ topics }: MetadataImage, name: string): TopicImage | undefined {
+  return name.startsWith(TOPIC_PREFIX) ? topics.byId(name.slice(TOPIC_PREFIX.length, name.lastIndexOf('.'))) : undefined
 }
 
-export function linkOf({ configs }: MetadataImage, name: string): MirrorLink | null {
-  return parsed(configs.of(RESOURCE_BROKER, LINK_PREFIX + name))
+export function linkOf(image: MetadataImage, name: string): MirrorLink | null {
+  return parsed(image, LINK_PREFIX + name)
 }
 
-export function mirrorStateOf({ configs, topics }: MetadataImage, topic: string): MirrorState | null {
-  return parsed(configs.of(RESOURCE_BROKER, TOPIC_PREFIX + topics.byName(topic)?.topicId))
+export function mirrorStateOf(image: MetadataImage, topic: string): MirrorState | null {
+  return parsed(image, TOPIC_PREFIX + image.topics.byName(topic)?.topicId)
 }
 
 export function allMirrors(image: MetadataImage): { links: MirrorLink[]; topics: MirrorTopic[] } {
-  const [links, topics]: [MirrorLink[], MirrorTopic[]] = [[], []]
-  for (const { type, name, configs } of image.configs.all()) {
-    if (!isMirrorResource(type, name)) continue
-    const topic = image.topics.byId(name.slice(TOPIC_PREFIX.length))
-    if (name.startsWith(LINK_PREFIX)) links.push(parsed(configs)!)
-    else if (topic !== undefined)
-      topics.push({
-        name: topic.name,
-        topicId: topic.topicId,
-        partitionCount: topic.partitions.length,
-        state: parsed(configs)!,
-      })
+  const firsts = [...hiddenConfigs(image).keys()].filter((name) => name.endsWith('.0'))
+  return {
+    links: firsts
+      .filter((name) => name.startsWith(LINK_PREFIX))
+      .map((name) => parsed(image, name.slice(0, -'.0'.length))!),
+    topics: firsts
+      .flatMap((name) => mirroredTopicOf(image, name) ?? [])
+      .map(({ name, topicId, partitions }) => ({
+        name,
+        topicId,
+        partitionCount: partitions.length,
+        state: mirrorStateOf(image, name)!,
+      })),
   }
-  return { links, topics }
 }
 
 export function linkRecords(image: MetadataImage, link: MirrorLink): MetadataRecord[] {
@@ -57,14 +57,18 @@ export function mirrorStateRecords(image: MetadataImage, topicId: string, state:
   return recordsOf(image, TOPIC_PREFIX + topicId, state)
 }
 
-function parsed<Value>(pieces: ResourceConfigs | undefined): Value | null {
-  return pieces === undefined ? null : JSON.parse(Array.from(pieces, (_, i) => pieces.get(`${i}`)).join(''))
+function piecesOf(image: MetadataImage, name: string): string[] {
+  const [configs, pieces] = [hiddenConfigs(image), [] as string[]]
+  while (configs.has(`${name}.${pieces.length}`)) pieces.push(configs.get(`${name}.${pieces.length}`)!)
+  return pieces
 }
 
-function recordsOf({ configs }: MetadataImage, resourceName: string, value: object | null): MetadataRecord[] {
+function parsed<Value>(image: MetadataImage, name: string): Value | null {
+  return JSON.parse(piecesOf(image, name).join('') || 'null')
+}
+
+function recordsOf(image: MetadataImage, name: string, value: object | null): MetadataRecord[] {
   const pieces = value === null ? [] : JSON.stringify(value).match(PIECE)!
-  const length = Math.max(pieces.length, configs.of(RESOURCE_BROKER, resourceName)?.size ?? 0)
-  return Array.from({ length }, (_, i) => {
-    return { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, resourceName, name: `${i}`, value: pieces[i] ?? null }
-  })
+  const length = Math.max(pieces.length, piecesOf(image, name).length)
+  return Array.from({ length }, (_, i) => hiddenRecord(`${name}.${i}`, pieces[i] ?? null))
 }

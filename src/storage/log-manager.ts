@@ -233,10 +233,13 @@ export class LogManager implements ImageListener {
     this.removeLeaving()
   }
 
+  hiddenConfigChanged(name: string): void {
+    const topic = mirroredTopicOf(this.#options.image, name)
+    if (topic !== undefined) this.#configure(topic.name)
+  }
+
   configsChanged(resourceType: number, resourceName: string): void {
-    const topic =
-      resourceType === RESOURCE_TOPIC ? resourceName : mirroredTopicOf(this.#options.image, resourceType, resourceName)
-    if (topic !== undefined) this.#configure(topic)
+    if (resourceType === RESOURCE_TOPIC) this.#configure(resourceName)
     else if (resourceType === RESOURCE_BROKER && (resourceName === '' || resourceName === `${this.#options.nodeId}`)) {
       this.#defaults = null
       for (const { name } of this.#options.image.topics.all()) this.#configure(name)

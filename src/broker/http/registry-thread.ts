@@ -78,8 +78,8 @@ export class RegistryThread implements Service {
   /** A reversed mirror truncates `_schemas`, and only a new thread forgets the schemas that are gone. */
   #watchTruncations(image: MetadataImage): void {
     let wasTruncating = mirrorStateOf(image, '_schemas')?.phase === 'truncating'
-    const configsChanged = (type: number, name: string) => {
-      if (mirroredTopicOf(image, type, name) !== '_schemas') return
+    const hiddenConfigChanged = (name: string) => {
+      if (mirroredTopicOf(image, name)?.name !== '_schemas') return
       const isTruncating = mirrorStateOf(image, '_schemas')?.phase === 'truncating'
       if (wasTruncating && !isTruncating && this.#isServing) {
         this.#isServing = false
@@ -88,7 +88,7 @@ export class RegistryThread implements Service {
       }
       wasTruncating = isTruncating
     }
-    image.listen({ configsChanged })
+    image.listen({ hiddenConfigChanged })
   }
 
   #restart(): void {

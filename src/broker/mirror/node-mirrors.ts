@@ -4,7 +4,7 @@
 
 import { clientSecurityOf } from '../../client/security.ts'
 import { realClock } from '../../lib/real-env.ts'
-import { allMirrors, isMirrorResource } from '../../metadata/mirrors.ts'
+import { allMirrors, isMirrorConfig } from '../../metadata/mirrors.ts'
 import type { MirrorThreadApi, MirrorThreadHost } from '../../mirror/contract.ts'
 import {
   type BrokerMirrors,
@@ -82,8 +82,8 @@ export class NodeMirrors implements Service {
     this.#node = node
     let hasChanged = false
     node.plane.image.listen({
-      configsChanged: (type, name) => {
-        hasChanged ||= isMirrorResource(type, name)
+      hiddenConfigChanged: (name) => {
+        hasChanged ||= isMirrorConfig(name)
       },
       batchApplied: () => {
         this.#review(hasChanged)

@@ -10,6 +10,7 @@ import {
   viewMirrors,
 } from '../../client/admin/mirrors.ts'
 import type { Client } from '../../client/client.ts'
+import { describeBrokers } from '../../client/routing/brokers.ts'
 import { Connections } from '../../client/routing/connections.ts'
 import { KnownBrokers } from '../../client/routing/known-brokers.ts'
 import { NOTICE_MS, pause } from '../../client/routing/retries.ts'
@@ -140,9 +141,11 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
     return all.filter(({ state }) => phases.includes(state.phase))
   }
 
-  /** Any broker may lead a mirror partition. */
-  requireSourceEverywhere({ brokers }: MirrorView): void {
+  /** Any broker may lead a mirror partition. A fenced one reports a missing source when it does. */
+  async requireSourceEverywhere({ brokers }: MirrorView): Promise<void> {
+    const described = await this.use(({ client }) => describeBrokers(client))
     const lines = [...brokers].flatMap(([id, each]) => {
+      if (described.brokers.some(({ brokerId, isFenced }) => brokerId === id && isFenced)) return []
       if ('unknown' in each) return `broker ${id}: ${each.unknown}`
       return each.sources.includes(this.name)
         ? []

@@ -38,7 +38,7 @@ interface Reversal {
 
 export async function reverseMirror(operation: MirrorOperation): Promise<Result> {
   const [{ name, options, terminal }, view] = [operation, await operation.view()]
-  operation.requireSourceEverywhere(view)
+  await operation.requireSourceEverywhere(view)
   const other = await operation.atSource('storedAtSource')
   requireSameSource(view, name, other.clusterId)
   const reversals = await reversalsOf(operation, view, other)

@@ -38,7 +38,7 @@ export interface StartOptions extends MirrorOptions {
 
 export async function startMirror(operation: MirrorOperation<StartOptions>): Promise<Result> {
   const [{ name, options }, view] = [operation, await operation.view()]
-  operation.requireSourceEverywhere(view)
+  await operation.requireSourceEverywhere(view)
   const { topics: pattern } = linkFrom(view, operation)
   if (pattern === '') throw new InputError("a new mirror needs --topics, such as --topics '.*' for all")
   const { clusterId, topics } = await operation.atSource('survey', { topics: pattern })

@@ -3,7 +3,7 @@
 // Owner: the shard.
 
 import type { ImageListener } from '../../metadata/listener.ts'
-import { allMirrors, isMirrorResource } from '../../metadata/mirrors.ts'
+import { allMirrors, isMirrorConfig } from '../../metadata/mirrors.ts'
 import { isReadOnly } from '../../model/mirror.ts'
 import type { LocalLogs } from '../local-logs.ts'
 import type { ShardCore } from '../shard-core.ts'
@@ -31,8 +31,8 @@ export class ShardMirrors implements ShardPart, ImageListener {
     this.onMetadataApplied()
   }
 
-  configsChanged(resourceType: number, resourceName: string): void {
-    this.#hasChanged ||= isMirrorResource(resourceType, resourceName)
+  hiddenConfigChanged(name: string): void {
+    this.#hasChanged ||= isMirrorConfig(name)
   }
 
   onMetadataApplied(): void {

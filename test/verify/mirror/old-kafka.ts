@@ -2,14 +2,15 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { jarsOf } from '../../../scripts/clients/lib/java.ts'
+import { metadataOf, withClient } from '../../kit/admin.ts'
 import { cached, install } from '../../kit/cache.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
 import { freePort } from '../../kit/ports.ts'
 import { type NodeSettings, propertiesOf } from '../../kit/settings.ts'
-import { retry } from '../../kit/until.ts'
+import { until } from '../../kit/until.ts'
 
 const LOG_SETTINGS =
-  'log4j.rootLogger=INFO,out\nlog4j.appender.out=org.apache.log4j.ConsoleAppender\nlog4j.appender.out.layout=org.apache.log4j.SimpleLayout\n'
+  'log4j.rootLogger=INFO,out\nlog4j.appender.out=org.apache.log4j.ConsoleAppender\nlog4j.appender.out.layout=org.apache.log4j.SimpleLayout\nlog4j.appender.out.target=System.err\n'
 
 export async function startOldKafka(directory: string, settings: NodeSettings) {
   const java = cached('openjdk-8', (folder) =>
@@ -33,26 +34,32 @@ export async function startOldKafka(directory: string, settings: NodeSettings) {
   writeFileSync(join(directory, 'log4j.properties'), LOG_SETTINGS)
   const ports = [await freePort(), await freePort(), await freePort(), await freePort()]
   const zooKeeper = { dataDir: join(directory, 'zookeeper'), clientPort: ports[0]!, clientPortAddress: '127.0.0.1' }
-  await launch('zookeeper', 'org.apache.zookeeper.server.ZooKeeperServerMain', zooKeeper).waitForOutput(
-    /binding to port/,
-  )
+  const keeper = launch('zookeeper', 'org.apache.zookeeper.server.ZooKeeperServerMain', zooKeeper)
+  await until(() => keeper.log.includes('binding to port'))
   const nodes = new Map<number, NodeProcess>()
   const addressOf = (id: number) => `127.0.0.1:${ports[id]}`
-  // A broker refuses to start until ZooKeeper has ended the session of its last run.
-  const start = (id: number) =>
-    retry(async () => {
-      const own = {
-        'broker.id': id,
-        listeners: `PLAINTEXT://${addressOf(id)}`,
-        'log.dirs': join(directory, `node-${id}`),
-        'zookeeper.connect': addressOf(0),
-      }
-      nodes.set(
-        id,
-        launch(`node-${id}`, 'kafka.Kafka', { ...settings, ...own, 'log.cleaner.dedupe.buffer.size': 4 << 20 }),
-      )
-      await nodes.get(id)!.waitForOutput(/\[Kafka Server \d\], started/)
-    }, 120_000)
+  const start = async (id: number) => {
+    const own = {
+      'broker.id': id,
+      listeners: `PLAINTEXT://${addressOf(id)}`,
+      'log.dirs': join(directory, `node-${id}`),
+      'zookeeper.connect': addressOf(0),
+    }
+    nodes.set(
+      id,
+      launch(`node-${id}`, 'kafka.Kafka', { ...settings, ...own, 'log.cleaner.dedupe.buffer.size': 4 << 20 }),
+    )
+    await until(() => /\[Kafka Server \d\], started/.test(nodes.get(id)!.log), 120_000)
+  }
+  // This release's controller overlooks a broker that is back before it has seen it go.
+  const kill = async (id: number) => {
+    await nodes.get(id)!.kill()
+    await until(
+      () =>
+        withClient({ port: ports[(id % 3) + 1]! }, async (client) => (await metadataOf(client, [])).brokers.length < 3),
+      120_000,
+    )
+  }
   await Promise.all([1, 2, 3].map(start))
-  return { addressOf, portOf: (id: number) => ports[id]!, start, kill: (id: number) => nodes.get(id)!.kill() }
+  return { addressOf, portOf: (id: number) => ports[id]!, start, kill }
 }
