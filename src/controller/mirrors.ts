@@ -27,16 +27,19 @@ export function alterMirrors(
   { links, topics }: CommandOf<'alter-mirrors'>,
 ): Outcome<ResultOf<'alter-mirrors'>> {
   const result: { name: string; error: ApiError | null }[] = []
+  function* take({ name }: { readonly name: string }, decided: Decided) {
+    result.push({ name, error: 'code' in decided ? decided : null })
+    if (!('code' in decided)) yield decided
+  }
   function* parts(): Parts {
-    for (const change of [...links, ...topics]) {
-      const decided = !('state' in change)
-        ? alterLink(state, change)
-        : change.topicId === ''
-          ? create(state, change)
-          : alterTopic(state, change)
-      result.push({ name: change.name, error: 'code' in decided ? decided : null })
-      // The next change is validated and placed with this one in the image.
-      if (!('code' in decided)) yield* [decided, PAUSE]
+    const seen = new Set<string>()
+    for (const link of links) yield* [...take(link, alterLink(state, link)), PAUSE]
+    for (const change of topics) {
+      const grows = change.partitionCount !== state.image.topics.byId(change.topicId)?.partitions.length
+      yield* take(change, seen.has(change.name) ? STALE : (change.topicId === '' ? create : alterTopic)(state, change))
+      seen.add(change.name)
+      // The next topic is validated and placed with these partitions in the image.
+      if (grows) yield PAUSE
     }
   }
   return { records: parts(), result }

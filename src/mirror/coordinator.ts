@@ -18,7 +18,7 @@ import { firstLineOf, sourceNamed } from './source.ts'
 import { SourceFollower } from './source-follower.ts'
 
 const LOCAL_TIMEOUT_MS = 10_000
-const [BUSY_MS, IDLE_MS] = [100, 1000]
+const [BUSY_MS, RETRY_MS, IDLE_MS] = [100, 500, 5000]
 /** A large cluster is polled so seldom that this takes at most a fifth of the time. */
 const PAUSE_FACTOR = 4
 
@@ -51,7 +51,7 @@ export class MirrorCoordinator {
   async #repeat(alarm: Alarm, failure: string, pass: () => Promise<number>): Promise<void> {
     for (let failures = 0; !this.#isClosed; ) {
       const beganMs = realClock.nowMs()
-      let waitMs = IDLE_MS
+      let waitMs = RETRY_MS
       try {
         waitMs = Math.max(await pass(), Math.min(LOCAL_TIMEOUT_MS, PAUSE_FACTOR * (realClock.nowMs() - beganMs)))
         failures = 0

@@ -246,7 +246,8 @@ export class SourceFetcher {
     route.heardMs = realClock.nowMs()
     if (isWholeBatch(records, 0)) route.servedMs = route.heardMs
     await route.to.apply({ records, highWatermark, logStartOffset })
-    if (route.to.problem !== null) route.retryMs = realClock.nowMs() + RETRY_MS
+    // Records that the log cannot take, as on a full disk, must not fill the network again and again.
+    if (route.to.problem !== null) route.retryMs = realClock.nowMs() + (recordsLength > 0 ? REFRESH_MS : RETRY_MS)
   }
 
   async #listRanges(client: Client, routes: readonly Route[]): Promise<void> {

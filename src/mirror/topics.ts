@@ -24,7 +24,7 @@ type SourceConfigs = readonly Pick<DescribeConfigsResourceResult, 'name' | 'valu
 type Described = { readonly results: readonly { errorCode: number; resourceName: string; configs: SourceConfigs }[] }
 
 const [FROM_TOPIC, FROM_DEFAULT] = [1, 5]
-/** These decide what is deleted, so a topic has them from its first moment. */
+/** These decide what is deleted, so a topic has them from its first moment, and is not promoted without them. */
 const VITAL = ['cleanup.policy', 'retention.ms', 'retention.bytes']
 
 /** Before 1.1, Apache Kafka has only version 0, which the generated codecs lack. */
@@ -114,8 +114,9 @@ export async function updateMirrors(
         !isLocalConfig(each.name) &&
         !copied.includes(each),
     )
+    const lines = left.some(({ name }) => VITAL.includes(name)) ? problems : notices
     if (left.length > 0)
-      notices.push(
+      lines.push(
         `${topic.name}: these configs are unknown or invalid here, and not copied: ${left.map(({ name, value }) => `${name}=${value}`).join(', ')}`,
       )
     const differs = ({ name, value, configSource }: SourceConfigs[number]) => {

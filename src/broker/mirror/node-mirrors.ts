@@ -22,6 +22,8 @@ import { mirrorWorker } from '../thread-programs.ts'
 import { ServiceThread } from '../threads/service-thread.ts'
 
 const RESTART_MS = 1000
+/** The changes of this time share one reading of all mirrors. */
+const REVIEW_MS = 50
 const NO_ROUTE =
   'a broker needs a listener and a login of its own for mirrors: set sasl.mechanism.inter.broker.protocol, and the username and password of its sasl.jaas.config'
 
@@ -80,15 +82,18 @@ export class NodeMirrors implements Service {
 
   open(node: ServingNode): void {
     this.#node = node
-    let hasChanged = false
+    let isDue = false
+    const onChanged = () => {
+      isDue = false
+      this.#review(true)
+    }
     node.plane.image.listen({
       hiddenConfigChanged: (name) => {
-        hasChanged ||= isMirrorConfig(name)
+        if (isDue || !isMirrorConfig(name)) return
+        isDue = true
+        setTimeout(onChanged, REVIEW_MS).unref()
       },
-      batchApplied: () => {
-        this.#review(hasChanged)
-        hasChanged = false
-      },
+      batchApplied: () => this.#review(false),
     })
     this.#review(true)
   }

@@ -1,7 +1,7 @@
 // What the mirror commands share: views of the cluster, changes that are decided again on a newer state, and waits that outlast a broker.
 
 import { Cluster } from '../../client/admin/cluster.ts'
-import { findingLines, problemLines } from '../../client/admin/health/mirrors.ts'
+import { figuresOf, findingLines, problemLines } from '../../client/admin/health/mirrors.ts'
 import {
   changeMirrors,
   type MirrorView,
@@ -105,12 +105,7 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
     return this.wait('the change is not complete. The cluster goes on with it', ({ view }) => {
       const left = view.topics.filter(({ name, state }) => names.has(name) && phases.includes(state.phase))
       const ofPass = left.some(({ state }) => isCopying(state)) ? (this.passIn(view)?.problems ?? []) : []
-      return [
-        ...left.flatMap(findingLines),
-        ...problemLines(left),
-        ...ofPass,
-        ...left.map(({ name, state }) => `${name} is ${state.phase}`),
-      ]
+      return [...left.flatMap(findingLines), ...problemLines(left), ...ofPass, ...left.map(waitingLine)]
     })
   }
 
@@ -168,6 +163,11 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
       ? this.#brokers.retry(poll, (line) => this.terminal.writeError(`millrace: ${line}`))
       : this.#brokers.use(poll)
   }
+}
+
+function waitingLine(topic: ViewedTopic): string {
+  const lag = isCopying(topic.state) ? `, and lacks ${figuresOf([topic]).lagRecords ?? 'unknown'} records` : ''
+  return `${topic.name} is ${topic.state.phase}${lag}`
 }
 
 export function refusal(lines: readonly string[]): InputError {

@@ -168,7 +168,7 @@ export async function untilFlowing(operation: MirrorOperation, names: readonly s
       ...problems,
       ...(pass?.linkVersion === operation.linkIn(view).version
         ? []
-        : ['no broker has read the source: the log of the first one says why']),
+        : ['the first broker has not finished a pass over the source']),
       ...[...names.filter((name) => !byName.has(name)), ...namesOf(waiting)].map((name) => `${name} has not begun`),
     ]
   })

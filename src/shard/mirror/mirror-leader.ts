@@ -5,6 +5,7 @@
 import { pause } from '../../client/routing/retries.ts'
 import { Alarm } from '../../lib/alarm.ts'
 import { groupBy } from '../../lib/group-by.ts'
+import { Limited } from '../../lib/limited.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { Pieces } from '../../memory/pieces.ts'
 import { allMirrors } from '../../metadata/mirrors.ts'
@@ -20,6 +21,7 @@ import { MirroredLog, type MirrorHost } from './mirrored-log.ts'
 /** Logs that have opened, moved here or finished their work are found within this time. */
 const SCAN_MS = 500
 const SCAN_MS_MIN = 20
+const LOGS_AT_ONCE = 64
 
 export type ChargeMirror = NonNullable<ShardOptions['chargeMirror']>
 
@@ -43,7 +45,14 @@ export class MirrorLeader {
   constructor(core: ShardCore, logs: LocalLogs, charge: ChargeMirror) {
     const changes = new FollowerChanges({ ...core, ...logs.followed })
     const links = (source: string) => this.#mirrors.links.find(({ name }) => name === source) ?? NEW_LINK
-    this.#host = { core, logs, changes, pieces: new Pieces(core.arena), linkOf: links }
+    this.#host = {
+      core,
+      logs,
+      changes,
+      pieces: new Pieces(core.arena),
+      turns: new Limited(LOGS_AT_ONCE),
+      linkOf: links,
+    }
     this.#charge = charge
   }
 

@@ -5,6 +5,7 @@
 
 import { pause } from '../../client/routing/retries.ts'
 import { Alarm } from '../../lib/alarm.ts'
+import type { Limited } from '../../lib/limited.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { markerBatch } from '../../log/producers/transaction-marker.ts'
 import type { Pieces } from '../../memory/pieces.ts'
@@ -48,6 +49,8 @@ export interface MirrorHost {
   readonly logs: LocalLogs
   readonly changes: FollowerChanges
   readonly pieces: Pieces
+  /** It limits the logs whose files are open for a phase's work. */
+  readonly turns: Limited
   linkOf(source: string): MirrorLink
 }
 
@@ -111,10 +114,14 @@ export class MirroredLog implements Destination {
 
   /** Begins the work that the phase requires, unless it is done. What fails is tried again at the next call. */
   advance(): void {
+    if (this.work === null && this.#due !== null) this.#run(() => this.#host.turns.run(async () => this.#due?.()))
+  }
+
+  get #due(): (() => Promise<void>) | null {
     const { state } = this
-    if (this.work !== null || !this.#mayChange) return
-    if (this.isWanted && this.#copy === null) this.#run(() => this.#load())
-    else if (!isCopying(state) && state.version !== this.#doneVersion) this.#run(() => this.#settle(state))
+    if (!this.#mayChange) return null
+    if (isCopying(state)) return this.#copy === null && this.isWanted ? () => this.#load() : null
+    return state.version === this.#doneVersion ? null : () => this.#settle(state)
   }
 
   apply(fetched: Fetched): Promise<void> {
@@ -177,7 +184,9 @@ export class MirroredLog implements Destination {
   }
 
   async #load(): Promise<void> {
-    const [{ log }, { core, logs, linkOf }] = [this, this.#host]
+    const [{ log }, { core, logs, changes, linkOf }] = [this, this.#host]
+    // `headerAt` would wait for an fsync that a topic with `millrace.durability=os` does not ask for.
+    if (log.drainedOffset < log.endOffset) await changes.sync(log)
     const offset = log.endOffset - 1
     const header =
       offset < log.localStartOffset ? null : await headerAt(log, offset, { disk: core.disk, storage: logs.storage })

@@ -85,7 +85,13 @@ export async function mirrorKafka(
 
   await retry(async () => {
     const { controllerId } = await withClient({ port: source.portOf(1) }, (client) => metadataOf(client, []))
-    const configs = { 'cleanup.policy': 'compact', 'segment.ms': 3000, 'min.cleanable.dirty.ratio': 0.01 }
+    // A follower of 0.11.0.0 stops for good if it fetches batches that its leader has compacted.
+    const configs = {
+      'cleanup.policy': 'compact',
+      'min.compaction.lag.ms': isOld ? 60_000 : 0,
+      'segment.ms': 3000,
+      'min.cleanable.dirty.ratio': 0.01,
+    }
     const topics = TOPICS.map((name) => ({
       name,
       partitions: PARTITIONS.length,
@@ -99,7 +105,7 @@ export async function mirrorKafka(
   const moreTransactions = (count: number, from = transactions()) =>
     until(() => transactions() >= from + count, TIMEOUT_MS)
   // The source has compacted by then, so the mirror begins with gaps.
-  await moreTransactions(100)
+  await moreTransactions(isOld ? 1200 : 100)
   say((await command('start', 'kafka', '--topics', '.*')).trim())
   const random = new Random(seed)
   for (let round = 1; round <= kills; round++) {
