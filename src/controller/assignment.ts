@@ -68,20 +68,23 @@ export function validateManualAssignment(
   }
 }
 
-/** Validates a replica list, for any partition. */
+/** Validates a replica list, for any partition. A cordoned broker may keep a replica that is `current`. */
 export function validateReplicas(
   state: ControllerState,
   replicas: readonly number[],
   replicationFactor?: number,
+  current: readonly number[] = [],
 ): ApiError | null {
   const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidReplicaAssignment, message })
   const given = 'The manual partition assignment includes'
   if (replicas.length === 0) return invalid(`${given} an empty replica list.`)
   const seen = new Set<number>()
   for (const id of replicas) {
-    if (state.image.brokers.get(id) === undefined) {
-      return invalid(`${given} broker ${id}, but no such broker is registered.`)
-    }
+    const broker = state.image.brokers.get(id)
+    if (broker === undefined) return invalid(`${given} broker ${id}, but no such broker is registered.`)
+    if (!isOpen(broker) && !current.includes(id))
+      return invalid(`${given} broker ${id}, but all its log directories are cordoned.`)
+
     if (seen.has(id)) return invalid(`${given} the broker ${id} more than once.`)
     seen.add(id)
   }

@@ -32,7 +32,7 @@ export function alterReassignments(
     const change =
       replicas === null
         ? cancellation(state, topic, partitionId, partition)
-        : (validateReplicas(state, replicas) ??
+        : (validateReplicas(state, replicas, undefined, partition.replicas) ??
           (allowReplicationFactorChange ? null : validateReplicationFactor(partition, replicas)) ??
           reassignment(partition, replicas))
     if ('code' in change) return change

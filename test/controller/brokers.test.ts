@@ -205,6 +205,20 @@ describe('heartbeats', () => {
   })
 })
 
+test('a reassignment may keep a replica on a cordoned broker, but not add one', () => {
+  const play = new ClusterPlay().join(1, 2, 3).topic(1, [1, 2]).topic(2, [2, 3])
+  play.beat(1, { cordonedLogDirs: [...play.controller.image.brokers.get(1)!.logDirs] })
+  const topics = [...play.controller.image.topics.all()].map(({ name }) => ({
+    name,
+    partitions: [{ partition: 0, replicas: [1, 3] }],
+  }))
+  const { result } = play.do('alter-reassignments', { topics, allowReplicationFactorChange: true })
+  expect(result.map(({ partitions }) => partitions[0]!.error?.message)).toEqual([
+    undefined,
+    expect.stringMatching('cordoned'),
+  ])
+})
+
 test('a broker whose process is gone is fenced at once, and its next incarnation need not wait', () => {
   const play = new ClusterPlay().join(1, 2).topic(1, [1, 2])
   const died = (brokerEpoch: number) => play.do('broker-died', { brokerId: 1, brokerEpoch }).result.error

@@ -100,8 +100,11 @@ export class ControllerPair {
       ...ids,
     )
     if (theirs.error?.startsWith('FAILS')) throw new KafkaFails(theirs.error)
-    // Only Kafka refuses a manual assignment to a cordoned broker. The history goes on if the request has changed nothing.
-    if (Buffer.from(theirs.response ?? []).includes('but all its log directories are cordoned')) {
+    // Only Kafka refuses a reassignment that keeps a replica on a cordoned broker. The history goes on if the request has changed nothing.
+    if (
+      codec.name === 'AlterPartitionReassignments' &&
+      Buffer.from(theirs.response ?? []).includes('but all its log directories are cordoned')
+    ) {
       if (theirs.records.length === 0) return []
       throw new KafkaFails('a part of the request names a cordoned broker')
     }
