@@ -1,6 +1,6 @@
 // Measures a mirror beside MirrorMaker 2. Both copy the same topics of one Apache Kafka broker, which are in the page cache.
 //
-//    node --import ./scripts/typescript.mjs bench/mirror.ts [--pairs 3] [--small] [--keep]
+//    node --import ./scripts/typescript.mjs bench/mirror.ts [--pairs 3] [--mirror-maker <release>] [--small] [--keep]
 //
 // Each sample has new processes, and counts from a third of the records on, so neither a start nor a cold JVM counts.
 import { writeFileSync } from 'node:fs'
@@ -26,13 +26,19 @@ import { spreadOf, spreadText } from './compare/statistics.ts'
 import { jvmOf } from './peers/kafka.ts'
 
 const { values: given } = parseArgs({
-  options: { pairs: { type: 'string', default: '3' }, small: { type: 'boolean' }, keep: { type: 'boolean' } },
+  options: {
+    'mirror-maker': { type: 'string', default: KAFKA_VERSION },
+    pairs: { type: 'string', default: '3' },
+    small: { type: 'boolean' },
+    keep: { type: 'boolean' },
+  },
 })
 const [TOPIC, PARTITIONS, PER_BATCH] = ['orders', [0, 1, 2, 3, 4, 5], 16]
 const [pairs, batches] = given.small ? [1, 5000] : [Number(given.pairs), 31_250]
 const records = batches * PER_BATCH * PARTITIONS.length
 const directory = temporaryDirectory('mirror-bench')
-const mirrorMaker = `${kafkaClassPath()}:${jarsOf([`org.apache.kafka:connect-mirror:${KAFKA_VERSION}`])}`
+const release = given['mirror-maker']
+const mirrorMaker = `${kafkaClassPath(release)}:${jarsOf([`org.apache.kafka:connect-mirror:${release}`])}`
 const source = await startKafka({
   directory: join(directory, 'source'),
   jvm: jvmOf('default', 1),
@@ -55,7 +61,7 @@ const SIDES = {
 await fill()
 say('# Mirroring\n')
 say(
-  `${records / 1e6} GB in ${PARTITIONS.length} partitions of Apache Kafka ${KAFKA_VERSION}, batches of 16 records of 1,000 bytes, ${pairs} rounds. Each destination is one node.`,
+  `${records / 1e6} GB in ${PARTITIONS.length} partitions of Apache Kafka ${KAFKA_VERSION}, batches of 16 records of 1,000 bytes, ${pairs} rounds. Each destination is one node, and MirrorMaker is ${release}.`,
 )
 say(
   "millrace fsyncs what it copies, and Kafka does not. The CPU is that of the destination and of MirrorMaker, without the source's.\n",

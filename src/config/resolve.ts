@@ -11,9 +11,9 @@ import type { Endpoint, Listener, ProcessRole, SecurityProtocol } from './listen
 import { parseEndpoint } from './listeners.ts'
 import { RACK_AWARE_SELECTOR } from './replica-selector.ts'
 import type { Report } from './report.ts'
-import { type ClusterSettings, resolveCluster, resolveRoles } from './resolve-cluster.ts'
-import { resolveDirectories, resolveMetadataDirectory } from './resolve-directories.ts'
-import { resolveInterBrokerName, resolveListeners } from './resolve-listeners.ts'
+import { type ClusterSettings, resolveCluster, resolveRoles } from './resolve/cluster.ts'
+import { resolveDirectories, resolveMetadataDirectory } from './resolve/directories.ts'
+import { resolveInterBrokerName, resolveListeners } from './resolve/listeners.ts'
 import { resolveTier, type StoreSettings } from './tier/resolve-tier.ts'
 
 /** The settings whose resolved value has another type than the written one. */

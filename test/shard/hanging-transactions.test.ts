@@ -11,7 +11,9 @@ const SECOND_MS = 1000
 
 function stage({ leader = 1 } = {}) {
   const open: Partial<TransactionalProducer>[] = []
-  const logs = [{ identity: { topic: 'orders', partition: 0, topicId: 'id' }, transactions: { open } }]
+  const logs = [
+    { identity: { topic: 'orders', partition: 0, topicId: 'id' }, config: { mirror: null }, transactions: { open } },
+  ]
   const world = { owners: [] as Partial<TransactionState>[] | null, lines: [] as string[], nowMs: 0 }
   const held = new HangingTransactions({
     nodeId: 1,

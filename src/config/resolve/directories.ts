@@ -3,8 +3,8 @@
 // It touches the disk only for names beyond ASCII, to see which spelling exists.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import type { Values } from './definitions.ts'
-import type { Report } from './report.ts'
+import type { Values } from '../definitions.ts'
+import type { Report } from '../report.ts'
 
 /** Quotation marks, `~` and `${…}` mean something to a shell; U+FFFD stands for what was typed in another encoding. */
 const LIKELY_MISTAKE = /^["'~]|\$\{|\uFFFD/

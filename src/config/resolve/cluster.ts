@@ -1,13 +1,13 @@
 // Resolves a node's roles and its controller quorum, by Kafka's rules.
 //
 // Pure. A node that names no controller at all is a single node, and needs none of this.
-import { isNameOf } from '../lib/host-name.ts'
-import type { Machine } from '../lib/machine.ts'
-import type { Values } from './definitions.ts'
-import type { ProcessRole } from './listeners.ts'
-import { formatEndpoint, isLoopback, isWildcard } from './listeners.ts'
-import type { Report } from './report.ts'
-import type { ResolvedListeners } from './resolve-listeners.ts'
+import { isNameOf } from '../../lib/host-name.ts'
+import type { Machine } from '../../lib/machine.ts'
+import type { Values } from '../definitions.ts'
+import type { ProcessRole } from '../listeners.ts'
+import { formatEndpoint, isLoopback, isWildcard } from '../listeners.ts'
+import type { Report } from '../report.ts'
+import type { ResolvedListeners } from './listeners.ts'
 
 export interface Address {
   readonly host: string

@@ -2,11 +2,11 @@
 // Kafka's rules.
 //
 // Pure.
-import type { Machine } from '../lib/machine.ts'
-import type { Values } from './definitions.ts'
-import type { Listener, ProcessRole, SecurityProtocol } from './listeners.ts'
-import { clash, isSecurityProtocol, isWildcard, parseEndpoint, SECURITY_PROTOCOLS } from './listeners.ts'
-import type { Report } from './report.ts'
+import type { Machine } from '../../lib/machine.ts'
+import type { Values } from '../definitions.ts'
+import type { Listener, ProcessRole, SecurityProtocol } from '../listeners.ts'
+import { clash, isSecurityProtocol, isWildcard, parseEndpoint, SECURITY_PROTOCOLS } from '../listeners.ts'
+import type { Report } from '../report.ts'
 
 export interface ResolvedListeners {
   readonly all: readonly Listener[]
