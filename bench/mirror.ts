@@ -46,7 +46,8 @@ const source = await startKafka({
 })
 
 const SIDES = {
-  millrace: startMirror,
+  millrace: (data: string) => startMirror(data, {}),
+  'millrace without fsync': (data: string) => startMirror(data, { 'millrace.durability': 'os' }),
   'MirrorMaker 2 and Kafka': (data: string) => startMirrorMaker(data, {}),
   'the same, with batches of 512 KiB': (data: string) =>
     startMirrorMaker(data, {
@@ -64,7 +65,7 @@ say(
   `${records / 1e6} GB in ${PARTITIONS.length} partitions of Apache Kafka ${KAFKA_VERSION}, batches of 16 records of 1,000 bytes, ${pairs} rounds. Each destination is one node, and MirrorMaker is ${release}.`,
 )
 say(
-  "millrace fsyncs what it copies, and Kafka does not. The CPU is that of the destination and of MirrorMaker, without the source's.\n",
+  "By default millrace fsyncs what it copies, and Kafka does not. The CPU is that of the destination and of MirrorMaker, without the source's.\n",
 )
 say(...machineLines(describeMachine(directory)))
 const sides = Object.entries(SIDES).map(([name, start]) => ({ name, start, samples: [] as number[][] }))
@@ -122,8 +123,8 @@ async function sample(start: (data: string) => Promise<{ port: number; nodes: No
   return [count / (to.ms - from.ms), (to.cpu - from.cpu) / (count / 1e6)]
 }
 
-async function startMirror(data: string) {
-  const settings = { 'millrace.mirror.source.kafka.bootstrap.servers': `127.0.0.1:${source.port}` }
+async function startMirror(data: string, tuning: NodeSettings) {
+  const settings = { 'millrace.mirror.source.kafka.bootstrap.servers': `127.0.0.1:${source.port}`, ...tuning }
   const node = await startBroker({ directory: join(data, 'node'), shards: null, settings })
   // The command ends only when records flow, so it runs beside the measurement.
   runToEnd(millraceCommand(['mirror', 'start', 'kafka', '--topics', TOPIC, '--bootstrap', `127.0.0.1:${node.port}`]))
