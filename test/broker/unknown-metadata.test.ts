@@ -34,7 +34,7 @@ const NOTICES = [
   'value of the broker config compression.type',
 ]
 
-test('they are named in the log and by status, deny, and stay until they are removed by name', async () => {
+test('they are named in the log, by status and by an export, deny, and stay until they are removed by name', async () => {
   const directory = join(base, 'data')
   await formatMillrace({ 'log.dirs': directory })
   const records = [
@@ -63,7 +63,7 @@ test('they are named in the log and by status, deny, and stay until they are rem
   await withClient({ host: '127.0.0.1', port: broker.port }, (client) =>
     client.request(alterConfigsApi, { resources, validateOnly: false }),
   )
-  for (const text of [await type('status'), broker.log]) {
+  for (const text of [await type('status'), await type(`state export ${join(base, 'state')}`), broker.log]) {
     for (const notice of NOTICES) expect(text).toMatch(notice)
     expect(text).not.toMatch('hush')
   }

@@ -9,6 +9,7 @@ import type { ClusterState } from '../../backup/state.ts'
 import { versionCount } from '../../registry/state/restoring.ts'
 import { encodeState, STATE_BYTES_MAX } from '../../tier/cluster/saved-states.ts'
 import { damageOf, decodeDocument } from '../../tier/format/documents.ts'
+import { describeLogDirsApi } from '../../wire/generated/35-describe-log-dirs.ts'
 import type { Result } from '../remote.ts'
 import { table } from '../table.ts'
 import { reporting, settingsOf, type TierOptions, withStore } from './opened-store.ts'
@@ -20,6 +21,8 @@ export function exportState(path: string, session: Session): Promise<Result> {
     // A mistaken argument must not cost the settings file.
     if ((await stat(path).catch(() => null))?.size) await readStateFile(path)
     const state = await whenReady(() => readState(session))
+    const { metadataNotices = [] } = await session.client.request(describeLogDirsApi, { topics: [], onlyLoad: false })
+    report.warnings.push(...metadataNotices.map((text) => `an import may not bring this back: ${text}`))
     // The export before this one stays until this one is whole.
     const temporary = `${path}.${randomUUID()}`
     try {
