@@ -13,7 +13,7 @@ import { chunksOf } from '../lib/chunks.ts'
 import { type Acl, formatAcl, PatternType, Permission, ResourceType, WILDCARD } from '../model/acl.ts'
 import { isReadOnly, type MirrorLink } from '../model/mirror.ts'
 import type { Local } from './local.ts'
-import { matchingTopics, type Source, type SourceMetadata } from './source.ts'
+import { firstLineOf, matchingTopics, type Source, type SourceMetadata } from './source.ts'
 
 export async function copyAcls(
   source: Source,
@@ -21,7 +21,8 @@ export async function copyAcls(
   link: MirrorLink,
   { client, cluster, view }: Local,
 ): Promise<void> {
-  const [theirs, ours] = [await source.atAny(allAcls), await allAcls(client)]
+  const theirs = await source.atAny(allAcls).catch(failedIn('the source'))
+  const ours = await allAcls(client).catch(failedIn('this cluster'))
   const own = view.topics.filter(({ state }) => state.source === link.name)
   const promoted = new Set(own.flatMap(({ name, state }) => (isReadOnly(state) ? [] : name)))
   const topics = [
@@ -49,6 +50,15 @@ export async function copyAcls(
     missing.filter((acl) => !isDeny(acl)),
   )
   await remove(client, dropped.filter(isDeny))
+}
+
+function failedIn(side: string): (cause: unknown) => never {
+  return (cause) => {
+    throw new Error(
+      `${side}: ${firstLineOf(cause)}. New topics wait for their ACLs, or for \`mirror start --no-acls\``,
+      { cause },
+    )
+  }
 }
 
 function applies({ resourceType, resourceName, patternType }: Acl, topics: readonly string[]): boolean {

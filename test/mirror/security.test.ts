@@ -34,7 +34,7 @@ test('missing rights are named, ACLs follow with their revocations, and only an 
   expect(await run(west, 'mirror start east --topics orders')).toMatch(/^exit 1.*orders-0: the source denies Read/s)
   await acl(east, 'add -p User:bob -o Read -t orders')
   expect(await run(west, 'mirror start east --acls')).toMatch(
-    /^exit 1.*ACLs are not copied.*CLUSTER_AUTHORIZATION_FAILED/s,
+    /^exit 1.*ACLs are not copied: the source.*CLUSTER_AUTHORIZATION_FAILED/s,
   )
   await acl(east, 'add -p User:bob -o Describe --cluster')
   await acl(east, 'add -p User:alice -o Read -t ord -t payroll --prefixed')
