@@ -2,7 +2,7 @@
 import { PartitionStates } from '../../../src/coordinator/share/partition-states.ts'
 import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { Acquisition } from '../../../src/share/acquisition.ts'
-import { REJECTED, type StateWrite, UNCHANGED } from '../../../src/share/contract.ts'
+import { DeliveryState, REJECTED, type StateWrite, UNCHANGED } from '../../../src/share/contract.ts'
 import { KeyOrder } from '../../../src/share/key-order.ts'
 import { Records } from '../../../src/share/records.ts'
 import { SharePartition } from '../../../src/share/share-partition.ts'
@@ -63,6 +63,17 @@ export const CANARIES: Record<string, Canary> = {
             stateBatches: write.stateBatches.map((each) => ({ ...each, retryAtMs: early(each.retryAtMs) })),
           }
         )
+      }),
+  },
+  'a rejected record is not stored as archiving': {
+    breaks: /forgets the backoff or the reject/,
+    install: () =>
+      around(StateWrites.prototype, 'take', (original) => {
+        const write: StateWrite | null = original()
+        const stateBatches = write?.stateBatches.map((each) =>
+          each.deliveryState === DeliveryState.Archiving ? { ...each, deliveryState: DeliveryState.Available } : each,
+        )
+        return write && { ...write, stateBatches }
       }),
   },
   'a record overtakes the one before it with its key': {

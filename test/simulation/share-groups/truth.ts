@@ -169,7 +169,9 @@ export class Truth {
     const backoffMs = Math.min(settings.retryBackoffMsMax, settings.retryBackoffMs * 2 ** (delivery.count - 1))
     delivery.lockEndMs = 0
     delivery.earliestNextMs = type === Release ? nowMs + backoffMs : Number.POSITIVE_INFINITY
-    if (isExtended) fate.withheld = { term, untilMs: type === Release ? takenMs + backoffMs : Number.POSITIVE_INFINITY }
+    const isArchiving = type === Reject && settings.storesArchiving
+    if (isExtended || isArchiving)
+      fate.withheld = { term, untilMs: type === Release ? takenMs + backoffMs : Number.POSITIVE_INFINITY }
     if (type === Release) fate.released = { term, count: delivery.count }
   }
 
@@ -194,8 +196,10 @@ export class Truth {
   /** No leader will deliver the record again, so its key may go on. */
   #isDoomed({ offset }: LogRecord): boolean {
     const { hasDeadLetters, deliveryCountLimit } = this.#stage.settings
-    const { retryAtMs, deliveryCount } = this.#fateOf(offset).stored
-    return hasDeadLetters && (retryAtMs === REJECTED || deliveryCount >= deliveryCountLimit)
+    const { retryAtMs, deliveryCount, deliveryState } = this.#fateOf(offset).stored
+    const isMarked = retryAtMs === REJECTED || deliveryState === DeliveryState.Archiving
+
+    return hasDeadLetters && (isMarked || deliveryCount >= deliveryCountLimit)
   }
 
   #isSettled({ offset, isGone, isAborted }: LogRecord): boolean {
