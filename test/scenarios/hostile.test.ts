@@ -410,6 +410,8 @@ describe.each([1, 2])('memory held by responses, with %d shards', (shards) => {
         [1, baseOffset],
       ] as const
       fetchAll(slow, 'long', offsets).catch(() => undefined)
+      // One batch holds its whole block. With a client for each batch, their buffers would exhaust the kernel's memory for TCP.
+      await produceRounds(1, batch)
     }
     await produceRounds(4, batch)
   })
