@@ -17,7 +17,9 @@ let sockets: Socket[] = []
 
 async function begin(settings: Record<string, string | number>): Promise<void> {
   directory = temporaryDirectory('hostile')
-  broker = await startBroker({ directory: join(directory, 'data'), settings: { 'num.partitions': 1, ...settings } })
+  // The batches have old timestamps, which retention would delete.
+  const defaults = { 'num.partitions': 1, 'log.retention.ms': -1 }
+  broker = await startBroker({ directory: join(directory, 'data'), settings: { ...defaults, ...settings } })
   healthy = await Client.connect(broker.port)
   await createTopic(healthy, 'well', 1)
 }
@@ -382,6 +384,8 @@ describe.each([1, 2])('memory held by responses, with %d shards', (shards) => {
   beforeAll(() =>
     begin({
       'millrace.shards': shards,
+      'millrace.shards.gather.ms': -1,
+      'millrace.log.client.lines.max': 1000,
       'millrace.arena.bytes': 32 << 20,
       'millrace.journal.bytes': 16 << 20,
       'socket.request.max.bytes': 8 << 20,
@@ -394,15 +398,18 @@ describe.each([1, 2])('memory held by responses, with %d shards', (shards) => {
     await createTopic(healthy, 'long', 2)
     const long = batchOf(['v'.repeat(1_000_000)])
     for (let i = 0; i < 8; i++) expect((await produce(healthy, 'long', 0, long)).errorCode).toBe(0)
-    // A larger batch would bypass the journal, and be served from a file.
+    // On a busy disk, 36 KB for each fsync would bypass the journal and be served from a file: see bypass-choice.ts.
+    const journaled = batchOf(['v'.repeat(20_000)])
     const batch = batchOf(['v'.repeat(60_000)])
     const pattern = /memory is short, and the client does not read the responses that hold it/
     const after = lines().length
     while (!lines().some(({ msg }, line) => line >= after && pattern.test(msg))) {
+      // Each client takes 4 MB of the kernel's memory for TCP, which other tests need too.
+      expect(sockets.length, 'the slow readers hold no memory').toBeLessThan(200)
       const slow = await Client.connect(broker.port)
       sockets.push(slow.socket)
       slow.socket.pause()
-      const { errorCode, baseOffset } = await produce(healthy, 'long', 1, batch)
+      const { errorCode, baseOffset } = await produce(healthy, 'long', 1, journaled)
       expect(errorCode).toBe(0)
       // The kernel buffers a few megabytes for a client. The bytes from files fill that, and the rest waits in memory.
       const offsets = [
@@ -410,7 +417,7 @@ describe.each([1, 2])('memory held by responses, with %d shards', (shards) => {
         [1, baseOffset],
       ] as const
       fetchAll(slow, 'long', offsets).catch(() => undefined)
-      // One batch holds its whole block. With a client for each batch, their buffers would exhaust the kernel's memory for TCP.
+      // One batch holds its whole block, so these fill the rest of it.
       await produceRounds(1, batch)
     }
     await produceRounds(4, batch)
