@@ -36,6 +36,7 @@ const SLOW = [
   'full-memory',
   'mirror/!(copying|settings)',
   'native/{bench,corrupt-streams,deadlines,decompressed-batches,handshaker,load,names,reactor-threads}',
+  'net/half-close',
   'node-api/!(engine)',
   'quota/own-client',
   'registry/{cluster,security,tools}',

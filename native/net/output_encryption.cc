@@ -43,7 +43,8 @@ int OutputQueue::encrypt_next(TlsStream& tls, int32_t connection, ReadAhead& rea
     Segment& first = segments_[head_];
     uint32_t count = std::min(room, first.range.length);
     if (count == 0) {
-      // The segment only carries a token.
+      // The segment only carries a token, which says that the socket has taken all before it.
+      if (room < SEND_BYTES_MAX) break;
     } else if (first.kind == Kind::File) {
       if (cached_bytes_ == 0 && !is_ready(first.range, connection, reads, counters)) break;
       count = std::min({count, cached_bytes_, GATHERED_BYTES_MAX - filled});

@@ -32,7 +32,8 @@ export const EVENT_CLOSED = 2
 export const EVENT_NEED = 3
 /**
  * `[SENT, connection, token, 0]`: the token's leased bytes, and all before them on the connection, have been sent or
- * never will be. It comes exactly once per token. A row with a negative token gets none.
+ * never will be. It comes exactly once per token. A row with a negative token gets none. With TLS it may come as soon
+ * as the bytes are encrypted, unless the lease is empty.
  */
 export const EVENT_SENT = 4
 /** `[IDLE, connection, 0, 0]`: nothing was received or sent for `idleMs`. It repeats at that interval. */

@@ -48,6 +48,8 @@ export class Connection implements CallOwner, Timed {
   isClosed = false
   /** The client has closed its side. The requests that it sent still get responses. */
   isEnding = false
+  /** The client has closed its side, and the socket has yet to take the last responses. */
+  isDraining = false
   /** The connection is waiting for memory for a frame that is longer than a block. */
   awaitsMemory = false
   /** SEND_CLOSE has been queued. */

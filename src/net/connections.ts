@@ -146,12 +146,20 @@ export class Connections {
     }
   }
 
-  /** Forgets the connection once its socket is closed or closing, and it has no requests left. */
+  /** Forgets a closed connection once it has no requests left. After a half-close its last responses are sent first. */
   forgetIfIdle(connection: Connection): void {
+    if (connection.inFlight > 0 || connection.deferred.length > 0 || connection.isDraining) return
+    if (this.#byNumber[connection.number] !== connection) return
+    if (connection.isClosed) this.forget(connection)
+    else if (connection.isEnding) {
+      connection.isDraining = true
+      this.#options.output.drain(connection.number)
+    }
+  }
+
+  /** Closes the socket, and drops the output that it has not taken. */
+  forget(connection: Connection): void {
     const { number, addressSlot } = connection
-    if (connection.inFlight > 0 || connection.deferred.length > 0) return
-    if (!connection.isClosed && !connection.isEnding) return
-    if (this.#byNumber[number] !== connection) return
     this.#byNumber[number] = undefined
     this.#options.counters.add(COUNTER.openConnections, -1)
     this.#countEnd(addressSlot)

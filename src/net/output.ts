@@ -27,6 +27,8 @@ import type { ErrorCounts } from '../observe/error-counts.ts'
 import type { RecordsSource } from '../wire/writer.ts'
 import { Writer } from '../wire/writer.ts'
 
+/** The token of `Output.drain`. No lease has it. */
+export const DRAINED_TOKEN = 2 ** 31 - 1
 const NO_TOKEN = -1
 const SIZE_BYTES = 4
 /** A frame begins only with this much room, so that most are never relocated. */
@@ -34,7 +36,7 @@ const ROOM_MIN = 64 << 10
 /** The rows that one response may take: a fetch's slices (api/01-fetch.ts), and the bytes between them. */
 const ROWS_SPARE = 8192
 /** The commands that one connection may get between two flushes: one of each kind, and a second pause. */
-const COMMANDS_PER_CONNECTION = 9
+const COMMANDS_PER_CONNECTION = 10
 
 export class NoMemoryError extends Error {
   override name = 'NoMemoryError'
@@ -128,6 +130,14 @@ export class Output extends Writer {
 
   close(connection: number): void {
     this.#command(SEND_CLOSE, connection, 0)
+  }
+
+  /** Queues an empty lease, whose DRAINED_TOKEN returns when all earlier output has been sent or never will be. */
+  drain(connection: number): void {
+    const at = this.#rows * SEND_WORDS
+    this.sends.fill(0, at, at + SEND_WORDS)
+    this.sends[at + 7] = DRAINED_TOKEN
+    this.#command(SEND_LEASED, connection, 0)
   }
 
   forget(connection: number): void {

@@ -231,6 +231,27 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     expect(await client.closed).toBeNull()
   })
 
+  test('the token of an empty lease returns only when the socket has taken all before it', async () => {
+    const shard = new TlsShard(native)
+    const client = await connected(shard)
+    client.socket.pause()
+    client.socket.end(request)
+    await shard.until(() => shard.happened('closed').length > 0)
+    const piece = Buffer.alloc(100_000)
+    let pieces = 0
+    while (shard.happened('sent').length === pieces) {
+      shard.send(0, piece)
+      shard.sendLeased(0, 0, 0, pieces++)
+      await ticks(shard)
+    }
+    // The last piece may be cut off, but none whose token has returned.
+    shard.forget(0)
+    shard.flush()
+    client.socket.resume()
+    await client.closed
+    expect((await client.got(0)).length).toBeGreaterThanOrEqual((pieces - 1) * piece.length)
+  })
+
   test('a damaged record closes the connection, and the client is told why', async () => {
     const shard = new TlsShard(native)
     let isDamaged = false

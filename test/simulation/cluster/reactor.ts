@@ -210,7 +210,7 @@ export class SimulatedReactor implements Reactor {
         connection.output.push(Buffer.from(arenas[own]!.subarray(offset, offset + length)))
         break
       case SEND_LEASED:
-        connection.output.push(Buffer.from(arenas[sends[at + 2]!]!.subarray(offset, offset + length)))
+        if (length > 0) connection.output.push(Buffer.from(arenas[sends[at + 2]!]!.subarray(offset, offset + length)))
         this.#giveBack(connection, sends[at + 7]!)
         break
       case SEND_FILE: {
