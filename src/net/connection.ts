@@ -49,7 +49,7 @@ export class Connection implements CallOwner, Timed {
   /** The client has closed its side. The requests that it sent still get responses. */
   isEnding = false
   /** The client has closed its side, and the socket has yet to take the last responses. */
-  isDraining = false
+  awaitsAllSent = false
   /** The connection is waiting for memory for a frame that is longer than a block. */
   awaitsMemory = false
   /** SEND_CLOSE has been queued. */

@@ -148,12 +148,12 @@ export class Connections {
 
   /** Forgets a closed connection once it has no requests left. After a half-close its last responses are sent first. */
   forgetIfIdle(connection: Connection): void {
-    if (connection.inFlight > 0 || connection.deferred.length > 0 || connection.isDraining) return
+    if (connection.inFlight > 0 || connection.deferred.length > 0 || connection.awaitsAllSent) return
     if (this.#byNumber[connection.number] !== connection) return
     if (connection.isClosed) this.forget(connection)
     else if (connection.isEnding) {
-      connection.isDraining = true
-      this.#options.output.drain(connection.number)
+      connection.awaitsAllSent = true
+      this.#options.output.reportAllSent(connection.number)
     }
   }
 

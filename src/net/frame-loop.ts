@@ -42,7 +42,7 @@ import { ConnectionMoves } from './connection-moves.ts'
 import { Connections } from './connections.ts'
 import { Leases } from './leases.ts'
 import { LongFrames } from './long-frames.ts'
-import { DRAINED_TOKEN, NoMemoryError, Output } from './output.ts'
+import { ALL_SENT_TOKEN, NoMemoryError, Output } from './output.ts'
 import { publishReactorCounters } from './reactor-counters.ts'
 import { ReceiveWindow } from './receive-window.ts'
 import type { Requests } from './requests.ts'
@@ -328,7 +328,7 @@ export class FrameLoop {
           this.#onFrame(this.connections.at(number), events[at + 2]!, events[at + 3]!)
           break
         case EVENT_SENT:
-          if (events[at + 2] === DRAINED_TOKEN) this.connections.forget(this.connections.at(number))
+          if (events[at + 2] === ALL_SENT_TOKEN) this.connections.forget(this.connections.at(number))
           else this.#onSent(events[at + 2]!)
           break
         case EVENT_CLOSED:

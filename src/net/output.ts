@@ -27,8 +27,8 @@ import type { ErrorCounts } from '../observe/error-counts.ts'
 import type { RecordsSource } from '../wire/writer.ts'
 import { Writer } from '../wire/writer.ts'
 
-/** The token of `Output.drain`. No lease has it. */
-export const DRAINED_TOKEN = 2 ** 31 - 1
+/** The token of `Output.reportAllSent`. No lease has it. */
+export const ALL_SENT_TOKEN = 2 ** 31 - 1
 const NO_TOKEN = -1
 const SIZE_BYTES = 4
 /** A frame begins only with this much room, so that most are never relocated. */
@@ -132,11 +132,11 @@ export class Output extends Writer {
     this.#command(SEND_CLOSE, connection, 0)
   }
 
-  /** Queues an empty lease, whose DRAINED_TOKEN returns when all earlier output has been sent or never will be. */
-  drain(connection: number): void {
+  /** Queues an empty lease, whose ALL_SENT_TOKEN returns when all earlier output has been sent or never will be. */
+  reportAllSent(connection: number): void {
     const at = this.#rows * SEND_WORDS
     this.sends.fill(0, at, at + SEND_WORDS)
-    this.sends[at + 7] = DRAINED_TOKEN
+    this.sends[at + 7] = ALL_SENT_TOKEN
     this.#command(SEND_LEASED, connection, 0)
   }
 
