@@ -238,7 +238,11 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     client.socket.end(request)
     await shard.until(() => shard.happened('closed').length > 0)
     const piece = Buffer.alloc(100_000)
-    let pieces = 0
+    shard.send(0, piece)
+    shard.sendLeased(0, 0, 0, 0)
+    shard.flush()
+    await shard.until(() => shard.happened('sent').length === 1)
+    let pieces = 1
     while (shard.happened('sent').length === pieces) {
       shard.send(0, piece)
       shard.sendLeased(0, 0, 0, pieces++)
