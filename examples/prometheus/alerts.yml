@@ -147,6 +147,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The balancer cannot repair, empty or relieve a broker: millrace cluster balance shows why.'
+      - alert: MillraceMoveStandsStill
+        expr: millrace_balance_move_idle_seconds > 600
+        labels: {severity: warning}
+        annotations:
+          summary: 'A reassignment has made no progress for ten minutes: millrace cluster balance shows which.'
       - alert: MillraceBrokerSlow
         expr: millrace_balance_slow_broker == 1
         for: 5m

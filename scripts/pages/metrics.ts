@@ -15,7 +15,7 @@ import { code, sections } from './markdown.ts'
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Requests and traffic', /^millrace_(request|connections|received|sent|sendfile|appended|fetched|cold)/],
-  ['Partitions and replication', /^millrace_(topics|partition|moving|under|offline|replica|throttled)/],
+  ['Partitions and replication', /^millrace_(topics|partition|moving|under|offline|replica|isr|throttled)/],
   ['Consumer groups and transactions', /^millrace_(group|open_transaction|transaction)/],
   ['Share groups', /^millrace_share_/],
   ['From clients', /^millrace_client_metric/],

@@ -3,6 +3,7 @@
 //
 //   v1  election type, top-level error
 import type { ApiError } from '../controller/commands.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Unthrottled } from '../wire/codec.ts'
@@ -28,6 +29,9 @@ export const electLeaders = defineControlApi(
         request,
       )
     }
+    if (election === 'preferred')
+      await context.balancer()?.recallLeases(standInsOf(context.image, request), request.timeoutMs)
+
     const results = await context.submit('elect-leaders', { election, partitions })
     const replicaElectionResults = results.map(({ topic, partitions }) => ({
       topic,
@@ -40,6 +44,20 @@ export const electLeaders = defineControlApi(
   },
   { clusterOperation: Operation.Alter, errorResponse },
 )
+
+/** Returns the brokers that lead one of the requested partitions in place of its preferred leader. */
+function standInsOf({ topics }: MetadataImage, { topicPartitions }: ElectLeadersRequest): number[] {
+  const requested =
+    topicPartitions?.map(({ topic, partitions }) =>
+      partitions.map((index) => topics.byName(topic)?.partitions[index]),
+    ) ?? Array.from(topics.all(), ({ partitions }) => partitions)
+
+  const standIns = new Set<number>()
+  for (const partitions of requested)
+    for (const partition of partitions)
+      if (partition !== undefined && partition.leader !== partition.replicas[0]) standIns.add(partition.leader)
+  return [...standIns]
+}
 
 function errorResponse(error: ApiError, { topicPartitions }: ElectLeadersRequest): Unthrottled<ElectLeadersResponse> {
   const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) => ({

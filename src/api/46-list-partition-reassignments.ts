@@ -1,6 +1,6 @@
 // ListPartitionReassignments (key 46), version 0: the reassignments in progress. Runs on the control thread, from its
 // image.
-import { isReassigned } from '../controller/reassignments.ts'
+import { isReassigned } from '../metadata/topics.ts'
 import { Operation } from '../model/acl.ts'
 import { listPartitionReassignmentsCodec } from '../wire/generated/46-list-partition-reassignments.ts'
 import { defineControlApi } from './define-api.ts'

@@ -15,8 +15,8 @@ export const brokerHeartbeat = defineControlApi(
     const result = await context.submit('heartbeat', request)
     if (result.error !== null) return errorResponse(result.error)
     context.balancer()?.onHeartbeat(request)
-    const { isCaughtUp, isFenced, shouldShutDown } = result
-    return { errorCode: ErrorCode.None, isCaughtUp, isFenced, shouldShutDown }
+    const { isCaughtUp, isFenced, shouldShutDown, leaseAnswers } = result
+    return { errorCode: ErrorCode.None, isCaughtUp, isFenced, shouldShutDown, ...(leaseAnswers && { leaseAnswers }) }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )

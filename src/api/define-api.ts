@@ -137,7 +137,11 @@ export interface ControlContext extends RequestContext {
   /** Resolves to a line for each voter that this leader does not reach at its address. */
   addressProblems(): Promise<string[]>
   /** It is null unless this node is a controller of a cluster. */
-  balancer(): { onHeartbeat(heartbeat: BrokerHeartbeatRequest): void; report(): Promise<BalanceReport | null> } | null
+  balancer(): {
+    onHeartbeat(heartbeat: BrokerHeartbeatRequest): void
+    report(): Promise<BalanceReport | null>
+    recallLeases(brokerIds: readonly number[], timeoutMs: number): Promise<void>
+  } | null
   connections(): Promise<ConnectionList>
   isCordoned(path: string): boolean
   /** Returns why this node could not honour the value of `cordoned.log.dirs`, or null. */

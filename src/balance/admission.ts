@@ -1,8 +1,9 @@
 // Limits the moves that run at once. Pure.
 
 import { LEAVING_AT_ONCE } from '../config/balance-definitions.ts'
-import { UNHURRIED_GOALS } from '../metadata/balance-state.ts'
+import { UNHURRIED_GOALS } from '../metadata/move-notes.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
+import { isReassigned } from '../metadata/topics.ts'
 import type { Move, Plan } from './plan.ts'
 
 const LEADERS_PER_ROUND = 2000
@@ -28,15 +29,22 @@ export class Admission {
   /** A move that evens out waits for the earlier ones that it counts on. Without them it could make things worse, and be undone. */
   admit(move: Move): boolean {
     if (move.goal !== 'traffic' && move.goal !== 'counts') return this.#take(move)
-    const [from, to] = [move.from[0]!, move.to[0]!]
-    if (!this.#unfilled.has(from) && !this.#unrelieved.has(to) && this.#take(move)) return true
-    this.#unrelieved.add(from)
-    this.#unfilled.add(to)
+    if (!this.#unfilled.has(move.from[0]!) && !this.#unrelieved.has(move.to[0]!) && this.#take(move)) return true
+    this.defer(move)
     return false
+  }
+
+  /** The move does not begin in this round. */
+  defer({ goal, from, to }: Move): void {
+    if (goal !== 'traffic' && goal !== 'counts') return
+    this.#unrelieved.add(from[0]!)
+    this.#unfilled.add(to[0]!)
   }
 
   #take(move: Move): boolean {
     if (move.kind !== 'replica') return this.#leaderCount++ < LEADERS_PER_ROUND
+    // A running move that gets another purpose begins no further copy.
+    if (isReassigned(move.of.state)) return true
     const { settings, image } = this.#plan
     const [leaving, ...lanes] = this.#lanesOf(move)
     const atOnce =

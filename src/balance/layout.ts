@@ -3,8 +3,6 @@
 // A broker's load is the sum over its partitions here, and never its own reported total. So a move counts at once, however late the reports are.
 import type { Uuid } from '../model/uuid.ts'
 
-export type Goal = 'lost' | 'leaving' | 'avoided' | 'racks' | 'disk' | 'traffic' | 'counts' | 'returned' | 'cancelled'
-
 /** A long computation yields often, so that its driver can turn to other work. */
 export type Steps<Result = void> = Generator<void, Result>
 
@@ -30,6 +28,8 @@ export class Broker {
   readonly isServing: boolean
   /** It has a share of the load: it serves, and is neither drained, leaving nor slow. */
   readonly isOpen: boolean
+  /** All its log directories are cordoned. */
+  isCordoned = false
   takesReplicas: boolean
   takesLeaders: boolean
   /** It is empty while they are unknown. */

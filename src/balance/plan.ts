@@ -4,9 +4,10 @@
 import type { PlannedMove } from '../controller/commands.ts'
 import type { BalanceSettings } from '../metadata/balance-state.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import type { Goal, MoveNote } from '../metadata/move-notes.ts'
 import type { PartitionImage } from '../metadata/topics.ts'
 import type { Uuid } from '../model/uuid.ts'
-import { type Broker, type Disk, type Goal, Layout, Partition, UNFIT } from './layout.ts'
+import { type Broker, type Disk, Layout, Partition, UNFIT } from './layout.ts'
 
 const NAMED_MAX = 3
 
@@ -15,6 +16,8 @@ export class TrackedPartition extends Partition {
   readonly topicId: Uuid
   state!: PartitionImage
   isExcluded = false
+  /** The leader has these bytes besides `sizeBytes`. The tier has them too, so they neither fill a disk nor move. */
+  evictableBytes = 0
   /** It is being reassigned, or has a move in this plan. */
   isMoving = false
   /** Its leader has led it since this metadata offset, at least. */
@@ -58,11 +61,16 @@ export interface Move {
   readonly directory: Uuid | null
 }
 
+export interface RunningMove extends Move {
+  /** It is null for an operator's reassignment. */
+  readonly note: MoveNote | null
+}
+
 export class Plan extends Layout<TrackedPartition> {
   readonly image: MetadataImage
   readonly settings: BalanceSettings
   readonly nowMs: number
-  readonly running: Move[] = []
+  readonly running: RunningMove[] = []
   /** The most important come first. */
   readonly moves: Move[] = []
   /** Unlike an obstacle, these need nobody to act. */
@@ -77,7 +85,7 @@ export class Plan extends Layout<TrackedPartition> {
   }
 
   /** These are the balancer's own running moves. One without a leader may never end, so nothing waits for it. */
-  get advancing(): Move[] {
+  get advancing(): RunningMove[] {
     return this.running.filter(({ goal, of }) => goal !== null && of.state.leader >= 0)
   }
 

@@ -1,18 +1,17 @@
-// The goals that need no measurement: replicas on lost and leaving brokers, leaders on avoided ones, and copies that cannot end. Pure.
+// The goals that need no measurement: replicas on lost and leaving brokers, and leaders on avoided ones. Pure.
 import { BALANCE_EXCLUDE, LEAVING_FACTOR } from '../config/balance-definitions.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
+import type { Goal } from '../metadata/move-notes.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
 import type { Durations } from './durations.ts'
-import type { Broker, Goal, Steps } from './layout.ts'
+import type { Broker, Disk, Steps } from './layout.ts'
 import { byCountWithin, type Plan, type TrackedPartition } from './plan.ts'
 
 /** A missing copy is worth a fuller disk than any other move, if no other disk has room. */
 const REPAIR_SHARE_MAX = 0.95
-/** A copy outlasts a restart of its target. */
-const TARGET_DOWN_MS = 60_000
 
 /** Returns for how long the replica's broker has been fenced, or its log directory offline; -1 if it is online. */
-function offlineMs(
+export function offlineMs(
   { image }: Plan,
   durations: Durations,
   partition: TrackedPartition,
@@ -23,36 +22,26 @@ function offlineMs(
   return image.brokers.hasDirectory(id, directory) ? -1 : durations.holds(`down ${id} ${directory}`)
 }
 
-export function cancelStuckMoves(plan: Plan, durations: Durations): void {
-  for (const move of plan.running) {
-    const { of, to, goal } = move
-    if (of.state.leader < 0) plan.block('a reassignment waits for a leader', of)
-    for (const target of of.state.leader < 0 ? [] : to.map(plan.broker)) {
-      const disk = of.diskOn(target)
-      const isDown = offlineMs(plan, durations, of, target) >= Math.min(plan.settings.lostMs, TARGET_DOWN_MS)
-      const isFull = disk !== undefined && disk.usedBytes > REPAIR_SHARE_MAX * disk.totalBytes
-      const avoidance = avoidanceOf(plan.image, target.id)
-      if (!isDown && !isFull && avoidance !== 'leaving' && avoidance !== 'slow') continue
-      const reason = `broker ${target.id} is ${isDown ? 'offline' : isFull ? 'full' : avoidance}`
-      // A replica that was to be replaced gets its place in the order back.
-      const replicas = move.replicas.flatMap((id) => (id === target.id ? move.from : id))
-      if (goal === null) plan.block(`${reason}, and an operator's reassignment adds it`, of)
-      else plan.add({ ...move, kind: 'cancel', goal: 'cancelled', reason, from: to, to: move.from, replicas })
-    }
-  }
-}
-
-/** So many fenced brokers are more likely cut off than dead, and their replicas would overwhelm the others. */
+/**
+ * So many fenced brokers are more likely cut off than dead, and their replicas would overwhelm the others. A broker that
+ * has had itself fenced because its disk is full is neither.
+ */
 export function isWideOutage(plan: Plan): boolean {
   const counted = plan.brokers.filter(
     ({ id, isServing, replicaCount }) => isServing || (replicaCount > 0 && plan.image.brokers.get(id)),
   )
-  const fenced = counted.filter(({ id, isServing }) => !isServing && avoidanceOf(plan.image, id) === null)
+  const fenced = counted.filter(
+    ({ id, isServing, disks }) => !isServing && avoidanceOf(plan.image, id) === null && !disks.some(isFull),
+  )
   if (fenced.length * 3 <= counted.length) return false
   plan.block(
     `${fenced.length} of ${counted.length} brokers are fenced, so no replica is rebuilt: start them, or use millrace cluster remove`,
   )
   return true
+}
+
+export function isFull({ usedBytes, totalBytes }: Disk): boolean {
+  return usedBytes > REPAIR_SHARE_MAX * totalBytes
 }
 
 /** The partitions with the fewest copies come first. */
@@ -110,7 +99,7 @@ function replace(plan: Plan, partition: TrackedPartition, from: Broker | null, g
 /** The order of the replicas stays, so the `returning` brokers get back what they led. */
 export function* moveAvoidedLeaders(plan: Plan, returning: ReadonlySet<Broker>): Steps {
   if (returning.size === 0 && plan.brokers.every(({ isOpen, isServing }) => isOpen === isServing)) return
-  const planned = new Set(plan.moves.filter(({ kind }) => kind === 'cancel').map(({ of }) => of))
+  const planned = new Set(plan.moves.map(({ of }) => of))
   yield* plan.each((partition) => {
     const { standIn: leader, state, replicas, isMoving } = partition
     if (!leader?.isServing || planned.has(partition) || (leader.isOpen && leader === replicas[0])) return

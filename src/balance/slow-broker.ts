@@ -6,8 +6,11 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { NO_BROKER } from '../model/ids.ts'
 
 /** The backoff doubles each time that a broker is slow again within `RELAPSE_MS`. */
-const [BACKOFF_MS_MIN, BACKOFF_MS_MAX] = [10_000, 600_000]
+const BACKOFF_MS_MIN = 10_000
+const BACKOFF_MS_MAX = 600_000
 const RELAPSE_MS = 1_800_000
+/** A marked broker without a report for this long, two heartbeats by default, gives way to one that is slow now. */
+const RECOVERED_MS = 4000
 
 export class SlowBroker {
   readonly #image: MetadataImage
@@ -25,7 +28,13 @@ export class SlowBroker {
   onReported(id: number, nowMs: number): boolean {
     if (!this.#image.brokers.isAlive(id)) return false
     this.#reportedMs.set(id, nowMs)
-    if (slowBrokerOf(this.#image) !== NO_BROKER) return false
+
+    const markedId = slowBrokerOf(this.#image)
+    if (markedId !== NO_BROKER) {
+      if (this.#image.brokers.isAlive(markedId) && this.#unreportedMs(markedId, nowMs) < RECOVERED_MS) return false
+      this.#noteReturn(markedId, nowMs)
+    }
+
     const last = this.#returns.get(id)
     this.#backoffMs = last !== undefined && nowMs - last.atMs < RELAPSE_MS ? last.nextBackoffMs : BACKOFF_MS_MIN
     return true
@@ -34,9 +43,8 @@ export class SlowBroker {
   /** Returns whether the mark is to be removed now. A fenced broker needs none, and leaves it to the next. */
   hasEnded(nowMs: number): boolean {
     const id = slowBrokerOf(this.#image)
-    if (this.#image.brokers.isAlive(id) && nowMs - (this.#reportedMs.get(id) ?? this.#startedMs) < this.#backoffMs)
-      return false
-    this.#returns.set(id, { atMs: nowMs, nextBackoffMs: Math.min(2 * this.#backoffMs, BACKOFF_MS_MAX) })
+    if (this.#image.brokers.isAlive(id) && this.#unreportedMs(id, nowMs) < this.#backoffMs) return false
+    this.#noteReturn(id, nowMs)
     return true
   }
 
@@ -44,5 +52,13 @@ export class SlowBroker {
     return [...this.#reportedMs].flatMap(([id, atMs]) =>
       nowMs - atMs < BACKOFF_MS_MIN && this.#image.brokers.isAlive(id) ? id : [],
     )
+  }
+
+  #unreportedMs(id: number, nowMs: number): number {
+    return nowMs - (this.#reportedMs.get(id) ?? this.#startedMs)
+  }
+
+  #noteReturn(id: number, nowMs: number): void {
+    this.#returns.set(id, { atMs: nowMs, nextBackoffMs: Math.min(2 * this.#backoffMs, BACKOFF_MS_MAX) })
   }
 }

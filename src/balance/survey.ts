@@ -4,15 +4,15 @@
 // the broker led that throughout, and it has a move's bytes if the move had ended.
 import { BALANCE_EXCLUDE } from '../config/balance-definitions.ts'
 import { isTrue } from '../config/tier/topic-tiering.ts'
-import { isReassigned } from '../controller/reassignments.ts'
-import { avoidanceOf, type BalanceSettings, hiddenConfigs, noteNameOf } from '../metadata/balance-state.ts'
+import { avoidanceOf, type BalanceSettings } from '../metadata/balance-state.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import type { PartitionImage } from '../metadata/topics.ts'
+import { moveNoteOf } from '../metadata/move-notes.ts'
+import { isReassigned, type PartitionImage } from '../metadata/topics.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { LoadReport, PartitionTraffic } from '../wire/generated/63-broker-heartbeat.ts'
-import { Broker, type Goal, type Steps } from './layout.ts'
-import { type Move, Plan, TrackedPartition } from './plan.ts'
+import { Broker, type Steps } from './layout.ts'
+import { type Move, Plan, type RunningMove, TrackedPartition } from './plan.ts'
 
 /** Rates are averaged over this share of `millrace.balance.imbalance.ms`. */
 const SMOOTHING_SHARE = 0.2
@@ -55,6 +55,11 @@ export class Survey {
 
   hasReportOf(brokerId: number): boolean {
     return this.#reports.has(brokerId)
+  }
+
+  /** The last report of each broker that sends them. */
+  get reports(): ReadonlyMap<number, LoadReport> {
+    return this.#reports
   }
 
   forget(brokerId: number): void {
@@ -158,15 +163,19 @@ function brokerOf(image: MetadataImage, registered: BrokerImage, report: Report 
       arrivingBytes: 0,
       leavingBytes: 0,
     }))
-  broker.takesReplicas &&= logDirs.some((each) => !cordonedLogDirs?.includes(each))
+  broker.isCordoned = logDirs.every((each) => cordonedLogDirs?.includes(each))
+  broker.takesReplicas &&= !broker.isCordoned
   return broker
 }
 
 function measure(partition: TrackedPartition, report: Report, { nowMs, settings }: Plan): void {
   const listed = report.byTopic.get(partition.topicId)?.get(partition.partition)
-  const { sizeBytes, inRate, outRate } = listed ?? report
+  const { sizeBytes, evictableBytes = 0, inRate, outRate } = listed ?? report
   const isWhole = report.fromOffset >= partition.ledSinceOffset
-  if (isWhole || listed !== undefined || partition.sizeBytes === 0) partition.sizeBytes = sizeBytes
+  if (isWhole || listed !== undefined || partition.sizeBytes === 0) {
+    partition.sizeBytes = sizeBytes - evictableBytes
+    partition.evictableBytes = evictableBytes
+  }
   if (!isWhole) return
   const weight = 1 - Math.exp((partition.measuredMs - nowMs) / (settings.imbalanceMs * SMOOTHING_SHARE))
   partition.inRate += (inRate - partition.inRate) * weight
@@ -174,25 +183,18 @@ function measure(partition: TrackedPartition, report: Report, { nowMs, settings 
   partition.measuredMs = nowMs
 }
 
-export function noteOf({ replicas, goal, reason }: Move): string {
-  return `${replicas} ${goal} ${reason}`
-}
-
-/** A reassignment with another target than its note has is an operator's. */
-function runningMoveOf(image: MetadataImage, of: TrackedPartition): Move {
-  const replicas = of.replicas.map(({ id }) => id)
-  const [target, goal, ...words] = hiddenConfigs(image).get(noteNameOf(of.topicId, of.partition))?.split(' ') ?? []
-  const cause =
-    target === `${replicas}`
-      ? { goal: goal as Goal, reason: words.join(' ') }
-      : { goal: null, reason: 'an operator has requested it' }
+function runningMoveOf(image: MetadataImage, partition: TrackedPartition): RunningMove {
+  const { topicId, state } = partition
+  const note = moveNoteOf(image, topicId, partition.partition, state)
   return {
-    ...cause,
-    of,
+    of: partition,
     kind: 'replica',
-    from: of.state.removingReplicas,
-    to: of.state.addingReplicas,
-    replicas,
+    note,
+    goal: note?.goal ?? null,
+    reason: note?.reason ?? 'an operator has requested it',
+    from: state.removingReplicas,
+    to: state.addingReplicas,
+    replicas: partition.replicas.map(({ id }) => id),
     directory: null,
   }
 }

@@ -29,6 +29,7 @@ import { LimitedLog } from '../observe/limited-log.ts'
 import { nodeLoadOf } from '../observe/load.ts'
 import type { Log } from '../observe/log.ts'
 import { hasMetadataLog, locateMetadata } from '../raft/store/metadata-location.ts'
+import { LeaseMemory } from '../shard/produce/lease-memory.ts'
 import type { ClosedLogs } from '../shard/reports/closed-logs.ts'
 import { createSharedMemory, type SharedMemory } from '../shard/shared-memory.ts'
 import { controlContext } from './control/control-context.ts'
@@ -234,6 +235,9 @@ class LocalBroker implements EngineBroker {
             connect,
             registration,
             ledTraffic: () => this.#shards.ledTraffic(),
+            reach: (brokerId) => this.#shards.reach(brokerId, this.#directories!.metadata.clusterId),
+            isAllReplicated: () => this.#shards.isAllReplicated(),
+            leaseMemory: new LeaseMemory(this.shared.lease),
             log,
             onFatal: this.#fail,
           })

@@ -11,6 +11,13 @@ export const BALANCE_DEFINITIONS = {
     documentation:
       'With `auto` the active controller moves leaders and replicas, and with `plan` it only reports what it would move. Defaults to `auto` in a cluster that began with release 0.3 or later, and otherwise to `plan`.',
   },
+  'millrace.balance.paused': {
+    type: 'STRING',
+    default: null,
+    values: ['all', 'evening-out'],
+    documentation:
+      'With `all` the balancer begins no move unasked, and with `evening-out` none for traffic, counts or racks. `millrace cluster balance pause` sets it, and so does the cancellation of a move.',
+  },
   'millrace.balance.lost.ms': {
     type: 'LONG',
     default: '900000',
@@ -44,11 +51,12 @@ export const BALANCE_DEFINITIONS = {
     default: '100',
     min: 20,
     documentation:
-      'A broker is slow if it keeps taking longer than this to store what its peers store in a quarter of the time. Raise it above the round trip to a distant replica.',
+      'A broker is slow if it keeps taking longer than this to store what its peers store in a quarter of the time. A distant broker gets more time, by its round trip.',
   },
 } as const satisfies Record<string, Documented>
 
 export const BALANCE_EXCLUDE = 'millrace.balance.exclude'
+export const BALANCE_PAUSED = 'millrace.balance.paused'
 export const BROKER_STATE = 'millrace.balance.state'
 export const LEAVING_FACTOR = 'millrace.balance.leaving.replication.factor'
 export const LEAVING_AT_ONCE = 'millrace.balance.leaving.partitions'

@@ -57,7 +57,7 @@ function alter(
       leaderRecoveryState: request.leaderRecoveryState,
       election: onlineElection(state, topic),
     },
-    circumstancesOf(state, topic, before),
+    circumstancesOf(state, topic, request.partitionIndex),
   )
   if (record !== null) records.push(record)
   const isElected = record !== null && record.leader >= 0

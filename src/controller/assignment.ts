@@ -8,7 +8,7 @@ import type { Uuid } from '../model/uuid.ts'
 import type { PartitionRecord } from '../wire/generated/metadata-records.ts'
 import type { ApiError } from './commands.ts'
 import type { DirectoryChoice } from './directory-choice.ts'
-import { isActiveBroker } from './partition-updates.ts'
+import { isActiveBroker, isAvoided } from './partition-updates.ts'
 import { placePartitions } from './placement.ts'
 import type { ControllerState } from './state.ts'
 
@@ -25,25 +25,30 @@ export function automaticAssignment(
   count: number,
   replicationFactor: number,
 ): Assignment {
+  const { image, hints } = state
   const isStopping = ({ fenced, inControlledShutdown }: BrokerImage) => inControlledShutdown && !fenced
-  const usable = [...state.image.brokers.all()].filter((each) => !isStopping(each) && isOpen(each))
+  const registered = [...image.brokers.all()].filter((each) => !isStopping(each) && isOpen(each))
+  const usable = registered.filter(({ id }) => avoidanceOf(image, id) !== 'leaving')
+
   const isServed = usable.some((each) => !each.fenced)
   if (!isServed || usable.length < replicationFactor) {
     const why = isServed
       ? `The target replication factor of ${replicationFactor} cannot be reached because only ${usable.length} broker(s) are registered.`
       : 'All brokers are currently fenced.'
+    const leaving = registered.filter((each) => !usable.includes(each)).map(({ id }) => id)
+    const besides =
+      leaving.length === 0 ? '' : ` Brokers that are leaving the cluster do not count: ${leaving.join(', ')}.`
     return {
       code: ErrorCode.InvalidReplicationFactor,
-      message: `Unable to replicate the partition ${replicationFactor} time(s): ${why}`,
+      message: `Unable to replicate the partition ${replicationFactor} time(s): ${why}${besides}`,
     }
   }
-  const staying = usable.filter(({ id }) => avoidanceOf(state.image, id) !== 'leaving')
-  const fit = staying.filter(({ id }) => avoidanceOf(state.image, id) === null && !state.hints.full.includes(id))
+
+  const fit = usable.filter(({ id }) => !isAvoided(state, id) && !hints.full.includes(id))
   const racksOf = (brokers: readonly BrokerImage[]) =>
     Math.min(replicationFactor, new Set(brokers.map(({ rack }) => rack)).size)
-  const suffice = (brokers: readonly BrokerImage[]) =>
-    brokers.filter(({ fenced }) => !fenced).length >= replicationFactor && racksOf(brokers) === racksOf(staying)
-  return placePartitions([fit, staying].find(suffice) ?? usable, start, count, replicationFactor)
+  const areEnough = fit.filter(({ fenced }) => !fenced).length >= replicationFactor && racksOf(fit) === racksOf(usable)
+  return placePartitions(areEnough ? fit : usable, start, count, replicationFactor)
 }
 
 /** A broker is open if at least one of its log directories is not cordoned. */
@@ -68,7 +73,7 @@ export function validateManualAssignment(
   }
 }
 
-/** Validates a replica list, for any partition. A cordoned broker may keep a replica that is `current`. */
+/** Validates a replica list, for any partition. A cordoned or leaving broker may keep a replica that is `current`. */
 export function validateReplicas(
   state: ControllerState,
   replicas: readonly number[],
@@ -84,6 +89,8 @@ export function validateReplicas(
     if (broker === undefined) return invalid(`${given} broker ${id}, but no such broker is registered.`)
     if (!isOpen(broker) && !current.includes(id))
       return invalid(`${given} broker ${id}, but all its log directories are cordoned.`)
+    if (avoidanceOf(state.image, id) === 'leaving' && !current.includes(id))
+      return invalid(`${given} broker ${id}, but it is leaving the cluster. To keep it: millrace cluster undrain ${id}`)
 
     if (seen.has(id)) return invalid(`${given} the broker ${id} more than once.`)
     seen.add(id)
@@ -112,7 +119,7 @@ export function newPartition(
     isr,
     removingReplicas: [],
     addingReplicas: [],
-    leader: isr.find((id) => avoidanceOf(state.image, id) === null) ?? isr[0] ?? NO_BROKER,
+    leader: isr.find((id) => !isAvoided(state, id)) ?? isr[0] ?? NO_BROKER,
     leaderRecoveryState: 0,
     leaderEpoch: 0,
     partitionEpoch: 0,

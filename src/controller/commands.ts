@@ -1,4 +1,6 @@
 // Defines the controller's commands and their results. Plain data.
+
+import type { Goal, MoveNote } from '../metadata/move-notes.ts'
 import type { Acl, AclFilter } from '../model/acl.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { MirrorLink, TopicChange } from '../model/mirror.ts'
@@ -6,7 +8,7 @@ import type { QuotaEntity } from '../model/quota.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AlterClientQuotasRequest } from '../wire/generated/49-alter-client-quotas.ts'
 import type { AlterPartitionRequest, ResponseTopic } from '../wire/generated/56-alter-partition.ts'
-import type { BrokerHeartbeatRequest } from '../wire/generated/63-broker-heartbeat.ts'
+import type { BrokerHeartbeatRequest, LeaseAnswer } from '../wire/generated/63-broker-heartbeat.ts'
 import type { ControllerRegistrationRequest } from '../wire/generated/70-controller-registration.ts'
 import type { AssignReplicasToDirsRequest, ResponseDirectory } from '../wire/generated/73-assign-replicas-to-dirs.ts'
 import type {
@@ -27,7 +29,9 @@ export interface PlannedMove {
   readonly replicas: readonly number[]
   /** The log directory of the added replica; null leaves the choice to the controller. */
   readonly directory: Uuid | null
-  readonly note: string | null
+  readonly goal: Goal
+  /** Only a `replica` move has one. */
+  readonly note: MoveNote | null
 }
 
 /** The balancer knows this of brokers, and the metadata does not. */
@@ -36,6 +40,12 @@ export interface BalanceHints {
   recovering: readonly number[]
   /** These get a new partition only if the others are too few. */
   full: readonly number[]
+  /** Their peers cannot reach these. They count as full, and are elected only if no other replica can lead. */
+  unreached: readonly number[]
+  /** These are to give their lease back, because a leadership of theirs waits to be moved. */
+  recalled: readonly number[]
+  /** The balancer returns leaderships to the preferred replicas, so the periodic election need not risk a loss. */
+  returnsLeaders: boolean
 }
 
 /** An error is a value: Kafka's error code and a message. In a result, null means success. */
@@ -144,6 +154,7 @@ export interface Commands {
       readonly isCaughtUp: boolean
       readonly isFenced: boolean
       readonly shouldShutDown: boolean
+      readonly leaseAnswers?: LeaseAnswer[]
     }>
   }
   /** The broker's host has refused a connection, so the process is gone. Another incarnation may register at once. */
@@ -254,7 +265,6 @@ export interface Commands {
     }
     result: readonly boolean[]
   }
-  /** NO_BROKER removes the mark. */
   'alter-mirrors': {
     command: {
       readonly links: readonly MirrorLink[]
@@ -262,6 +272,7 @@ export interface Commands {
     }
     result: readonly { readonly name: string; readonly error: ApiError | null }[]
   }
+  /** NO_BROKER removes the mark. */
   'mark-slow': { command: { readonly brokerId: number }; result: null }
   'assign-directories': {
     command: AssignReplicasToDirsRequest

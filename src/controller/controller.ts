@@ -13,7 +13,7 @@ import { assert } from '../lib/assert.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { alterPartition } from './alter-partition.ts'
-import { applyMoves, markSlow } from './balance-moves.ts'
+import { applyMoves, markSlow } from './balance/moves.ts'
 import { bootstrap } from './bootstrap.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import type { BalanceHints, CommandOf, CommandType, ResultOf } from './commands.ts'
@@ -95,7 +95,7 @@ export class Controller implements ControllerState {
   readonly image = new MetadataImage()
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
-  readonly hints: BalanceHints = { recovering: [], full: [] }
+  readonly hints: BalanceHints = { recovering: [], full: [], unreached: [], recalled: [], returnsLeaders: false }
   readonly #epoch: number
   readonly #collisionKeys = new Map<string, string>()
   #nextOffset: number

@@ -99,7 +99,9 @@ function grow(
 function assignmentOf(state: ControllerState, topic: TopicImage, { count, assignments }: MorePartitions): Assignment {
   const existing = topic.partitions.length
   const added = count - existing
-  const replicationFactor = topic.partitions[0]!.replicas.length
+  // A partition that is being moved has one replica more for the time being.
+  const { replicas, removingReplicas } = topic.partitions[0]!
+  const replicationFactor = replicas.length - removingReplicas.length
   if (assignments === null) return automaticAssignment(state, existing, added, replicationFactor)
   if (assignments.length !== added) {
     return {

@@ -5,8 +5,8 @@ import type { Uuid } from '../model/uuid.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
-import { changePartition } from './partition-change.ts'
-import { circumstancesOf, updatePartitions } from './partition-updates.ts'
+import { changePartition, type RequestedChange } from './partition-change.ts'
+import { circumstancesOf, onlineElection, updatePartitions } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 export function assignDirectories(
@@ -27,8 +27,14 @@ export function assignDirectories(
     // A replica that leaves a lost directory begins empty, so it is no longer eligible to lead.
     const before = partition.directories[partition.replicas.indexOf(brokerId)]
     const isEmpty = !brokers.hasDirectory(brokerId, before) && brokers.hasDirectory(brokerId, directory)
-    const change = { placed: { brokerId, directory }, ...(isEmpty && { uncleanBroker: brokerId }) }
-    const circumstances = circumstancesOf(state, topic, partition)
+    // Only now does the controller know that a partial copy has more records than this replica.
+    const hasPartialCopy = isEmpty && partition.addingReplicas.length > 0
+    const change: RequestedChange = {
+      placed: { brokerId, directory },
+      ...(isEmpty && { uncleanBroker: brokerId, emptiedBroker: brokerId }),
+      ...(hasPartialCopy && { election: onlineElection(state, topic) }),
+    }
+    const circumstances = circumstancesOf(state, topic, partitionId)
     const record = changePartition(topic.topicId, partitionId, partition, change, circumstances)
     if (record !== null) records.push(record)
     if (!brokers.hasDirectory(brokerId, directory)) {

@@ -1,5 +1,6 @@
 // Holds the leader elections that no broker's failure causes: for ElectLeaders (KIP-460), for
 // `auto.leader.rebalance.enable`, and for leaderless partitions whose topics allow an unclean election. Pure.
+import { holdsLease } from '../metadata/leader-leases.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
@@ -55,7 +56,7 @@ function electIn(
   if (topic === undefined) {
     return ids.map((partition) => ({ partition, error: missing(`No such topic as ${name}`) }))
   }
-  const elect = alike((partition) => elected(state, topic, partition, election))
+  const elect = alike((_, partitionId) => elected(state, topic, partitionId, election))
   return ids.map((id) => {
     const partition = topic.partitions[id]
     if (partition === undefined) return { partition: id, error: missing(`No such partition as ${name}-${id}`) }
@@ -87,10 +88,13 @@ function electOne(
 
 /** Elects the preferred leaders, where they are in the ISR. */
 export function balanceLeaders(state: ControllerState): PartitionChangeRecord[] {
+  const { image, hints } = state
+  const isLeftToBalancer = (leader: number) => hints.returnsLeaders && holdsLease(image, leader)
   return electWhere(
     state,
     'preferred',
-    ({ leader, replicas }) => leader !== replicas[0] && !state.hints.recovering.includes(replicas[0]!),
+    ({ leader, replicas }) =>
+      leader !== replicas[0] && !hints.recovering.includes(replicas[0]!) && !isLeftToBalancer(leader),
   )
 }
 
@@ -111,7 +115,7 @@ function electWhere(
   const records: PartitionChangeRecord[] = []
   for (const topic of state.image.topics.all()) {
     if (election === 'unclean' && onlineElection(state, topic) !== 'unclean') continue
-    const elect = alike((partition) => elected(state, topic, partition, election))
+    const elect = alike((_, partitionId) => elected(state, topic, partitionId, election))
     for (const [partitionId, partition] of topic.partitions.entries()) {
       const record = concerns(partition) ? elect(partition, partitionId) : null
       if (record !== null) records.push(record)
@@ -124,9 +128,9 @@ function electWhere(
 function elected(
   state: ControllerState,
   topic: TopicImage,
-  partition: PartitionImage,
+  partitionId: number,
   election: Election,
 ): PartitionChangeRecord | null {
-  const circumstances = circumstancesOf(state, topic, partition)
-  return changePartition(topic.topicId, 0, partition, { election }, circumstances)
+  const circumstances = circumstancesOf(state, topic, partitionId)
+  return changePartition(topic.topicId, partitionId, topic.partitions[partitionId]!, { election }, circumstances)
 }

@@ -2,6 +2,7 @@
 // shutdown. Pure.
 import { CORDONED_DIRECTORIES_VERSION } from '../config/cordoned-directories.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
+import { decideLease } from './balance/leases.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
 import { isLeaderless, updatePartitions } from './partition-updates.ts'
@@ -27,14 +28,21 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
   // The partitions of a failed directory move first. The state that the broker wants waits for its next heartbeat.
   const after = lost.length > 0 ? before : nextPhase(state, request, before)
   sessions.onHeartbeat(brokerId, currentMetadataOffset, nowMs)
+  const claim = request.leaseClaims?.[0]
+  const lease = claim === undefined ? null : decideLease(state, brokerId, claim)
   const result = {
     error: null,
     isCaughtUp: currentMetadataOffset >= sessions.get(brokerId)!.registeredOffset,
     isFenced: after === 'fenced' || after === 'stopped',
     shouldShutDown: after === 'stopped',
+    ...(lease !== null && { leaseAnswers: [lease.answer] }),
+  }
+  function* changes(): Changes {
+    if (lease !== null && lease.records.length > 0) yield lease.records
+    yield* changesBy(state, request, before, after, lost)
   }
   return {
-    records: changesBy(state, request, before, after, lost),
+    records: changes(),
     result,
     onDecided: (lastOffset) => sessions.setShutdown(brokerId, after === 'stopping' ? lastOffset : null),
   }

@@ -20,6 +20,8 @@ export interface RequestedChange {
   readonly leaderRecoveryState?: number
   /** This broker had an unclean shutdown, so it may lack records that it acknowledged. */
   readonly uncleanBroker?: number
+  /** This broker's replica begins anew, because its log directory is gone. */
+  readonly emptiedBroker?: number
   readonly placed?: { readonly brokerId: number; readonly directory: Uuid }
   readonly election?: Election
 }
@@ -30,7 +32,11 @@ export interface Circumstances {
   readonly inSyncMin: number
   canLead(brokerId: number): boolean
   /** Such a broker leads only if no other can. */
-  isAvoided?(brokerId: number): boolean
+  isAvoided(brokerId: number): boolean
+  /** A registered broker may return with its replica, however long it has been fenced. */
+  isRegistered(brokerId: number): boolean
+  /** Returns how many of its target replicas must be in the ISR before the reassignment may complete. */
+  inSyncToComplete(assignment: Assignment): number
   /** Returns the log directory for a new replica on this broker. */
   directoryFor(brokerId: number): Uuid
 }
@@ -40,7 +46,7 @@ export const RECOVERING = 1
 const LEADER_UNCHANGED = -2
 const RECOVERY_STATE_UNCHANGED = -1
 
-type Assignment = Pick<PartitionImage, 'replicas' | 'addingReplicas' | 'removingReplicas' | 'isr'>
+export type Assignment = Pick<PartitionImage, 'replicas' | 'addingReplicas' | 'removingReplicas' | 'isr'>
 
 /** Returns a record that changes nothing, for the caller to fill in. */
 export function noChange(topicId: Uuid, partitionId: number): PartitionChangeRecord {
@@ -69,9 +75,9 @@ export function changePartition(
   circumstances: Circumstances,
 ): PartitionChangeRecord | null {
   const { isElrEnabled, inSyncMin } = circumstances
-  const assigned = assignmentAfter(before, change)
+  const assigned = assignmentAfter(before, change, circumstances)
   const eligible = eligibleAfter(before, assigned, change, circumstances)
-  const elected = elect(before, assigned, eligible, change.election ?? 'online', circumstances)
+  const elected = elect(before, assigned, eligible, change, circumstances)
   const isElected = elected.leader !== before.leader
   const isAlone = isElected && (elected.isUnclean || eligible.includes(elected.leader))
 
@@ -103,9 +109,10 @@ export function changePartition(
 
 /**
  * A reassignment completes when every added replica is in the ISR, and the removed ones leave in the same step. One
- * that lowers the replication factor waits for all remaining replicas, so that the ISR does not shrink needlessly.
+ * that lowers the replication factor waits for all remaining replicas, so that the ISR does not shrink needlessly. A
+ * move of the balancer also waits until the ISR would be as large as when the move began.
  */
-function assignmentAfter(before: PartitionImage, change: RequestedChange): Assignment {
+function assignmentAfter(before: PartitionImage, change: RequestedChange, circumstances: Circumstances): Assignment {
   const requested: Assignment = {
     replicas: change.replicas ?? before.replicas,
     addingReplicas: change.adding ?? before.addingReplicas,
@@ -118,7 +125,8 @@ function assignmentAfter(before: PartitionImage, change: RequestedChange): Assig
   const staying = replicas.filter(stays)
   const inSync = isr.filter(stays)
   const awaited = addingReplicas.length < removingReplicas.length ? [...addingReplicas, ...staying] : addingReplicas
-  const isDone = inSync.length > 0 && staying.length > 0 && awaited.every((id) => inSync.includes(id))
+  const inSyncMin = Math.max(1, circumstances.inSyncToComplete(requested))
+  const isDone = inSync.length >= inSyncMin && staying.length > 0 && awaited.every((id) => inSync.includes(id))
   return isDone ? { replicas: staying, addingReplicas: [], removingReplicas: [], isr: inSync } : requested
 }
 
@@ -142,22 +150,42 @@ function eligibleAfter(
 /** The leader stays if it can, except in a preferred election. */
 function elect(
   before: PartitionImage,
-  { replicas, isr }: Assignment,
+  assigned: Assignment,
   eligible: readonly number[],
-  election: Election,
-  { isElrEnabled, canLead, isAvoided }: Circumstances,
+  change: RequestedChange,
+  circumstances: Circumstances,
 ): { readonly leader: number; readonly isUnclean: boolean } {
+  const { replicas, isr } = assigned
+  const { election = 'online' } = change
+  const { isElrEnabled, canLead, isAvoided } = circumstances
+
   const hasAll = isr.length > 0 ? isr : eligible
   const order = [...(election === 'preferred' ? replicas.slice(0, 1) : []), before.leader, ...replicas]
   const able = order.filter((id) => hasAll.includes(id) && canLead(id))
-  const clean = able.find((id) => !isAvoided?.(id)) ?? able[0]
+  const clean = able.find((id) => !isAvoided(id)) ?? able[0]
   if (clean !== undefined) return { leader: clean, isUnclean: false }
+
   const [lastLeader, ...others] = before.lastKnownElr
   const isKnown = isElrEnabled && hasAll.length === 0 && lastLeader !== undefined && others.length === 0
   // The last known leader may have been reassigned away since.
   if (isKnown && replicas.includes(lastLeader) && canLead(lastLeader)) return { leader: lastLeader, isUnclean: true }
-  const any = election === 'unclean' ? replicas.find(canLead) : undefined
+
+  const any = election === 'unclean' ? uncleanCandidates(assigned, change, circumstances).find(canLead) : undefined
   return any === undefined ? { leader: NO_BROKER, isUnclean: false } : { leader: any, isUnclean: true }
+}
+
+/**
+ * A replica that a reassignment is still adding may have any small part of the log. As the leader it would make the
+ * others truncate theirs, so it is a candidate only when none of the earlier replicas can return with its records.
+ */
+function uncleanCandidates(
+  { replicas, addingReplicas }: Assignment,
+  { emptiedBroker }: RequestedChange,
+  { isRegistered }: Circumstances,
+): readonly number[] {
+  const earlier = replicas.filter((id) => !addingReplicas.includes(id))
+  const mayOneReturn = earlier.some((id) => id !== emptiedBroker && isRegistered(id))
+  return mayOneReturn ? earlier : addingReplicas
 }
 
 function recoveryStateAfter(before: PartitionImage, change: RequestedChange, isUnclean: boolean): number {

@@ -1,7 +1,9 @@
 // Updates the partitions that are affected when a broker is fenced, is unfenced or shuts down. Pure.
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
-import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
+import { holdsLease } from '../metadata/leader-leases.ts'
+import { moveNoteOf } from '../metadata/move-notes.ts'
+import { isReassigned, type PartitionImage, type TopicImage } from '../metadata/topics.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { sameChange } from '../wire/alike-records.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
@@ -43,13 +45,14 @@ export function* updatePartitions(
   let scanned = 0
   for (const topic of state.image.topics.all()) {
     const isUnclean = leaving !== undefined && transition.lacksRecords?.(topic) === true
-    const update = alike((partition) => {
+    const update = alike((partition, partitionId) => {
       const change: RequestedChange = {
         isr: partition.isr.filter((id) => id !== leaving),
         election: onlineElection(state, topic),
         ...(isUnclean && { uncleanBroker: leaving }),
       }
-      return changePartition(topic.topicId, 0, partition, change, circumstancesOf(state, topic, partition, isActive))
+      const circumstances = circumstancesOf(state, topic, partitionId, isActive)
+      return changePartition(topic.topicId, partitionId, partition, change, circumstances)
     })
     const { partitions } = topic
     for (let partitionId = 0; partitionId < partitions.length; partitionId++) {
@@ -65,15 +68,19 @@ export function* updatePartitions(
   yield part
 }
 
-/** A topic's partitions in the same state change alike, so `change` is called once for all of them. */
+/**
+ * A topic's partitions in the same state change alike, so `change` is called once for all of them. Those that are being
+ * reassigned do not, because each has a note of its own.
+ */
 export function alike(
-  change: (partition: PartitionImage) => PartitionChangeRecord | null,
+  change: (partition: PartitionImage, partitionId: number) => PartitionChangeRecord | null,
 ): (partition: PartitionImage, partitionId: number) => PartitionChangeRecord | null {
   const changes = new Map<PartitionImage, PartitionChangeRecord | null>()
   return (partition, partitionId) => {
+    if (isReassigned(partition)) return change(partition, partitionId)
     let record = changes.get(partition)
     if (record === undefined) {
-      record = change(partition)
+      record = change(partition, partitionId)
       changes.set(partition, record)
     }
     return record === null ? null : sameChange(record, partitionId)
@@ -86,19 +93,29 @@ export function isActiveBroker({ image }: ControllerState, brokerId: number): bo
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
 }
 
+/** An avoided broker leads only if no other replica can. */
+export function isAvoided({ image, hints }: ControllerState, brokerId: number): boolean {
+  return avoidanceOf(image, brokerId) !== null || hints.unreached.includes(brokerId)
+}
+
 export function circumstancesOf(
   state: ControllerState,
   topic: TopicImage,
-  partition: PartitionImage,
+  partitionId: number,
   isActive = (brokerId: number) => isActiveBroker(state, brokerId),
   directories = new DirectoryChoice(state),
 ): Circumstances {
-  const { brokers } = state.image
+  const { image } = state
+  const { brokers } = image
+  const partition = topic.partitions[partitionId]!
   return {
     isElrEnabled: isElrEnabled(state),
     inSyncMin: inSyncMinOf(state, topic),
     canLead: (id) => isActive(id) && brokers.hasDirectory(id, partition.directories[partition.replicas.indexOf(id)]),
-    isAvoided: (id) => avoidanceOf(state.image, id) !== null,
+    // A leader with a lease stays until it has given that back, or it could take acknowledged records with it.
+    isAvoided: (id) => isAvoided(state, id) && !(id === partition.leader && holdsLease(image, id)),
+    isRegistered: (id) => brokers.get(id) !== undefined,
+    inSyncToComplete: (assignment) => moveNoteOf(image, topic.topicId, partitionId, assignment)?.inSyncCount ?? 0,
     directoryFor: (id) => directories.next(id),
   }
 }

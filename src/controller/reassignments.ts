@@ -3,10 +3,12 @@
 //
 // A reassignment has two steps. First the new replicas are added. When all of them are in the ISR, the old ones leave
 // in the same step (partition-change.ts).
-import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
+import { moveNoteOf } from '../metadata/move-notes.ts'
+import { isReassigned, type PartitionImage, type TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
+import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { validateReplicas } from './assignment.ts'
+import { CancelledMoves } from './balance/cancelled-moves.ts'
 import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { changePartition, type RequestedChange } from './partition-change.ts'
@@ -18,11 +20,12 @@ export function alterReassignments(
   { topics, allowReplicationFactorChange }: CommandOf<'alter-reassignments'>,
 ): Outcome<ResultOf<'alter-reassignments'>> {
   const directories = new DirectoryChoice(state)
+  const cancelledMoves = new CancelledMoves(state.image)
   const reassign = (
     name: string,
     partitionId: number,
     replicas: readonly number[] | null,
-    records: PartitionChangeRecord[],
+    records: MetadataRecord[],
   ): ApiError | null => {
     const topic = state.image.topics.byName(name)
     const missing = (message: string): ApiError => ({ code: ErrorCode.UnknownTopicOrPartition, message })
@@ -36,15 +39,19 @@ export function alterReassignments(
           (allowReplicationFactorChange ? null : validateReplicationFactor(partition, replicas)) ??
           reassignment(partition, replicas))
     if ('code' in change) return change
-    const circumstances = circumstancesOf(state, topic, partition, undefined, directories)
+
+    const note = replicas === null ? moveNoteOf(state.image, topic.topicId, partitionId, partition) : null
+    if (note !== null) records.push(...cancelledMoves.recordsFor(note, partition))
+
+    const circumstances = circumstancesOf(state, topic, partitionId, undefined, directories)
     const record = changePartition(topic.topicId, partitionId, partition, change, circumstances)
     if (record !== null) records.push(record)
     return null
   }
   const result: ResultOf<'alter-reassignments'>[number][] = []
-  function* changes(): Generator<readonly PartitionChangeRecord[], void> {
+  function* changes(): Generator<readonly MetadataRecord[], void> {
     for (const { name, partitions } of topics) {
-      const records: PartitionChangeRecord[] = []
+      const records: MetadataRecord[] = []
       const reassignOne = ({ partition, replicas }: (typeof partitions)[number]) => {
         return { partition, error: reassign(name, partition, replicas, records) }
       }
@@ -53,10 +60,6 @@ export function alterReassignments(
     }
   }
   return { records: changes(), result }
-}
-
-export function isReassigned({ addingReplicas, removingReplicas }: PartitionImage): boolean {
-  return addingReplicas.length + removingReplicas.length > 0
 }
 
 export function reassignment({ replicas, addingReplicas }: PartitionImage, target: readonly number[]): RequestedChange {
@@ -88,7 +91,12 @@ function cancellation(
   const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidReplicaAssignment, message })
   const [first] = replicas
   if (first === undefined) return invalid('Invalid replica assignment: addingReplicas contains all replicas.')
-  if (election === 'unclean') return { ...back, isr: [first] }
+
+  // Nobody has asked for a move of the balancer, so going back from one never drops the only copy with all records.
+  const isBalancers = moveNoteOf(state.image, topic.topicId, partitionId, partition) !== null
+  const complete = partition.isr.length > 0 ? partition.isr : partition.eligibleLeaderReplicas
+  if (isBalancers && (complete.length === 0 || complete.some(isOld))) return { ...back, isr }
+  if (!isBalancers && election === 'unclean') return { ...back, isr: [first] }
   return invalid(
     `Unable to revert partition assignment for ${topic.name}:${partitionId} because it would require an unclean leader election.`,
   )

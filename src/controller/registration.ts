@@ -1,17 +1,16 @@
 // Decides BrokerRegistration, ControllerRegistration, UnregisterBroker and UnregisterController. Pure.
 //
 // Invariant: a broker's epoch is the offset of its registration's first record, so a later incarnation has a higher one.
-import { brokerStates } from '../config/balance-definitions.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
-import { RESOURCE_BROKER } from '../metadata/configs.ts'
+import { leaseEnd } from '../metadata/leader-leases.ts'
 import { allMirrors } from '../metadata/mirrors.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { isReserved } from '../model/directory-ids.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { isReadOnly } from '../model/mirror.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from '../wire/generated/metadata-records.ts'
+import { forgetState, restoreState } from './balance/removed-brokers.ts'
 import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
-import { configRecords } from './configs/config-changes.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
 import { UNREGISTER_CONTROLLER_VERSION, VERSION_FEATURE } from './features.ts'
 import { registerLoneBroker } from './lone-broker.ts'
@@ -48,7 +47,7 @@ export function registerBroker(
   // The registration comes last. If the rest is lost with this controller, the broker registers again.
   function* changes(): Generator<readonly MetadataRecord[], void> {
     if (!isAmended) yield* afterStop(state, brokerId, lossOf(registration, before))
-    yield [record]
+    yield [...restoreState(state.image, brokerId, registration.logDirs), record]
   }
   return {
     records: changes(),
@@ -174,12 +173,10 @@ export function unregisterBroker(
   }
   function* changes(): Generator<readonly MetadataRecord[], void> {
     yield* updatePartitions(state, { leaving: brokerId }, isEligible(brokerId))
-    // A later broker with this id must not be drained or leaving.
-    const stored = state.image.configs.of(RESOURCE_BROKER, `${brokerId}`) ?? new Map<string, string>()
-    const kept = new Map([...stored].filter(([name]) => !brokerStates.has(name)))
     yield [
       { type: 'UnregisterBrokerRecord', brokerId, brokerEpoch: broker!.epoch },
-      ...configRecords(RESOURCE_BROKER, `${brokerId}`, stored, kept),
+      ...forgetState(state.image, broker!),
+      ...leaseEnd(state.image, brokerId),
     ]
   }
   return {

@@ -3,7 +3,6 @@
 import { BROKER_STATE } from '../config/balance-definitions.ts'
 import type { Settings } from '../config/settings.ts'
 import { NO_BROKER } from '../model/ids.ts'
-import type { Uuid } from '../model/uuid.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { HIDDEN_BROKER, RESOURCE_BROKER } from './configs.ts'
 import type { MetadataImage } from './image.ts'
@@ -13,14 +12,6 @@ import { dynamicSetting, storedTopicDefault } from './topic-defaults.ts'
 export const DEFAULT_MODE = 'millrace.balance.default'
 /** The id and epoch of the one slow broker. So the mark ends with its process, whichever release the controller has. */
 export const SLOW_BROKER = 'millrace.balance.slow'
-/** The balancer notes each of its reassignments, so that the next controller can tell them from an operator's. */
-export const MOVE_PREFIX = 'millrace.balance.move.'
-/** The moves of these goals only even out a healthy cluster. */
-export const UNHURRIED_GOALS: ReadonlySet<unknown> = new Set(['traffic', 'counts', 'racks'])
-
-export function noteNameOf(topicId: Uuid, partition: number): string {
-  return `${MOVE_PREFIX}${topicId}.${partition}`
-}
 
 export type BalanceSettings = Readonly<ReturnType<typeof balanceSettings>>
 
@@ -30,6 +21,7 @@ export function balanceSettings(image: MetadataImage, file: Settings) {
     mode:
       dynamicSetting(configs, file, 'millrace.balance.mode') ??
       (hiddenConfigs(image).get(DEFAULT_MODE) === 'auto' ? 'auto' : 'plan'),
+    paused: dynamicSetting(configs, file, 'millrace.balance.paused'),
     lostMs: dynamicSetting(configs, file, 'millrace.balance.lost.ms'),
     imbalanceMs: dynamicSetting(configs, file, 'millrace.balance.imbalance.ms'),
     diskShare: dynamicSetting(configs, file, 'millrace.balance.disk.percent') / 100,

@@ -265,3 +265,7 @@ export function isSameList<Item>(one: readonly Item[] | null, other: readonly It
   for (let i = 0; i < one.length; i++) if (one[i] !== other[i]) return false
   return true
 }
+
+export function isReassigned({ addingReplicas, removingReplicas }: PartitionImage): boolean {
+  return addingReplicas.length + removingReplicas.length > 0
+}

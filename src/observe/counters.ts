@@ -28,6 +28,9 @@ export const COUNTER_NAMES = [
   'throttledReceivedBytes',
   /** The bytes that added replicas have copied, beyond what was produced meanwhile. */
   'backlogBytes',
+  /** The changes of the ISRs of the partitions that this shard leads. */
+  'isrShrinks',
+  'isrExpansions',
   'sendfileBytes',
   /** The responses that waited for a disk read, and the bytes read for lagging consumers. */
   'coldReads',

@@ -44,6 +44,15 @@ export class HighWatermarkTracker {
     return this.hasEnoughInSync && this.#inSync.length + this.#joining.length === 0
   }
 
+  get hasInSyncFollower(): boolean {
+    return this.#inSync.length > 0
+  }
+
+  /** Whether every other replica that counts has the records before `offset`, however small the ISR is. */
+  isReplicatedTo(offset: number): boolean {
+    return lowestEnd(this.#joining, lowestEnd(this.#inSync, offset)) >= offset
+  }
+
   /**
    * Begins a leadership. `committedBefore` is the high watermark known so far. `others` are the other replicas in the committed ISR, which
    * needs `inSyncMin` replicas, this one included.

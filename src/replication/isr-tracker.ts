@@ -16,6 +16,8 @@ export interface OtherReplicas {
   readonly inSync: readonly number[]
   /** Replicas that a reassignment adds, and that do not count for min.insync.replicas yet: see `inSyncMinOf`. Default: none. */
   readonly copying?: readonly number[]
+  /** A reassignment is removing the leader's own replica. Default: false. */
+  readonly removesLeader?: boolean
   readonly partitionEpoch: number
 }
 
@@ -34,7 +36,7 @@ export function inSyncMinOf(configured: number, others: OtherReplicas | undefine
 export function withIsr(others: OtherReplicas, isr: readonly number[], partitionEpoch: number): OtherReplicas {
   const { all, copying = [] } = others
   const inSync = all.filter((id) => isr.includes(id))
-  return { all, inSync, copying: copying.filter((id) => !isr.includes(id)), partitionEpoch }
+  return { ...others, inSync, copying: copying.filter((id) => !isr.includes(id)), partitionEpoch }
 }
 
 /** A replica in a proposal. `brokerEpoch`: -1 if it is not known. */
@@ -78,6 +80,9 @@ export interface IsrContext {
   readonly slowId: number
   /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its fetch (KIP-841, KIP-903). */
   mayJoin(replica: number, brokerEpoch: number): boolean
+  /** Returns the rack of a follower's broker, or null if it has none. */
+  rackOf(replica: number): string | null
+  readonly leaderRack: string | null
 }
 
 interface Follower {
@@ -206,12 +211,19 @@ export class IsrTracker {
     }
   }
 
-  /** Returns the followers of a new ISR, which the caller proposes to the controller; null if there is nothing to propose. */
-  propose(log: LeaderLog, context: IsrContext): readonly ProposedMember[] | null {
+  /**
+   * Returns the followers of a new ISR, which the caller proposes to the controller; null if there is nothing to propose.
+   * The ISR grows only once all its members have the records before `requiredEnd`, since any of them may be elected then.
+   */
+  propose(log: LeaderLog, context: IsrContext, requiredEnd = 0): readonly ProposedMember[] | null {
     if (this.#proposed !== null) return null
     const { inSync } = this.#others
+    const hasRequired = ({ end }: Follower) => Math.max(end, log.highWatermark) >= requiredEnd
+    const mayGrow = this.#followers.every((each) => !inSync.includes(each.id) || hasRequired(each))
     const able = this.#followers.filter((each) =>
-      inSync.includes(each.id) ? !isOutOfSync(each, log, context) : canJoin(each, log, context),
+      inSync.includes(each.id)
+        ? !isOutOfSync(each, log, context)
+        : mayGrow && hasRequired(each) && canJoin(each, log, context),
     )
     const members = this.#sparesSlow(able, log, context) ? able.filter(({ id }) => id !== context.slowId) : able
     if (members.length === inSync.length && members.every(({ id }) => inSync.includes(id))) return null
@@ -243,11 +255,19 @@ export class IsrTracker {
     return this.#followers.filter(({ id }) => id === also || this.#others.inSync.includes(id))
   }
 
-  /** A slow broker stays out only while min.insync.replicas others are in sync, and never leaves the leader with the only copy. */
-  #sparesSlow(staying: readonly Follower[], { config }: LeaderLog, { slowId }: IsrContext): boolean {
+  /**
+   * A slow broker stays out only while min.insync.replicas others are in sync. It never leaves the leader with the only
+   * copy, nor its own rack without one.
+   */
+  #sparesSlow(staying: readonly Follower[], { config }: LeaderLog, context: IsrContext): boolean {
+    const { slowId } = context
     if (slowId < 0) return false
-    const count = 1 + staying.filter(({ id }) => id !== slowId && this.#others.inSync.includes(id)).length
-    return count >= Math.max(2, config.minInSyncReplicas)
+
+    const prompt = staying.filter(({ id }) => id !== slowId && this.#others.inSync.includes(id))
+    if (1 + prompt.length < Math.max(2, config.minInSyncReplicas)) return false
+
+    const rack = context.rackOf(slowId)
+    return rack === null || rack === context.leaderRack || prompt.some(({ id }) => context.rackOf(id) === rack)
   }
 
   #find(replica: number): Follower | undefined {

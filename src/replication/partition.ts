@@ -32,12 +32,30 @@ export class Partition extends HighWatermarkTracker {
   lostEpoch = -1
   /** The followers and their progress. Null on a follower, and on a leader without other replicas. */
   isr: IsrTracker | null = null
+  /** While it leads, this replica has acknowledged no record from this offset on with acks=1. */
+  acknowledgedEnd = 0
+  /** The in-sync followers as of the last count of the ISR's changes. Null until a leadership has been counted once. */
+  countedInSync: readonly number[] | null = null
   readonly #log: LocalLog
 
   constructor(log: LocalLog, leaderEpoch: number, endOffset: number) {
     super(endOffset)
     this.#log = log
     this.leaderEpoch = leaderEpoch
+  }
+
+  /** A reassignment removes this leader, at the moment at which a new replica joins the ISR. */
+  get isBeingRemoved(): boolean {
+    return this.isr?.others.removesLeader === true
+  }
+
+  /** Whether another leader could lack a record that this one has acknowledged. */
+  get hasUnreplicatedAcknowledgements(): boolean {
+    return this.isLeader && !this.isReplicatedTo(this.acknowledgedEnd)
+  }
+
+  onAcknowledged(endOffset: number): void {
+    if (endOffset > this.acknowledgedEnd) this.acknowledgedEnd = endOffset
   }
 
   /** Takes the leader epoch from metadata. If it is a new one, `makeLeader` or `makeFollower` comes next. */
@@ -63,6 +81,8 @@ export class Partition extends HighWatermarkTracker {
     // Only a leader has an ISR.
     if (this.isr !== null) this.lostEpoch = this.leaderEpoch
     this.isLeader = false
+    this.acknowledgedEnd = 0
+    this.countedInSync = null
     this.isr = null
     this.#log.waits.dismissProducers(ErrorCode.NotLeaderOrFollower)
     this.#log.waits.wakeReaders()

@@ -15,6 +15,7 @@ import { type PartitionRoute, Routes } from '../storage/routes.ts'
 import { nameTable, uuidTable } from '../wire/intern.ts'
 import { ShardChannels, type ShardChannelsOptions } from './cross-shard/shard-channels.ts'
 import { BrokerRequests, type BrokerRequestsOptions, type BrokersPart } from './inter-broker/broker-requests.ts'
+import { LeaseMemory } from './produce/lease-memory.ts'
 import type { CoreOptions } from './shard-options.ts'
 
 export type ShardCore = Readonly<ReturnType<typeof createShardCore>>
@@ -58,6 +59,7 @@ export function createShardCore(options: CoreOptions, { openLog, onMessage, loca
     totals: new TotalCounters(shared.counters),
     histograms: new Histograms(shared.histograms, shardIndex),
     tick: new TickClock(),
+    lease: new LeaseMemory(shared.lease),
     channels: new ShardChannels({
       thread: shardIndex,
       writers: shared.rings[shardIndex]!,

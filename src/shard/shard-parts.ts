@@ -84,7 +84,8 @@ export abstract class ShardParts {
     this.#listParts()
     // The log manager listens before the coordinators and the replica fetchers, because they need the partition's log.
     if (replication !== null)
-      for (const each of [replication.throttles, replication.copies, replication.slowReplicas]) image.listen(each)
+      for (const each of [replication.throttles, replication.copies, replication.copyTargets, replication.slowReplicas])
+        image.listen(each)
     for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers, this.mirrors])
       image.listen(each)
     if (replication?.followers) image.listen(replication.followers)
@@ -119,6 +120,9 @@ export abstract class ShardParts {
       reading.fetches,
       replication?.isrChanges,
       replication?.slowReplicas,
+      replication?.peerRequests,
+      // Only a partition with other replicas holds acknowledgements back, and the followers' fetches release them.
+      replication === null ? null : this.produces.acknowledgements,
       this.mirrors,
       this.#messages,
     ]

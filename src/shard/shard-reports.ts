@@ -75,6 +75,13 @@ export class ShardReports {
     return this.#options.logs.storage.isFull
   }
 
+  /** Whether the in-sync followers have every record that this shard has acknowledged. */
+  isAllReplicated(): boolean {
+    for (const { isClosed, partition } of this.#options.logs.manager.logs)
+      if (!isClosed && partition.hasUnreplicatedAcknowledgements) return false
+    return true
+  }
+
   get tier(): TierReport {
     return this.#options.logs.tier.built?.report() ?? totalOf([])
   }

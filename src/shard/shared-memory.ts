@@ -10,6 +10,7 @@ import { createHistogramsMemory } from '../observe/histograms.ts'
 import { createBudgetsMemory } from '../quota/budgets.ts'
 import { createRingMemory } from '../ring/descriptor.ts'
 import { createSleepMemory } from '../ring/sleep.ts'
+import { createLeaseMemory } from './produce/lease-memory.ts'
 
 export interface SharedMemory {
   shards: number
@@ -32,6 +33,8 @@ export interface SharedMemory {
   addresses: SharedArrayBuffer
   /** The use of client quotas (quota/budgets.ts). */
   budgets: SharedArrayBuffer
+  /** Whether the shards may acknowledge records on their own (produce/lease-memory.ts). */
+  lease: SharedArrayBuffer
   /** Each thread's doorbell + 1, or 0 before it has one. */
   doorbells: SharedArrayBuffer
 }
@@ -65,6 +68,7 @@ export function createSharedMemory(
     histograms: createHistogramsMemory(shards),
     addresses: new SharedArrayBuffer(LIMITS.addressesMax * 4),
     budgets: createBudgetsMemory(),
+    lease: createLeaseMemory(),
     doorbells: new SharedArrayBuffer(threads * 4),
   }
 }

@@ -2,7 +2,7 @@
 //
 // Owner: the shard. `LogManager` opens and closes logs, and passes the open ones here. The state itself is `Partition`.
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { PartitionImage } from '../metadata/topics.ts'
+import { isReassigned, type PartitionImage } from '../metadata/topics.ts'
 import type { OtherReplicas } from '../replication/isr-tracker.ts'
 import type { Routes } from './routes.ts'
 
@@ -100,13 +100,14 @@ export class ReplicaRoles {
     if (!this.awaitsTier(log, image)) this.#lead(log, image)
   }
 
-  #othersOf({ replicas, isr, addingReplicas, eligibleLeaderReplicas, partitionEpoch }: PartitionImage): OtherReplicas {
+  #othersOf(image: PartitionImage): OtherReplicas {
+    const { replicas, isr, addingReplicas, removingReplicas, eligibleLeaderReplicas, partitionEpoch } = image
     const { hasFollowers, nodeId } = this.#options
     if (!hasFollowers) return NO_OTHERS
     const isOther = (id: number) => id !== nodeId
     const others = { all: replicas.filter(isOther), inSync: isr.filter(isOther), partitionEpoch }
-    if (addingReplicas.length === 0) return others
+    if (!isReassigned(image)) return others
     const isCopying = (id: number) => !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
-    return { ...others, copying: addingReplicas.filter(isCopying) }
+    return { ...others, copying: addingReplicas.filter(isCopying), removesLeader: removingReplicas.includes(nodeId) }
   }
 }

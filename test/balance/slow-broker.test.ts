@@ -5,26 +5,38 @@ import { IsrTracker } from '../../src/replication/isr-tracker.ts'
 import { LagSampler } from '../../src/replication/lag-sampler.ts'
 import { ClusterPlay } from '../controller/cluster-play.ts'
 
+interface Surroundings {
+  /** By broker, counted from 1. */
+  readonly roundTrips?: readonly (number | null)[]
+  readonly copyTarget?: number
+}
+
 /** A log grows by an offset a millisecond, and brokers 1, 2 … lag by `lagsAt`. Returns who is found first, and when. */
-function sample(lagsAt: (nowMs: number) => number[]): string {
-  const sampler = new LagSampler()
-  for (let nowMs = 0; nowMs < 30_000; ) {
-    sampler.begin([
-      {
-        endOffset: 1000 + nowMs,
-        replicas: () => lagsAt(nowMs).map((lag, i) => ({ id: i + 1, end: 1000 + nowMs - lag })),
-      },
-    ])
+function sample(lagsAt: (nowMs: number) => number[], { roundTrips = [], copyTarget }: Surroundings = {}): string {
+  const peers = {
+    roundTripMs: (id: number) => (id > roundTrips.length ? 0 : roundTrips[id - 1]!),
+    measure: () => undefined,
+    receivesCopy: (id: number) => id === copyTarget,
+  }
+  const sampler = new LagSampler(peers, 100)
+  let nowMs = 0
+  while (nowMs < 30_000) {
+    const replicas = () => lagsAt(nowMs).map((lag, i) => ({ id: i + 1, end: 100_000 + nowMs - lag }))
+    sampler.begin([{ endOffset: 100_000 + nowMs, replicas }], nowMs)
     nowMs += 25
-    sampler.onQuarter()
+    sampler.onQuarter(nowMs)
     nowMs += 75
-    const id = sampler.end()
+    const id = sampler.end(nowMs)
     if (id >= 0) return `${id} at ${nowMs}`
   }
   return 'none'
 }
 
-test.each<[string, (nowMs: number) => number[], string]>([
+/** The lag of a broker that stands still between these times. */
+const stall = (nowMs: number, fromMs: number, toMs: number) =>
+  nowMs >= fromMs && nowMs < toMs ? 1 + nowMs - fromMs : 1
+
+test.each<[string, (nowMs: number) => number[], string, Surroundings?]>([
   ['a frozen follower', (nowMs) => [1, 2, nowMs + 1], '3 at 1000'],
   ["the leader's own slow disk", () => [300, 2, 2], '1 at 1000'],
   ['slow disks everywhere', () => [200, 300, 400], 'none'],
@@ -37,7 +49,24 @@ test.each<[string, (nowMs: number) => number[], string]>([
     (nowMs) => [0, 1, 2].map((i) => (Math.ceil(nowMs / 100) % 3 === i ? 150 : 1)),
     'none',
   ],
-])('%s', (_, lagsAt, found) => expect(sample(lagsAt)).toBe(found))
+  ['a distant follower', () => [1, 2, 600], 'none', { roundTrips: [0, 0, 300] }],
+  ['one that advances, and whose distance is not known yet', () => [1, 2, 600], 'none', { roundTrips: [0, 0, null] }],
+  ['a frozen one whose distance is not known', (nowMs) => [1, 2, nowMs + 1], '3 at 1000', { roundTrips: [0, 0, null] }],
+  ['a distant follower that freezes', (nowMs) => [1, 2, nowMs + 1], '3 at 1900', { roundTrips: [0, 0, 80] }],
+  ['a frozen one beside a distant one', (nowMs) => [1, nowMs + 1, 160], '2 at 1100', { roundTrips: [0, 0, 80] }],
+  ['a follower that a copy slows down', () => [1, 2, 400], 'none', { copyTarget: 3 }],
+  ['the target of a copy that freezes', (nowMs) => [1, 2, nowMs + 1], '3 at 1900', { copyTarget: 3 }],
+  [
+    'a stall of 2 s where another broker has stalled for 0.5 s',
+    (nowMs) => [1, stall(nowMs, 1000, 1550), stall(nowMs, 5000, 7000)],
+    'none',
+  ],
+  [
+    'a frozen follower where another broker has stalled for 0.5 s',
+    (nowMs) => [1, stall(nowMs, 1000, 1550), stall(nowMs, 5000, 60_000)],
+    '3 at 9000',
+  ],
+])('%s', (_, lagsAt, found, surroundings = {}) => expect(sample(lagsAt, surroundings)).toBe(found))
 
 test.each([
   { inSync: [2, 3], minInSyncReplicas: 2, proposed: [2] },
@@ -52,11 +81,39 @@ test.each([
     const tracker = new IsrTracker({ all: [2, 3], inSync, partitionEpoch: 0 })
     for (const id of [3, ...inSync]) tracker.fetched(id, 1, 10, 10, 0)
     const log = { highWatermark: 10, endOffset: 10, leaderEpochs: { latestStartOffset: 0 }, config }
-    const context = { nowMs: 0, lagMsMax: 30_000, slowId: 3, mayJoin: () => true }
+    const context = { nowMs: 0, lagMsMax: 30_000, slowId: 3, mayJoin: () => true, rackOf: () => null, leaderRack: null }
     expect(tracker.propose(log, context)?.map(({ brokerId }) => brokerId)).toEqual(proposed)
     expect(tracker.joining(log, context).length).toBe(Number(proposed?.includes(3) === true))
   },
 )
+
+test.each([
+  ['a, b, c', undefined],
+  ['a, a, c', undefined],
+  ['a, b, a', [2]],
+  ['a, b, b', [2]],
+])('with the racks %s and the third broker slow, the leader proposes %s', (names, proposed) => {
+  const racks = names.split(', ')
+  const tracker = new IsrTracker({ all: [2, 3], inSync: [2, 3], partitionEpoch: 0 })
+  for (const id of [2, 3]) tracker.fetched(id, 1, 10, 10, 0)
+  const log = {
+    highWatermark: 10,
+    endOffset: 10,
+    leaderEpochs: { latestStartOffset: 0 },
+    config: { minInSyncReplicas: 2 },
+  }
+  const rackOf = (id: number) => racks[id - 1]!
+  const context = { nowMs: 0, lagMsMax: 30_000, slowId: 3, mayJoin: () => true, rackOf, leaderRack: rackOf(1) }
+  expect(tracker.propose(log, context)?.map(({ brokerId }) => brokerId)).toEqual(proposed)
+})
+
+test('a marked broker that has recovered gives way to one that is slow now', () => {
+  const play = new ClusterPlay().join(1, 2, 3)
+  const slow = new SlowBroker(play.committed, 0)
+  slow.onReported(1, 0)
+  play.do('mark-slow', { brokerId: 1 })
+  expect([slow.onReported(2, 3000), slow.onReported(2, 5000)]).toEqual([false, true])
+})
 
 test('one broker at most is slow; it loses its leadership, and each relapse doubles its backoff', () => {
   const play = new ClusterPlay().join(1, 2, 3).topic(1, [1, 2, 3])

@@ -7,9 +7,12 @@ import { BROKER_STATE } from '../../src/config/balance-definitions.ts'
 import { DEFINITIONS } from '../../src/config/definitions.ts'
 import { isSetterConfig } from '../../src/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
-import { DEFAULT_MODE, MOVE_PREFIX, SLOW_BROKER } from '../../src/metadata/balance-state.ts'
+import { REMOVED_PREFIX } from '../../src/controller/balance/removed-brokers.ts'
+import { DEFAULT_MODE, SLOW_BROKER } from '../../src/metadata/balance-state.ts'
 import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
+import { LEASE_PREFIX } from '../../src/metadata/leader-leases.ts'
 import { LINK_PREFIX, TOPIC_PREFIX } from '../../src/metadata/mirrors.ts'
+import { MOVE_PREFIX } from '../../src/metadata/move-notes.ts'
 import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
 /** sessions.test.ts and command.test.ts run all of their blocks. A script must name each of its own. */
@@ -71,7 +74,8 @@ test('npm scripts, settings and metrics in the prose exist', () => {
         !topicConfigs.has(setting) &&
         !isSetterConfig(setting) &&
         ![LINK_PREFIX, TOPIC_PREFIX].includes(setting) &&
-        ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER, MOVE_PREFIX].includes(setting) &&
+        ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER].includes(setting) &&
+        ![MOVE_PREFIX, LEASE_PREFIX, REMOVED_PREFIX].includes(setting) &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))
       )
     if (metric !== undefined) return !metrics.includes(`| \`${metric}\` |`)

@@ -3,6 +3,7 @@
 import { expect } from 'vitest'
 import { temporaryDirectory } from '../kit/directories.ts'
 import { freePort } from '../kit/ports.ts'
+import { patternOf } from './manual.ts'
 import { Terminal } from './terminal.ts'
 
 /** Each port of the manual becomes the free port at this distance from the first. */
@@ -60,10 +61,8 @@ export class LocalTerminal extends Terminal {
     if (expected === undefined) return
     const comparable = (text: string) =>
       VOLATILE.reduce((rest, each) => rest.replace(...each), text.replaceAll(this.directory, '/var/lib').trimEnd())
-    const pattern = comparable(expected)
-      .replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
-      .replaceAll('…', '[^]*')
-    if (!new RegExp(`^${pattern}$`).test(comparable(output))) expect(`${line}\n${output}`).toBe(`${line}\n${expected}`)
+    if (!patternOf(comparable(expected)).test(comparable(output)))
+      expect(`${line}\n${output}`).toBe(`${line}\n${expected}`)
   }
 
   protected override command(line: string): string[] {

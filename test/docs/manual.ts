@@ -28,6 +28,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['test/docs/programs.test.ts', ({ language }) => language === 'ts'],
   ['test/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
   ['test/tier/drill.test.ts', ({ page }) => page === 'docs/restore.md'],
+  ['test/cluster/unasked-moves.test.ts', ({ page }) => page === 'docs/balancing.md'],
   ['test/verify/hosts/cluster.ts', ({ page }) => page === 'docs/cluster.md'],
   ['test/verify/hosts/listeners.ts', ({ page }) => page === 'docs/listeners.md'],
   ['test/verify/kubernetes/plays.ts', ({ page }) => page === 'docs/kubernetes.md'],
@@ -67,6 +68,11 @@ export function parseBlocks(page: string, text = readPage(page)): Block[] {
     }
   }
   return blocks
+}
+
+/** Matches the output that a page shows, in which `…` stands for any lines. */
+export function patternOf(expected: string): RegExp {
+  return new RegExp(`^${expected.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll('…', '[^]*')}$`)
 }
 
 /** A page whose blocks a script takes one by one. coverage.test.ts finds the calls of `lines` in the script's source. */

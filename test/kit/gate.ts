@@ -1,5 +1,5 @@
-// A relay on loopback in front of a controller's port. It can hold back the traffic of one node, as a network does that has silently
-// lost a link. A node is recognized by its client id, which ends with its node id.
+// A relay on loopback in front of a node's port. It can hold back the traffic of one node to a controller, as a network does that has
+// silently lost a link. That node is recognized by its client id, which ends with its node id. It can also make connections distant.
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 
@@ -11,6 +11,10 @@ export class Gate {
   /** The node that each socket belongs to. It is null until the first request. */
   readonly #sockets = new Map<Socket, number | null>()
   readonly #held = new Set<number>()
+
+  /** Returns the delay in each direction for a connection with this client id. */
+  delayMsOf = (_clientId: string) => 0
+  readonly #delays = new WeakMap<Socket, number>()
 
   static async to(port: number): Promise<Gate> {
     const gate = new Gate()
@@ -43,12 +47,13 @@ export class Gate {
     const far = connect({ host: '127.0.0.1', port, noDelay: true })
     this.#join(near, far)
     this.#join(far, near)
-    near.once('data', (bytes) => {
+    near.prependOnceListener('data', (bytes) => {
       const length = bytes.readInt16BE(CLIENT_ID_AT - 2)
       const clientId = bytes.toString('latin1', CLIENT_ID_AT, CLIENT_ID_AT + length)
       const node = Number(/\d+$/.exec(clientId)?.[0])
       for (const socket of [near, far]) {
         this.#sockets.set(socket, node)
+        this.#delays.set(socket, this.delayMsOf(clientId))
         if (this.#held.has(node)) socket.pause()
       }
     })
@@ -56,7 +61,11 @@ export class Gate {
 
   #join(from: Socket, to: Socket): void {
     this.#sockets.set(from, null)
-    from.on('data', (bytes) => to.write(bytes))
+    from.on('data', (bytes) => {
+      const delayMs = this.#delays.get(from) ?? 0
+      if (delayMs === 0) to.write(bytes)
+      else setTimeout(() => to.write(bytes), delayMs)
+    })
     from.on('error', () => undefined)
     from.on('close', () => {
       this.#sockets.delete(from)

@@ -1,5 +1,5 @@
 // A whole shard leads a partition, and brokers 2 and 3 pretend to follow. The test is the controller and the clock.
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import type { FetchCall } from '../../src/api/01-fetch.ts'
 import { FetchPart } from '../../src/api/fetch-part.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
@@ -290,3 +290,63 @@ function shutdownOf(brokerId: number): MetadataRecord {
     inControlledShutdown: SHUTS_DOWN,
   }
 }
+
+describe('a record with acks=1', () => {
+  const leaseOf = () => play.node.shards[0]!.core.lease
+  const FOR_EVER = Number.POSITIVE_INFINITY
+  // The next node gets the same shared memory.
+  afterEach(() => leaseOf().publish(FOR_EVER, true))
+
+  test('waits for the in-sync followers while the broker has no lease, however small the ISR is', async () => {
+    await Play.start({ isr: [1, 2] }, 3)
+    const early = await play.write()
+    expect([early.error(), play.node.shards[0]!.reports.isAllReplicated()]).toEqual([ErrorCode.None, false])
+
+    leaseOf().publish(FOR_EVER, false)
+    const held = await play.write()
+    expect(held.error()).toBe(null)
+    await play.fetch(2, 2)
+    expect([held.error(), play.node.shards[0]!.reports.isAllReplicated()]).toEqual([ErrorCode.None, true])
+  })
+
+  test.each([1, -1])('waits after a pause if no follower can confirm the leadership, as does acks=%i', async (acks) => {
+    await Play.start({ isr: [1] })
+    leaseOf().publish(Number.NEGATIVE_INFINITY, false)
+    const confirmed = await play.write(acks)
+    expect(confirmed.error()).toBe(null)
+    leaseOf().publish(FOR_EVER, false)
+    await play.proposals()
+    expect(confirmed.error()).toBe(ErrorCode.None)
+
+    leaseOf().publish(Number.NEGATIVE_INFINITY, false)
+    const refused = await play.write(acks)
+    play.apply(partitionChange(1, 0, { leader: 2, isr: [2] }))
+    await play.proposals()
+    expect(refused.error()).toBe(ErrorCode.NotLeaderOrFollower)
+  })
+
+  test('is on the new replica before that joins the ISR and takes the place of the leader', async () => {
+    await Play.start({ replicas: [1, 2], isr: [1] }, 2)
+    expect((await play.write()).error()).toBe(ErrorCode.None)
+    play.apply(partitionChange(1, 0, { replicas: [3, 2, 1], addingReplicas: [3], removingReplicas: [1] }))
+
+    // The high watermark stands still below min.insync.replicas, so it alone would let the empty replica join.
+    expect([play.log.highWatermark, await play.fetch(3, 0)]).toEqual([0, []])
+    expect(await play.fetch(3, 1)).toHaveLength(1)
+    const held = await play.write()
+    expect(held.error()).toBe(null)
+    await play.fetch(3, 2)
+    expect(held.error()).toBe(ErrorCode.None)
+  })
+})
+
+test('shrinks and expansions of the ISR are counted', async () => {
+  await Play.start()
+  const { counters } = play.node.shards[0]!
+  await play.write()
+  play.apply(partitionChange(1, 0, { isr: [1, 2] }))
+  play.apply(partitionChange(1, 0, { isr: [1] }))
+  play.apply(partitionChange(1, 0, { isr: [1, 2, 3] }))
+  play.apply(partitionChange(1, 0, { leader: 1, replicas: [1, 2], isr: [1, 2] }))
+  expect(counters.snapshot()).toMatchObject({ isrShrinks: 2, isrExpansions: 1 })
+})

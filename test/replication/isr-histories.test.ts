@@ -8,8 +8,10 @@ import { LogProgress } from '../../src/log/log-progress.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { Counters, createCountersMemory } from '../../src/observe/counters.ts'
 import type { IsrChange, IsrChangeResponse } from '../../src/replication/isr-tracker.ts'
 import type { PartitionFetch } from '../../src/shard/cross-shard/partition-fetch.ts'
+import { createLeaseMemory, LeaseMemory } from '../../src/shard/produce/lease-memory.ts'
 import { IsrChanges } from '../../src/shard/replica/isr-changes.ts'
 import { countReplica } from '../../src/shard/replica/replica-fetches.ts'
 import type { Routes } from '../../src/storage/routes.ts'
@@ -78,6 +80,8 @@ class History {
       clock: { nowMs: () => this.#nowMs, wallMs: () => 0, sleep: async () => undefined },
       image: this.#image,
       routes: { topicById: () => ({ partitions: [{ log }] }) } as unknown as Routes,
+      lease: new LeaseMemory(createLeaseMemory()),
+      counters: new Counters(createCountersMemory(1), 0),
       lagMsMax: LAG_MS,
       alterIsr: (changes) => {
         this.#proposal = changes.at(-1)!

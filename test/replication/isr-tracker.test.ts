@@ -10,6 +10,8 @@ class Play implements IsrContext, LeaderLog {
   nowMs = 1_000_000
   readonly lagMsMax = LAG_MS
   slowId = -1
+  readonly leaderRack = null
+  readonly rackOf = () => null
   config = { minInSyncReplicas: 1 }
   highWatermark = 0
   endOffset = 0

@@ -1,7 +1,7 @@
 // Runs the balancer while this node is the active controller, and submits its moves.
 //
 // Owner: the control thread. That thread also serves heartbeats, so a round is planned in slices.
-import type { Goal, Steps } from '../../balance/layout.ts'
+import type { Steps } from '../../balance/layout.ts'
 import type { Move } from '../../balance/plan.ts'
 import { Planner } from '../../balance/planner.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -9,6 +9,8 @@ import type { Clock } from '../../lib/env.ts'
 import { groupBy } from '../../lib/group-by.ts'
 import { nextTurn } from '../../lib/timers.ts'
 import { avoidanceOf, balanceSettings, hiddenConfigs, SLOW_BROKER } from '../../metadata/balance-state.ts'
+import { holdsLease } from '../../metadata/leader-leases.ts'
+import type { Goal } from '../../metadata/move-notes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { Log } from '../../observe/log.ts'
 import { Alarm } from '../../raft/alarm-driver.ts'
@@ -27,6 +29,9 @@ const [MOVING, QUIET] = [
 /** `millrace cluster remove` ends a removal by itself, if it still runs. */
 const REMOVAL_GRACE_MS = 5000
 const REPORT_WAIT_MS = 300
+/** An operator's election waits this long for a lease: a heartbeat's interval, and as long again for the followers. */
+const RECALL_MS_MAX = 5000
+const RECALL_POLL_MS = 20
 
 export interface BalanceDriverOptions {
   readonly clock: Clock
@@ -71,6 +76,22 @@ export class BalanceDriver {
     return this.lastReport
   }
 
+  /**
+   * Resolves when these brokers hold no lease, so that an operator's election loses no record with acks=1. After the
+   * timeout the election is held all the same, and outside mode `auto` at once, as in Apache Kafka.
+   */
+  async recallLeases(brokerIds: readonly number[], timeoutMs: number): Promise<void> {
+    const { clock, plane, settings } = this.#options
+    const term = this.#current()
+    const isAnyHeld = () => brokerIds.some((id) => holdsLease(plane.image, id))
+    if (term === null || balanceSettings(plane.image, settings).mode !== 'auto' || !isAnyHeld()) return
+
+    const untilMs = clock.nowMs() + Math.min(timeoutMs / 2, RECALL_MS_MAX)
+    term.planner.recall(brokerIds, untilMs)
+    void Promise.resolve(this.#round).then(() => this.#run(true))
+    while (isAnyHeld() && clock.nowMs() < untilMs) await clock.sleep(RECALL_POLL_MS)
+  }
+
   /** The controller has accepted the heartbeat. The first of a term starts the rounds. */
   onHeartbeat(heartbeat: BrokerHeartbeatRequest): void {
     const { clock, plane, settings, log } = this.#options
@@ -94,7 +115,11 @@ export class BalanceDriver {
     void plane
       .submit('mark-slow', { brokerId })
       .catch(this.#onError)
-      .then(() => (term.isMarking = false))
+      .then(() => {
+        term.isMarking = false
+        // A broker with a lease keeps its leaderships until a round finds that it has given the lease back.
+        if (this.#round === null) this.#alarm.set(clock.nowMs() + MOVING.ms)
+      })
   }
 
   close(): void {
@@ -141,9 +166,13 @@ export class BalanceDriver {
       await plane.submit('mark-slow', { brokerId: NO_BROKER })
       log.info('no broker is marked as slow any more')
     }
-    const isIdle = term.report?.mode === 'off' && term.report.runningCount + term.report.obstacles.length === 0
+    const isIdle =
+      term.report?.mode === 'off' &&
+      term.report.runningCount + term.report.waitingCount + term.report.obstacles.length === 0
     if (settings.mode === 'off' && isIdle && !isRequested && !planner.hasRequests) return QUIET.ms
-    const [{ command, begun, report, emptied }, tookMs] = await this.#inSlices(planner.round(settings, clock.nowMs()))
+    const [{ command, begun, report, emptied }, tookMs] = await this.#inSlices(
+      planner.round(settings, clock.nowMs(), clock.wallMs()),
+    )
     if (this.#current() !== term || balanceSettings(plane.image, this.#options.settings).mode !== settings.mode)
       return MOVING.ms
     const results = await plane.submit('apply-moves', command)
@@ -155,7 +184,7 @@ export class BalanceDriver {
       log.warn({ obstacles: report.obstacles }, 'the balancer is blocked')
     term.report = report
     this.#restedAtMs = clock.nowMs() + MOVING.factor * tookMs
-    const { ms, factor } = report.runningCount > 0 ? MOVING : QUIET
+    const { ms, factor } = report.runningCount + command.hints.recalled.length > 0 ? MOVING : QUIET
     return Math.max(ms, factor * tookMs)
   }
 

@@ -21,6 +21,21 @@ export function balanceMetrics(balancer: BalanceDriver | null): Family[] {
       reports.map(({ waitingCount }) => ({ value: waitingCount })),
     ),
     gauge(
+      'balance_remaining_bytes',
+      'Bytes that the running moves have yet to copy.',
+      reports.map(({ remainingBytes = 0 }) => ({ value: remainingBytes })),
+    ),
+    gauge(
+      'balance_move_idle_seconds',
+      'The longest time for which a running move has made no progress.',
+      reports.map(({ idleMsMax = 0 }) => ({ value: Math.floor(idleMsMax / 1000) })),
+    ),
+    gauge(
+      'balance_paused',
+      '1 if the balancer is paused, wholly or for evening out, else 0.',
+      reports.map(({ paused }) => ({ value: Number(paused !== undefined) })),
+    ),
+    gauge(
       'balance_slow_broker',
       '1 if the broker is routed around because it is far slower than its peers, else 0.',
       reports.flatMap(({ brokers }) =>

@@ -88,6 +88,12 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
     'throttled_received_bytes_total',
     'Bytes fetched from leaders under the follower replication throttle (follower.replication.throttled.rate).',
   ],
+  ['isrShrinks', 'isr_shrinks_total', 'Times that a follower left the ISR of a partition that this broker leads.'],
+  [
+    'isrExpansions',
+    'isr_expansions_total',
+    'Times that a follower joined the ISR of a partition that this broker leads.',
+  ],
   [
     'journalGroups',
     'journal_groups_total',

@@ -42,7 +42,7 @@ export type LifecycleEvent =
   | { readonly type: 'directory-lost'; readonly directoryId: Uuid }
   /** The disk has run out of space for records, or has space again. */
   | { readonly type: 'disk'; readonly isFull: boolean }
-  /** The controller is a new one, or has to hear of a slow broker. */
+  /** The controller is a new one, or has to hear of a slow broker or of the lease. */
   | { readonly type: 'news' }
   /** A controlled shutdown begins: other brokers are to take over the leaderships. */
   | { readonly type: 'stop' }

@@ -5,6 +5,7 @@ import { formatEndpoint, isLoopback } from '../../config/listeners.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Env } from '../../lib/env.ts'
 import { canonicalHostName, isNameOf } from '../../lib/host-name.ts'
+import { balanceSettings } from '../../metadata/balance-state.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { NO_EPOCH } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
@@ -12,6 +13,7 @@ import type { Log } from '../../observe/log.ts'
 import type { QuorumLeader } from '../../raft/quorum-driver.ts'
 import { requireNoPartitions } from '../../raft/store/metadata-location.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
+import type { LeaseMemory } from '../../shard/produce/lease-memory.ts'
 import { ActiveController } from '../active-controller.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import { ControllerChannel } from '../control/controller-channel.ts'
@@ -22,10 +24,12 @@ import type { NodeConnector } from '../node-connector.ts'
 import type { Registration } from '../registration.ts'
 import { AlterPartitionManager, type IsrRequester } from './alter-partition-manager.ts'
 import { setClusterMinIsr } from './cluster-min-isr.ts'
+import { LeaseDriver, type LeaseDriverOptions } from './lease-driver.ts'
 import { LifecycleDriver } from './lifecycle-driver.ts'
 import { LoadReporter, type LoadReporterOptions } from './load-reporter.ts'
 import type { Membership } from './membership.ts'
 import { areOthersInSync } from './others-in-sync.ts'
+import { PeerReach, type PeerReachOptions } from './peer-reach.ts'
 import { ReplicaPlacement } from './replica-placement.ts'
 
 /** How long a forwarded request waits for the active controller. It equals the clients' default request.timeout.ms. */
@@ -38,6 +42,9 @@ export interface ClusterMembershipOptions {
   /** The registration, which is complete once the listeners are bound. */
   readonly registration: () => Registration
   readonly ledTraffic: LoadReporterOptions['ledTraffic']
+  readonly reach: PeerReachOptions['reach']
+  readonly isAllReplicated: LeaseDriverOptions['isAllReplicated']
+  readonly leaseMemory: LeaseMemory
   readonly log: Log
   /** Called if the cluster does not accept this broker. */
   readonly onFatal: (error: Error) => void
@@ -49,6 +56,7 @@ export class ClusterMembership implements Membership {
   readonly #controller: ActiveController
   readonly #channel: ControllerChannel
   #lifecycle: LifecycleDriver | null = null
+  #lease: LeaseDriver | null = null
   #reporter: LoadReporter | null = null
   #placement: ReplicaPlacement | null = null
   #alterPartitions: AlterPartitionManager | null = null
@@ -87,9 +95,19 @@ export class ClusterMembership implements Membership {
     // A node that rejects the metadata leaves no registration in it.
     const ready = plane.current.then(() => this.#readyRegistration(registration, image, directories))
     const controller = this.#controller
-    this.#reporter = new LoadReporter({ ...this.#options, clock: env.clock, image, directories })
+    const peers = new PeerReach({ nodeId: registration.brokerId, image, reach: this.#options.reach })
+    this.#reporter = new LoadReporter({ ...this.#options, clock: env.clock, image, directories, peers })
+    this.#lease = new LeaseDriver({
+      clock: env.clock,
+      memory: this.#options.leaseMemory,
+      log,
+      routesAroundSlowBrokers: () => balanceSettings(image, settings).mode === 'auto',
+      isAllReplicated: this.#options.isAllReplicated,
+      sendHeartbeat: () => this.#lifecycle?.onNews(),
+    })
     const lifecycle = new LifecycleDriver({
       reporter: this.#reporter,
+      lease: this.#lease,
       clock: env.clock,
       controller,
       connect,
@@ -115,16 +133,19 @@ export class ClusterMembership implements Membership {
   async prepare(): Promise<void> {}
 
   async serve(): Promise<void> {
+    this.#lease?.start()
     await this.#lifecycle?.unfence()
   }
 
   async leave(): Promise<void> {
+    await this.#lease?.giveUp()
     await this.#lifecycle?.stop()
   }
 
   close(): void {
     this.#placement?.close()
     this.#alterPartitions?.close()
+    this.#lease?.close()
     this.#lifecycle?.close()
     this.#channel.close()
   }
@@ -148,6 +169,7 @@ export class ClusterMembership implements Membership {
 
   onApplied(offset: number): void {
     this.#appliedOffset = offset
+    this.#lease?.onApplied(offset)
     this.#lifecycle?.onApplied(offset)
   }
 

@@ -5,7 +5,7 @@
 import type { Settings } from '../../config/settings.ts'
 import type { Clock } from '../../lib/env.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
-import type { ErrorCode } from '../../model/error-codes.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
 import { brokerRegistrationApi } from '../../wire/generated/62-broker-registration.ts'
@@ -21,6 +21,7 @@ import {
   type LifecycleEffect,
   type LifecycleEvent,
 } from './broker-lifecycle.ts'
+import type { LeaseDriver } from './lease-driver.ts'
 import type { LoadReporter } from './load-reporter.ts'
 
 /** The longest delay that `setTimeout` accepts. */
@@ -36,6 +37,7 @@ export interface LifecycleDriverOptions {
   /** Whether every partition would still have a leader without this broker. */
   readonly areOthersInSync: () => boolean
   readonly reporter: Pick<LoadReporter, 'slowBroker' | 'cordonedLogDirs' | 'loads'>
+  readonly lease: Pick<LeaseDriver, 'claim' | 'onAnswer'>
   readonly log: Log
   /** Called if the cluster does not accept this broker. */
   readonly onFatal: (error: Error) => void
@@ -177,16 +179,21 @@ export class LifecycleDriver {
 
   async #heartbeat(heartbeat: Heartbeat): Promise<LifecycleEvent> {
     const brokerId = this.#options.settings['node.id']
-    const { reporter } = this.#options
+    const { reporter, lease } = this.#options
     const { offlineLogDirs, isReady, wantShutDown, currentMetadataOffset } = heartbeat
-    const { errorCode, isFenced, shouldShutDown } = await this.#channel.request(brokerHeartbeatApi, {
+    const claim = lease.claim()
+    const response = await this.#channel.request(brokerHeartbeatApi, {
       ...heartbeat,
       brokerId,
       offlineLogDirs: [...offlineLogDirs],
       cordonedLogDirs: isReady ? reporter.cordonedLogDirs : null,
       slowBroker: reporter.slowBroker,
       loads: isReady && !wantShutDown ? reporter.loads(currentMetadataOffset) : [],
+      leaseClaims: [claim],
     })
+
+    const { errorCode, isFenced, shouldShutDown, leaseAnswers } = response
+    if (errorCode === ErrorCode.None) lease.onAnswer(claim, leaseAnswers?.[0])
     return { type: 'heartbeat-response', error: errorCode as ErrorCode, isFenced, shouldShutDown }
   }
 }

@@ -1,4 +1,4 @@
-// Gathers what this broker's heartbeats tell the balancer: its disks, the partitions that it leads, and a slow peer.
+// Gathers what this broker's heartbeats tell the balancer: its disks, the partitions that it leads or copies, the peers that it reaches, and a slow one.
 //
 // Owner: the control thread. A heartbeat never waits for a shard or a disk: it takes the last report, and starts the next.
 
@@ -17,6 +17,7 @@ import type { Log } from '../../observe/log.ts'
 import { joinTraffic, type LedTraffic } from '../../shard/reports/led-traffic.ts'
 import type { LoadReport } from '../../wire/generated/63-broker-heartbeat.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
+import type { PeerReach } from './peer-reach.ts'
 
 const INTERVAL_MS_MIN = 1000
 /** A report visits every partition, so a large cluster makes fewer. */
@@ -29,6 +30,7 @@ export interface LoadReporterOptions {
   readonly settings: Settings
   readonly image: MetadataImage
   readonly directories: DataDirectories
+  readonly peers: PeerReach
   readonly log: Log
   /** Resolves to a report for each shard. */
   readonly ledTraffic: () => Promise<LedTraffic[]>
@@ -82,22 +84,29 @@ export class LoadReporter {
   }
 
   async #measure(offset: number): Promise<void> {
-    const { clock, image, settings, ledTraffic } = this.#options
-    const [before, atMs] = [this.#last, clock.nowMs()]
+    const { clock, image, settings, peers, ledTraffic } = this.#options
+    const before = this.#last
+    const atMs = clock.nowMs()
     this.#last = { atMs, offset }
+    const reach = peers.survey()
     const shards = await ledTraffic()
-    const { listed, rest } = joinTraffic(shards)
+    const { listed, rest, copies } = joinTraffic(shards)
     let restCount = -listed.length
     for (const { partitions } of image.topics.all())
       for (const { leader } of partitions) if (leader === settings['node.id']) restCount++
     const seconds = before === null ? Number.POSITIVE_INFINITY : (atMs - before.atMs) / 1000
-    const meansOf = ({ sizeBytes, inBytes, outBytes }: typeof rest, count: number) => ({
+    const meansOf = ({ sizeBytes, evictableBytes, inBytes, outBytes }: typeof rest, count: number) => ({
       sizeBytes: Math.round(sizeBytes / count),
+      evictableBytes: Math.round(evictableBytes / count),
       inRate: Math.round(inBytes / seconds / count),
       outRate: Math.round(outBytes / seconds / count),
     })
     this.#report = {
-      ...{ fromOffset: before?.offset ?? -1, toOffset: offset, ...meansOf(rest, Math.max(1, restCount)) },
+      fromOffset: before?.offset ?? -1,
+      toOffset: offset,
+      ...meansOf(rest, Math.max(1, restCount)),
+      ...reach,
+      copies,
       partitions: listed.map((each) => ({ topicId: each.topicId, partition: each.partition, ...meansOf(each, 1) })),
       disks: await this.#disks(shards, atMs),
     }
@@ -111,11 +120,11 @@ export class LoadReporter {
       if (directory.failure !== null) continue
       const id = directory.identity!.directoryId
       const { blocks, bfree, bavail, bsize } = await statfs(directory.path)
-      const logBytes = shards.reduce(
-        (sum, each, shard) => sum + (directories.ofShard(shard) === directory ? each.logBytes : 0),
-        0,
-      )
-      const usedBytes = this.#freed[i]!.measure((blocks - bfree) * bsize, logBytes, nowMs)
+      const itsShards = shards.filter((_, shard) => directories.ofShard(shard) === directory)
+      const logBytes = itsShards.reduce((sum, each) => sum + each.logBytes, 0)
+      const evictableBytes = itsShards.reduce((sum, each) => sum + each.evictableBytes, 0)
+      const occupiedBytes = this.#freed[i]!.measure((blocks - bfree) * bsize, logBytes, nowMs)
+      const usedBytes = Math.max(0, occupiedBytes - evictableBytes)
       // A disk is full where it refuses records, so neither root's blocks nor the journals' reserve count.
       disks.push({ id, totalBytes: Math.max(1, (blocks - bfree + bavail) * bsize - reserveBytes), usedBytes })
     }

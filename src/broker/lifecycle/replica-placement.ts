@@ -94,12 +94,16 @@ export class ReplicaPlacement {
   #mayPlace({ topic, partition }: Replica): boolean {
     const { image, directories: local } = this.#options
     const { nodeId } = local.metadata
-    const { leader, replicas, directories, isr, eligibleLeaderReplicas, lastKnownElr } = topic.partitions[partition]!
+    const state = topic.partitions[partition]!
+    const { leader, replicas, directories, isr, eligibleLeaderReplicas, lastKnownElr } = state
     if (isUnplaced(directories[replicas.indexOf(nodeId)])) return true
     if (local.all.some(({ failure }) => failure !== null)) return false
     const electable = leader === NO_BROKER ? [...isr, ...eligibleLeaderReplicas, ...lastKnownElr] : isr
     if (!electable.includes(nodeId)) return true
-    const canOthersLead = replicas.some((id, i) => id !== nodeId && image.brokers.serves(id, directories[i]))
+    // The controller elects no partial copy before it knows that this replica is empty.
+    const canOthersLead = replicas.some(
+      (id, i) => id !== nodeId && !state.addingReplicas.includes(id) && image.brokers.serves(id, directories[i]),
+    )
     return !canOthersLead && this.#allowsUncleanElection(topic)
   }
 

@@ -208,6 +208,17 @@ export class BrokerShards {
     return Promise.all(this.all.map((shard) => shard.call.ledTraffic()))
   }
 
+  /** Resolves to whether that broker responds to this one. All shards connect alike, so the first stands for them. */
+  reach(brokerId: number, clusterId: string): Promise<boolean> {
+    return this.all[0]!.call.reach(brokerId, clusterId)
+  }
+
+  /** Resolves to whether the in-sync followers have every record that this broker has acknowledged. */
+  async isAllReplicated(): Promise<boolean> {
+    const answers = await Promise.all(this.all.map((shard) => shard.call.isAllReplicated()))
+    return !answers.includes(false)
+  }
+
   connections(): Promise<ConnectionList[]> {
     return Promise.all(this.all.map((shard) => shard.shared.connections()))
   }

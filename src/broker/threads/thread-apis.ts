@@ -93,6 +93,10 @@ export interface ShardApi {
   connections(): ConnectionList
   /** It has the traffic since the last call. */
   ledTraffic(): Promise<LedTraffic>
+  /** Whether the broker responds at its inter-broker address, and is the one of that id and cluster. */
+  reach(brokerId: number, clusterId: string): Promise<boolean>
+  /** Whether the in-sync followers have every record that this shard has acknowledged. */
+  isAllReplicated(): boolean
   /** For DescribeLogDirs. */
   logSizes(): readonly LogSize[]
   /** For DescribeProducers: one list for each partition, empty if another shard owns it. */

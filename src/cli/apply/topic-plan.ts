@@ -3,7 +3,9 @@ import { TOPIC } from '../../client/admin/configs.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import { addPartitions, createTopic, deleteTopicsNamed, topicsOf } from '../../client/admin/topics.ts'
 import { describeConfigs } from '../../client/apis.ts'
-import type { Client } from '../../client/client.ts'
+import { type Client, RefusedError } from '../../client/client.ts'
+import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import { type FoundPartition, findPlacement } from '../cluster/placement.ts'
 import { configStep } from './config-step.ts'
 import type { Change, Plan, Prunable, Step } from './plan.ts'
 import type { WantedTopic } from './wanted.ts'
@@ -21,6 +23,7 @@ export async function planTopics(
     client,
     wanted.filter(({ name }) => present.has(name)),
   )
+  const factorOtherThan = factorFinder(client)
   const steps: Step[] = []
   const refusals: string[] = []
   for (const topic of wanted) {
@@ -37,9 +40,9 @@ export async function planTopics(
     if (partitions !== undefined && partitions < count)
       refuse(`${name} has ${count} partitions, and cannot go down to ${partitions}: partitions are never removed`)
     if (partitions !== undefined && partitions > count) steps.push(growth(topic, count, partitions))
-    const other = old.partitions.find(({ replicaNodes }) => replicaNodes.length !== replicationFactor)
-    if (replicationFactor !== undefined && other !== undefined) {
-      const found = `${name} has replication factor ${other.replicaNodes.length}, not ${replicationFactor}`
+    const otherFactor = replicationFactor === undefined ? undefined : await factorOtherThan(replicationFactor, old)
+    if (otherFactor !== undefined) {
+      const found = `${name} has replication factor ${otherFactor}, not ${replicationFactor}`
       refuse(`${found}: only a reassignment changes that, such as \`millrace cluster spread --replication-factor\``)
     }
     steps.push(configStep(topic, configs, prune.includes('configs')))
@@ -48,6 +51,24 @@ export async function planTopics(
   // Brokers and services such as a schema registry keep their state in topics that begin with an underscore.
   const others = [...present.keys()].filter((name) => !named.has(name) && !name.startsWith('_'))
   return { steps: [...steps, ...(prune.includes('topics') ? others.map(deletion) : [])], refusals }
+}
+
+/** A partition that is being moved has a replica more in the metadata, so a difference is checked against the reassignments. */
+function factorFinder(client: Client) {
+  let placed: Promise<readonly FoundPartition[] | null> | undefined
+  return async (wanted: number, { name, partitions }: MetadataResponseTopic): Promise<number | undefined> => {
+    const listed = partitions.map(({ replicaNodes }) => replicaNodes.length).find((factor) => factor !== wanted)
+    if (listed === undefined) return undefined
+
+    // A user who may not list the reassignments gets the verdict of the metadata.
+    placed ??= findPlacement(client).then(
+      (placement) => placement.partitions,
+      (error) => (error instanceof RefusedError ? null : Promise.reject(error)),
+    )
+    const all = await placed
+    if (all === null) return listed
+    return all.find(({ topic, replicas }) => topic === name && replicas.length !== wanted)?.replicas.length
+  }
 }
 
 async function configsOfTopics(client: Client, topics: readonly WantedTopic[]) {

@@ -1,14 +1,18 @@
-// `millrace cluster balance`, `drain` and `undrain`. The active controller does the work, so none has to keep running.
-import { balanceOf, setBrokerState } from '../../client/admin/balance.ts'
-import type { Balance } from '../../client/admin/health/report.ts'
+// `millrace cluster balance` with `pause` and `resume`, `drain` and `undrain`. The active controller does the work, so none has to keep running.
+import { balanceOf, setBrokerState, setPause } from '../../client/admin/balance.ts'
+import { pauseAdvice } from '../../client/admin/health/judgement.ts'
+import type { Balance, MoveProgress } from '../../client/admin/health/report.ts'
 import type { Client } from '../../client/client.ts'
 import { pause } from '../../client/routing/retries.ts'
+import { BALANCE_PAUSED } from '../../config/balance-definitions.ts'
 import type { Result } from '../remote.ts'
-import { shownText, table } from '../table.ts'
+import { type Cell, shownText, table } from '../table.ts'
 import { InputError } from '../terminal.ts'
 import { electPreferredLeaders, type RunOptions } from './reassignment-run.ts'
 
 const POLL_MS = 300
+/** A round of a very large cluster takes some seconds. */
+const PAUSE_POLLS_MAX = 100
 
 export async function showBalance(client: Client): Promise<Result> {
   const balance = await requireBalancer(client)
@@ -26,28 +30,64 @@ export async function showBalance(client: Client): Promise<Result> {
   return { json: balance, text: parts.filter((part) => part !== '').join('\n\n') }
 }
 
-export function balanceLine({ runningCount, waitingCount, restraint }: Balance): string {
+/** Both wait until the controller's report shows the change, so that no later round acts on the old state. */
+export async function pauseBalancer(client: Client): Promise<Result> {
+  const { runningCount } = await changePause(client, 'all')
+  const running =
+    runningCount === 0 ? [] : [`${runningCount} running moves go on. To stop them: millrace cluster moves --cancel`]
+  return { json: { isPaused: true, runningCount }, text: [pauseAdvice('all'), ...running].join('\n') }
+}
+
+export async function resumeBalancer(client: Client): Promise<Result> {
+  const { restraint, runningCount } = await changePause(client, null)
+  const but = restraint === null ? '' : `, but it moves nothing unasked, because ${shownText(restraint)}`
+  return { json: { isPaused: false, runningCount }, text: `the balancer is not paused${but}` }
+}
+
+async function changePause(client: Client, wanted: 'all' | null): Promise<Balance> {
+  await requireBalancer(client)
+  await setPause(client, wanted)
+  for (let polls = 0; polls < PAUSE_POLLS_MAX; polls++) {
+    const balance = await requireBalancer(client)
+    if (balance.paused === wanted) return balance
+    await pause(POLL_MS)
+  }
+  throw new InputError(
+    `the active controller does not follow ${BALANCE_PAUSED}: it may be of an earlier release, or have that setting in its file`,
+  )
+}
+
+export function balanceLine({ runningCount, waitingCount, restraint, paused }: Balance): string {
   const counts = `balancer: ${runningCount} moves running, ${waitingCount} waiting`
-  return restraint === null ? counts : `${counts}; it moves nothing unasked, because ${shownText(restraint)}`
+  if (restraint !== null) return `${counts}; it moves nothing unasked, because ${shownText(restraint)}`
+  return paused === null ? counts : `${counts}; ${pauseAdvice(paused)}`
+}
+
+export const PROGRESS_TITLES = ['COPIED MB', 'MB/S', 'AGE S']
+
+export function progressCells(progress: MoveProgress | undefined): Cell[] {
+  if (progress === undefined) return ['', '', '']
+  return [megabytes(progress.copiedBytes), megabytes(progress.bytesPerSecond), Math.round(progress.ageMs / 1000)]
 }
 
 export function moveLines({ moves, runningCount, waitingCount }: Balance, countMax: number): string[] {
   const rows = moves
     .slice(0, countMax)
-    .map(({ topic, partition, kind, from, to, sizeBytes, state, reason }) => [
+    .map(({ topic, partition, kind, from, to, sizeBytes, progress, state, reason }) => [
       topic,
       partition,
       kind,
       from.join(),
       to.join(),
       megabytes(sizeBytes),
+      ...progressCells(progress),
       state,
       reason,
     ])
   const left = runningCount + waitingCount - rows.length
   if (rows.length === 0) return []
   return [
-    table(['TOPIC', 'PARTITION', 'MOVE', 'FROM', 'TO', 'MB', 'STATE', 'REASON'], rows),
+    table(['TOPIC', 'PARTITION', 'MOVE', 'FROM', 'TO', 'MB', ...PROGRESS_TITLES, 'STATE', 'REASON'], rows),
     ...(left > 0 ? [`and ${left} more`] : []),
   ]
 }
@@ -98,6 +138,6 @@ function brokerIn({ brokers }: Balance, node: number) {
   return broker
 }
 
-function megabytes(bytes: number | null): number | string {
+export function megabytes(bytes: number | null): number | string {
   return bytes === null ? 'unknown' : Math.round(bytes / 1e5) / 10
 }

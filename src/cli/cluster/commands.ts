@@ -3,28 +3,21 @@
 // Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is on stderr. The commands
 // can be run again at any time, and resume.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { errorLines } from '../../client/admin/errors.ts'
-import type { Client } from '../../client/client.ts'
-import { topicRows } from '../../client/partitions.ts'
-import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
+import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import { KnownBrokers } from '../../client/routing/known-brokers.ts'
 import type { SettingsError } from '../../config/settings.ts'
-import { alterPartitionReassignmentsApi } from '../../wire/generated/45-alter-partition-reassignments.ts'
 import { collect } from '../arguments.ts'
 import { type Amount, showingProgress } from '../progress.ts'
-import { CLIENT, type RemoteOptions, type Result, remote, runInView, runRemote, usingCluster } from '../remote.ts'
-import { table } from '../table.ts'
+import { CLIENT, type RemoteOptions, type Result, remote, runInView, runRemote } from '../remote.ts'
 import type { Terminal } from '../terminal.ts'
-import { drain, showBalance, undrain } from './balance.ts'
+import { drain, pauseBalancer, resumeBalancer, showBalance, undrain } from './balance.ts'
+import { canStop } from './can-stop.ts'
 import { listConnections } from './connections.ts'
-import { type FoundPartition, findCopied, findPlacement, isReassigning } from './placement.ts'
-import { detailOf, type RunOptions, runReassignments } from './reassignment-run.ts'
+import { awaitMoves, cancelMoves, listMoves } from './moves.ts'
+import { type RunOptions, runReassignments } from './reassignment-run.ts'
 import { removeNode } from './remove-node.ts'
 
 const AT_ONCE = 20
-const TIMEOUT_MS = 30_000
-const POLL_MS = 500
 
 export interface ReassignOptions extends RemoteOptions {
   readonly atOnce: number
@@ -36,7 +29,24 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
     cluster
       .command('balance')
       .description("Show each broker's load, the balancer's moves with their reasons, and what blocks it."),
-  ).action((options: RemoteOptions) => runRemote(options, terminal, showBalance))
+  )
+    .addArgument(
+      new Argument('[action]', 'keep the balancer from beginning moves, or let it again').choices(['pause', 'resume']),
+    )
+    .action((action: 'pause' | 'resume' | undefined, options: RemoteOptions) => {
+      const actions = { show: showBalance, pause: pauseBalancer, resume: resumeBalancer }
+      return runRemote(options, terminal, actions[action ?? 'show'])
+    })
+  remote(
+    cluster
+      .command('can-stop')
+      .description('Say whether a node can be stopped now, with every partition still writable and the quorum intact.'),
+  )
+    .argument('<node>', 'its node.id', parseNode)
+    .option('--wait <seconds>', 'wait up to this long for other nodes to return or catch up', parseWait, 0)
+    .action((node: number, options: RemoteOptions & { readonly wait: number }) =>
+      runRemote(options, terminal, (client) => canStop(client, node, 1000 * options.wait)),
+    )
   remote(
     cluster
       .command('drain')
@@ -86,11 +96,9 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
     .addOption(new Option('--cancel', 'cancel all reassignments').conflicts('wait'))
     .option('--wait', 'wait until all reassignments are complete')
     .action((options: RemoteOptions & { cancel?: boolean; wait?: boolean }) =>
-      runRemote(options, terminal, async (client) => {
-        if (options.cancel) return cancelReassignments(client)
-        if (!options.wait) return listOf(await findReassigning(client))
-        await awaitReassignments(failingOver(options.bootstrap, null, terminal), terminal)
-        return listOf([])
+      runRemote(options, terminal, (client) => {
+        if (options.cancel) return cancelMoves(client)
+        return options.wait ? awaitMoves(failingOver(options.bootstrap, null, terminal), terminal) : listMoves(client)
       }),
     )
 }
@@ -125,6 +133,11 @@ function parseCount(text: string): number {
   const count = Number(text)
   if (!/^\d+$/.test(text) || count < 1 || count > 32_767) throw new InvalidArgumentError('It must be 1 to 32767.')
   return count
+}
+
+function parseWait(text: string): number {
+  if (!/^\d{1,6}$/.test(text)) throw new InvalidArgumentError('It must be a whole number of seconds.')
+  return Number(text)
 }
 
 function parseNode(text: string): number {
@@ -178,68 +191,5 @@ async function spread(options: ReassignOptions, terminal: Terminal): Promise<Res
     json: { partitions, isDone: hindrances.length === 0, hindrances },
     text: hindrances.length === 0 ? `${partitions} partitions are spread, and all their replicas are in sync` : '',
     errors: hindrances,
-  }
-}
-
-async function findReassigning(client: Client): Promise<FoundPartition[]> {
-  return (await findPlacement(client)).partitions.filter(isReassigning)
-}
-
-function listOf(reassignments: readonly FoundPartition[]): Result {
-  return {
-    json: reassignments.map(({ topic, partition, replicas, adding, removing, inSync }) => {
-      return { topic, partition, replicas, adding, removing, inSync }
-    }),
-    text:
-      reassignments.length === 0
-        ? 'no reassignment is in progress'
-        : table(
-            ['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING', 'ISR'],
-            reassignments.map(({ topic, partition, replicas, adding, removing, inSync }) => [
-              ...[topic, partition],
-              ...[replicas, adding, removing, inSync].map((ids) => ids.join(',')),
-            ]),
-          ),
-  }
-}
-
-async function awaitReassignments(withBroker: RunOptions['withBroker'], terminal: Terminal): Promise<void> {
-  let amount: Amount | null = null
-  let total = 0
-  const isDone = async (client: Client) => {
-    const reassigning = await findReassigning(client)
-    if (reassigning.length === 0) return true
-    total = Math.max(total, reassigning.length)
-    const copied = await usingCluster(client, NO_TIMEOUT, (cluster) => findCopied(cluster, reassigning))
-    amount = {
-      done: total - reassigning.length,
-      total,
-      unit: 'partitions',
-      detail: detailOf(reassigning.length, copied),
-    }
-    return false
-  }
-  const work = async () => {
-    while (!(await withBroker(isDone))) await sleep(POLL_MS)
-  }
-  await showingProgress(terminal, () => amount, work)
-}
-
-async function cancelReassignments(client: Client): Promise<Result> {
-  const reassignments = await findReassigning(client)
-  if (reassignments.length === 0) return { json: { cancelled: 0 }, text: 'no reassignment is in progress' }
-  const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
-    timeoutMs: TIMEOUT_MS,
-    allowReplicationFactorChange: true,
-    topics: topicRows(reassignments, () => ({ replicas: null })),
-  })
-  const errors = responses.flatMap(({ name, partitions }) =>
-    partitions.flatMap((each) => errorLines(`${name}-${each.partitionIndex}`, each.errorCode, each.errorMessage)),
-  )
-  const cancelled = errorCode === 0 ? reassignments.length - errors.length : 0
-  return {
-    json: { cancelled },
-    text: `cancelled the reassignment of ${cancelled} partitions`,
-    errors: [...errorLines('the controller', errorCode, errorMessage), ...errors],
   }
 }

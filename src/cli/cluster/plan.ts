@@ -5,7 +5,7 @@
 //
 // Invariant: a plan that was carried out leaves nothing to plan. So a command that was stopped resumes where it was.
 import { evenCounts } from '../../balance/counts.ts'
-import { Broker, Layout, Partition, runToEnd } from '../../balance/layout.ts'
+import { Broker, Layout, Partition, runToEnd, UNFIT } from '../../balance/layout.ts'
 import { groupBy } from '../../lib/group-by.ts'
 import { isSameList } from '../../metadata/topics.ts'
 
@@ -13,6 +13,15 @@ export interface PlannedBroker {
   readonly id: number
   readonly rack: string | null
   readonly isServing: boolean
+  /** Why the balancer would give it no replica, if it would not. */
+  readonly refusal?: string | null
+}
+
+/** A broker that is drained, slow or full gets a replica if no other can take it. One in these states never does. */
+const CLOSED_STATES: readonly unknown[] = ['leaving', 'unreachable', 'cordoned']
+
+export function isClosed({ refusal }: PlannedBroker): boolean {
+  return CLOSED_STATES.includes(refusal)
 }
 
 export interface PlacedPartition {
@@ -43,9 +52,8 @@ export function planReassignments(
   partitions: readonly PlacedPartition[],
   goal: Goal,
 ): Reassignment[] {
-  const layout = new Layout(
-    brokers.map(({ id, rack, isServing }) => new Broker(id, rack, isServing, isServing && id !== goal.leaving)),
-  )
+  const layout = new Layout(brokers.map((each) => brokerOf(each, goal)))
+  const reluctant = new Set(brokers.flatMap(({ id, refusal }) => (refusal ? id : [])))
   const all = partitions.map(({ topic, partition, replicas }) => {
     const each = new Partition(topic, partition)
     each.mayReorder = goal.leaving === null || replicas.includes(goal.leaving)
@@ -53,14 +61,26 @@ export function planReassignments(
     return each
   })
   for (const ofTopic of groupBy(all, ({ topic }) => topic).values()) layout.topics.push(ofTopic)
-  for (const [i, each] of all.entries()) if (each.mayReorder) complete(layout, each, partitions[i]!.adding, goal)
-  const rules = { allows: () => true, move: layout.assign.bind(layout) }
-  if (goal.leaving === null) runToEnd(evenCounts(layout, 'replicaCount', rules))
-  runToEnd(evenCounts(layout, 'leaderCount', rules))
+  for (const [i, each] of all.entries())
+    if (each.mayReorder) complete(layout, each, partitions[i]!.adding, goal, reluctant)
+
+  const move = layout.assign.bind(layout)
+  if (goal.leaving === null)
+    runToEnd(evenCounts(layout, 'replicaCount', { allows: (_partition, _from, to) => !reluctant.has(to.id), move }))
+  runToEnd(evenCounts(layout, 'leaderCount', { allows: () => true, move }))
+
   return all.flatMap(({ topic, partition, replicas: planned }, i) => {
     const replicas = planned.map(({ id }) => id)
     return isSameList(replicas, partitions[i]!.replicas) ? [] : { topic, partition, replicas }
   })
+}
+
+function brokerOf({ id, rack, isServing, refusal = null }: PlannedBroker, { leaving }: Goal): Broker {
+  const isOpen = isServing && id !== leaving && refusal !== 'leaving' && refusal !== 'unreachable'
+  const broker = new Broker(id, rack, isServing, isOpen)
+  broker.takesReplicas &&= refusal !== 'cordoned'
+  broker.takesLeaders &&= refusal !== 'drained' && refusal !== 'slow'
+  return broker
 }
 
 /** Returns the number of brokers that can take a replica. */
@@ -74,10 +94,11 @@ function complete(
   partition: Partition,
   adding: readonly number[],
   { replicationFactor, leaving }: Goal,
+  reluctant: ReadonlySet<number>,
 ): void {
   const before = partition.replicas
   const count = replicationFactor ?? before.length
-  const rankOf = ({ replicaCount }: Broker) => replicaCount
+  const rankOf = ({ id, replicaCount }: Broker) => replicaCount + (reluctant.has(id) ? 2 ** 32 : 0)
   layout.assign(
     partition,
     before.filter(({ id, isServing }) => id !== leaving && (isServing || !adding.includes(id))),
@@ -90,7 +111,7 @@ function complete(
   }
   if (partition.replicas.length < Math.min(count, before.length)) layout.assign(partition, before)
   while (leaving === null) {
-    const move = layout.rackMoveOf(partition, rankOf)
+    const move = layout.rackMoveOf(partition, (each) => (reluctant.has(each.id) ? UNFIT : rankOf(each)))
     if (move === null) break
     layout.assign(partition, partition.replacing(...move))
   }

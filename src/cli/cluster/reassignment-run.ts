@@ -1,6 +1,7 @@
 // Reassigns partitions, a few at a time, until the cluster meets the goal. It keeps no state: each poll of the cluster shows what is left
 // to do. So it can be stopped at any time and the next run resumes, and a broker that restarts only makes it wait.
 
+import { balanceOf } from '../../client/admin/balance.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import type { Client } from '../../client/client.ts'
 import { byTopic, nameOf, topicRows } from '../../client/partitions.ts'
@@ -18,7 +19,7 @@ import {
   isReassigning,
   type Placement,
 } from './placement.ts'
-import { type Goal, planReassignments, type Reassignment, roomFor } from './plan.ts'
+import { type Goal, isClosed, planReassignments, type Reassignment, roomFor } from './plan.ts'
 
 const TIMEOUT_MS = 30_000
 const POLL_MS = 500
@@ -92,7 +93,8 @@ export async function runReassignments(options: RunOptions): Promise<RunResult> 
 /** Finds what is left to do, and starts as many reassignments as may run at a time. A run that is refused starts none. */
 async function poll(client: Client, { goal, atOnce, delegate }: RunOptions, isFirst: boolean): Promise<Poll> {
   const placement = await findPlacement(client)
-  const { brokers, partitions } = placement
+  const { partitions } = placement
+  const brokers = await withRefusals(client, placement.brokers)
   const reassignments = planReassignments(brokers, partitions, goal)
   const planned = new Set(reassignments.map(nameOf))
   const pending = partitions.filter((each) => planned.has(nameOf(each)) || !meetsGoal(each, goal))
@@ -113,6 +115,12 @@ async function poll(client: Client, { goal, atOnce, delegate }: RunOptions, isFi
     hindrances: [...errors, ...shortage, ...hindrancesOf(placement, pending, goal), ...(obstacles ?? [])],
     hasTooFewBrokers: shortage.length > 0,
   }
+}
+
+/** Only a controller with a balancer knows more of the brokers than whether they are fenced. */
+async function withRefusals(client: Client, brokers: Placement['brokers']): Promise<Placement['brokers']> {
+  const known = (await balanceOf(client))?.brokers ?? []
+  return brokers.map((each) => ({ ...each, refusal: known.find(({ node }) => node === each.id)?.refusal ?? null }))
 }
 
 function meetsGoal(each: FoundPartition, { leaving, replicationFactor }: Goal): boolean {
@@ -162,9 +170,16 @@ function brokerShortage(
 ): string[] {
   const wanted = replicationFactor ?? pending.reduce((most, { replicas }) => Math.max(most, replicas.length), 0)
   const room = roomFor(brokers, leaving)
-  if (room >= wanted) return []
+  const needs = `replication factor ${wanted} needs ${wanted} unfenced brokers${leaving === null ? '' : ` besides broker ${leaving}`}`
+  if (room < wanted) return [`${needs}: there are ${room}`]
+
+  // A closed broker keeps the replicas that it has.
+  const closed = brokers.filter((each) => each.isServing && each.id !== leaving && isClosed(each))
+  const isShort = ({ replicas }: FoundPartition) =>
+    room - closed.filter(({ id }) => !replicas.includes(id)).length < (replicationFactor ?? replicas.length)
+  if (!pending.some(isShort)) return []
   return [
-    `replication factor ${wanted} needs ${wanted} unfenced brokers${leaving === null ? '' : ` besides broker ${leaving}`}: there are ${room}`,
+    `${needs}: there are ${room}, but ${closed.map(({ id, refusal }) => `broker ${id} is ${refusal}`).join(', and ')}`,
   ]
 }
 

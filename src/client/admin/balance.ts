@@ -1,13 +1,15 @@
-// Reads the balancer's report, and marks brokers as drained or leaving.
-import { BROKER_STATE, brokerStates } from '../../config/balance-definitions.ts'
+// Reads the balancer's report, pauses the balancer, and marks brokers as drained or leaving.
+import { BALANCE_PAUSED, BROKER_STATE, brokerStates } from '../../config/balance-definitions.ts'
 import {
+  type BalancedBroker,
+  type BalanceMove,
   type BalanceReport,
   listPartitionReassignmentsApi,
 } from '../../wire/generated/46-list-partition-reassignments.ts'
 import { incrementalAlterConfigs } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import { BROKER, DELETE, SET } from './configs.ts'
-import type { Balance } from './health/report.ts'
+import type { Balance, BrokerLoad, Move } from './health/report.ts'
 
 const TIMEOUT_MS = 30_000
 
@@ -24,18 +26,42 @@ export async function balanceOf(client: Pick<Client, 'request'>): Promise<Balanc
 
 export function balanceIn([report]: readonly BalanceReport[] = []): Balance | null {
   if (report === undefined) return null
-  const known = (figure: number) => (figure < 0 ? null : figure)
-  const brokers = report.brokers.map(({ id, sizeBytes, inRate, outRate, diskPercent, ...others }) => {
-    return {
-      node: id,
-      ...others,
-      sizeBytes: known(sizeBytes),
-      bytesInPerSecond: known(inRate),
-      bytesOutPerSecond: known(outRate),
-      diskPercent: known(diskPercent),
-    }
-  })
-  return { ...report, brokers }
+  const { mode, restraint, paused = null, runningCount, waitingCount, obstacles, notices } = report
+  const brokers = report.brokers.map(brokerLoadOf)
+  const moves = report.moves.map(moveOf)
+  return { mode, restraint, paused, runningCount, waitingCount, obstacles, notices, brokers, moves }
+}
+
+function brokerLoadOf({ id, sizeBytes, inRate, outRate, diskPercent, refusal, ...others }: BalancedBroker): BrokerLoad {
+  // A controller of an earlier release names no refusal, but its states imply one.
+  const implied = ['drained', 'leaving', 'slow'].includes(others.state) ? others.state : null
+  return {
+    node: id,
+    ...others,
+    sizeBytes: known(sizeBytes),
+    bytesInPerSecond: known(inRate),
+    bytesOutPerSecond: known(outRate),
+    diskPercent: known(diskPercent),
+    refusal: refusal ?? implied,
+  }
+}
+
+function moveOf({ progress: [progress] = [], ...move }: BalanceMove): Move {
+  if (progress === undefined) return move
+  const { copiedBytes, bytesPerSecond, ageMs, idleMs } = progress
+  return {
+    ...move,
+    progress: { copiedBytes: known(copiedBytes), bytesPerSecond: known(bytesPerSecond), ageMs, idleMs: known(idleMs) },
+  }
+}
+
+function known(figure: number): number | null {
+  return figure < 0 ? null : figure
+}
+
+/** With null the balancer resumes. */
+export function setPause(client: Client, pause: 'all' | null): Promise<void> {
+  return setBrokerConfigs(client, '', new Map([[BALANCE_PAUSED, pause]]))
 }
 
 /** It replaces the broker's last state with all its details. */
@@ -45,12 +71,22 @@ export async function setBrokerState(
   state: 'drained' | 'leaving' | null,
   details: Readonly<Record<string, number | null>> = {},
 ): Promise<void> {
-  const configs = Array.from(brokerStates.keys(), (name) => {
-    const value = name === BROKER_STATE ? state : (details[name]?.toString() ?? null)
-    return { name, value, configOperation: value === null ? DELETE : SET }
-  })
+  const valueFor = (name: string) => (name === BROKER_STATE ? state : (details[name]?.toString() ?? null))
+  await setBrokerConfigs(client, `${node}`, new Map(Array.from(brokerStates.keys(), (name) => [name, valueFor(name)])))
+}
+
+async function setBrokerConfigs(
+  client: Client,
+  resourceName: string,
+  values: ReadonlyMap<string, string | null>,
+): Promise<void> {
+  const configs = Array.from(values, ([name, value]) => ({
+    name,
+    value,
+    configOperation: value === null ? DELETE : SET,
+  }))
   const { responses } = await client.request(incrementalAlterConfigs, {
-    resources: [{ resourceType: BROKER, resourceName: `${node}`, configs }],
+    resources: [{ resourceType: BROKER, resourceName, configs }],
     validateOnly: false,
   })
   throwIfError(responses[0]!.errorCode, responses[0]!.errorMessage)

@@ -21,6 +21,7 @@ export interface AppendCaller {
 
 interface AppendOwner {
   complete(append: Append, error: number): void
+  acknowledge(append: Append): void
 }
 
 /** The part of a `TransactionVerification` that a batch is validated against. */
@@ -53,6 +54,8 @@ export class Append implements AppendWaiter, AwaitsOffset {
   expectedOffset = -1
   /** The log has ended elsewhere: at `baseOffset`. */
   isConflict = false
+  /** The high watermark has passed the batch. */
+  isCommitted = false
   /** The version of the Produce request. */
   apiVersion = 0
   transactionalId: string | null = null
@@ -91,11 +94,13 @@ export class Append implements AppendWaiter, AwaitsOffset {
   }
 
   onWritten(): void {
-    this.#owner.complete(this, ErrorCode.None)
+    this.#owner.acknowledge(this)
   }
 
   onReached(): void {
-    this.#owner.complete(this, this.isConflict ? ErrorCode.OffsetOutOfRange : ErrorCode.None)
+    this.isCommitted = true
+    if (this.isConflict) this.#owner.complete(this, ErrorCode.OffsetOutOfRange)
+    else this.#owner.acknowledge(this)
   }
 
   onGone(error: number): void {
@@ -123,6 +128,7 @@ export class Append implements AppendWaiter, AwaitsOffset {
     this.decompressed = null
     this.expectedOffset = -1
     this.isConflict = false
+    this.isCommitted = false
     this.baseOffset = -1
     this.appendTimeMs = -1
   }

@@ -58,6 +58,7 @@ import {
   TRANSACTIONAL,
 } from '../../wire/record-batch.ts'
 import type { ShardCore } from '../shard-core.ts'
+import { Acknowledgements } from './acknowledgements.ts'
 import { Append } from './append.ts'
 import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
@@ -79,7 +80,7 @@ const RUN_ERRORS: Record<number, number> = {
   [RUN_TOO_LONG]: ErrorCode.MessageTooLarge,
 }
 
-export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick'> {
+export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick' | 'lease'> {
   journal: () => Journal
   drainer: Drainer
   directWrites: DirectWrites
@@ -101,11 +102,13 @@ export class Appends {
   readonly #queued: Append[] = []
   #queuedCount = 0
   readonly timeouts = new CommitTimeouts()
+  readonly acknowledgements: Acknowledgements
   /** The wall-clock time of the current tick. */
   wallMs = 0
 
   constructor(options: AppendsOptions) {
     this.#options = options
+    this.acknowledgements = new Acknowledgements(options.lease, (append, error) => this.complete(append, error))
     this.#validator = options.native.createBatchValidator(
       options.arenas.map(({ bytes }) => bytes),
       LIMITS.decompressedInlineBytesMax,
@@ -175,6 +178,10 @@ export class Appends {
   #appendOrReject(append: Append, status: number, rows: Int32Array, at: number): void {
     const error = status === RUN_OK ? this.#append(append, rows, at) : (RUN_ERRORS[status] ?? ErrorCode.CorruptMessage)
     if (error !== ErrorCode.None) this.reject(append, error)
+  }
+
+  acknowledge(append: Append): void {
+    this.acknowledgements.acknowledge(append)
   }
 
   complete(append: Append, error: number): void {
@@ -355,8 +362,11 @@ export class Appends {
     this.#options.arenas[append.arena]!.release(append.block)
     append.baseOffset = log.producers!.duplicateOffset
     if (log.config.logAppendTime) append.appendTimeMs = log.producers!.duplicateTimestamp
-    if (append.acks === 0 || append.baseOffset < log.highWatermark) this.complete(append, ErrorCode.None)
-    else {
+    if (append.acks === 0) this.complete(append, ErrorCode.None)
+    else if (append.baseOffset < log.highWatermark) {
+      append.deadlineMs = this.timeouts.nowMs + append.timeoutMs
+      append.onReached()
+    } else {
       // Offsets in the commit queue must not decrease, so the duplicate waits for the current log end offset.
       append.requiredOffset = log.endOffset
       this.#awaitCommit(append, log)

@@ -22,6 +22,7 @@ import { ProduceMessage, ProduceResponseMessage } from '../cross-shard/messages/
 import type { Requester } from '../cross-shard/shard-channels.ts'
 import type { MovingPartition } from '../moving-partition.ts'
 import type { ShardCore } from '../shard-core.ts'
+import type { Acknowledgements } from './acknowledgements.ts'
 import type { Append, AppendCaller, InternalTransaction } from './append.ts'
 import { Appends } from './appends.ts'
 import { Decompressions } from './decompressions.ts'
@@ -108,11 +109,16 @@ export class Produces implements ProduceContext {
       batches: storage.batches,
       counters,
       tick,
+      lease: options.lease,
       decompressions: this.#decompressions,
       recompressions: this.#recompressions,
       verifications: this.#verifications,
       respondToShard: (append, error) => this.#respondToShard(append, error),
     })
+  }
+
+  get acknowledgements(): Acknowledgements {
+    return this.#appends.acknowledgements
   }
 
   /** Rejects all later batches. */
@@ -124,6 +130,8 @@ export class Produces implements ProduceContext {
   beginTick(nowMs: number, wallMs: number): void {
     this.#appends.wallMs = wallMs
     this.#appends.timeouts.nowMs = nowMs
+    this.acknowledgements.nowMs = nowMs
+    this.acknowledgements.wallMs = wallMs
     this.#recompressions.nowMs = nowMs
     this.#verifications.nowMs = nowMs
     this.#elections.nowMs = nowMs

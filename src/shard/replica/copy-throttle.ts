@@ -1,8 +1,9 @@
 // Throttles the replicas that reassignments add to this broker, without any topic config. An operator's own throttle takes its place.
 //
 // Owner: the shard. The rate is the broker's, so all shards share one count.
-import { balanceSettings, hiddenConfigs, noteNameOf, UNHURRIED_GOALS } from '../../metadata/balance-state.ts'
+import { balanceSettings } from '../../metadata/balance-state.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
+import { moveNoteOf, UNHURRIED_GOALS } from '../../metadata/move-notes.ts'
 import { COUNTER } from '../../observe/counters.ts'
 import { CopyProgress } from '../../replication/copy-progress.ts'
 import { RateLimit } from '../../replication/rate-limit.ts'
@@ -70,8 +71,8 @@ export class CopyThrottle implements ImageListener {
 
   /** A partition that has lost an in-sync copy meanwhile needs the new one soon. */
   #yields({ route, log: { identity } }: FollowedPartition): boolean {
-    const { replicas, isr } = route.topic.image.partitions[route.partition]!
-    const note = hiddenConfigs(this.#options.image).get(noteNameOf(identity.topicId, identity.partition))
-    return isr.length + 1 === replicas.length && UNHURRIED_GOALS.has(note?.split(' ', 2)[1])
+    const state = route.topic.image.partitions[route.partition]!
+    const note = moveNoteOf(this.#options.image, identity.topicId, identity.partition, state)
+    return state.isr.length + 1 === state.replicas.length && UNHURRIED_GOALS.has(note?.goal ?? null)
   }
 }

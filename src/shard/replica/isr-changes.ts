@@ -7,6 +7,7 @@ import { GrowthWatcher } from '../../log/growth-watchers.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { slowBrokerOf } from '../../metadata/balance-state.ts'
 import { NO_BROKER } from '../../model/ids.ts'
+import { COUNTER } from '../../observe/counters.ts'
 import {
   type IsrChange,
   type IsrChangeResponse,
@@ -23,8 +24,10 @@ import type { ShardCore } from '../shard-core.ts'
 const CHECK_MS_MIN = 100
 /** Checks are spread over ticks, because a shard may become the leader of very many partitions at once. */
 const CHECKS_PER_TICK = 1000
+const NOBODY: readonly number[] = []
 
-export interface IsrChangesOptions extends Pick<ShardCore, 'nodeId' | 'clock' | 'image' | 'routes' | 'wake'> {
+export interface IsrChangesOptions
+  extends Pick<ShardCore, 'nodeId' | 'clock' | 'image' | 'routes' | 'lease' | 'counters' | 'wake'> {
   /** replica.lag.time.max.ms */
   lagMsMax: number
   /** Sends the changes to the controller. `onResponses` gets the responses, unless newer metadata comes first. */
@@ -62,6 +65,7 @@ export class IsrChanges implements IsrContext {
 
   /** Schedules a lag check for a partition that this broker has begun to lead, or whose ISR was updated. */
   onLed(log: PartitionLog): void {
+    this.#countChanges(log)
     if (log.partition.isr !== null) this.#checkLater(log)
   }
 
@@ -116,10 +120,29 @@ export class IsrChanges implements IsrContext {
     return brokerEpoch < 0 || brokerEpoch === broker.epoch
   }
 
+  rackOf(replica: number): string | null {
+    return this.#options.image.brokers.get(replica)?.rack ?? null
+  }
+
+  get leaderRack(): string | null {
+    return this.rackOf(this.#options.nodeId)
+  }
+
   /** A log has grown with which the whole ISR was caught up. */
   onGrown(log: PartitionLog): void {
     log.partition.isr?.hadAllUntil(this.nowMs)
     this.#checkLater(log)
+  }
+
+  /** A replica that a reassignment has taken away has not fallen behind, so it counts as no shrink. */
+  #countChanges({ partition }: PartitionLog): void {
+    const { counters } = this.#options
+    const { all = NOBODY, inSync = NOBODY } = partition.isr?.others ?? {}
+    const before = partition.countedInSync ?? inSync
+    partition.countedInSync = inSync
+
+    if (before.some((id) => all.includes(id) && !inSync.includes(id))) counters.add(COUNTER.isrShrinks, 1)
+    if (inSync.some((id) => !before.includes(id))) counters.add(COUNTER.isrExpansions, 1)
   }
 
   #haveBrokersChanged(): boolean {
@@ -161,7 +184,11 @@ export class IsrChanges implements IsrContext {
     // The log's next shard would not know of the proposal, and so not wait for a replica that joins.
     if (log.isMoving || log.isClosed) return
     if (tracker.others.all.includes(this.slowId)) this.#spared.add(log)
-    const members = tracker.propose(log, this)
+
+    // While acknowledgements run ahead of the followers, the leadership does not move, and no follower could keep up with them.
+    const { acknowledgedEnd, isBeingRemoved } = log.partition
+    const runsAhead = acknowledgedEnd > 0 && !isBeingRemoved && this.#options.lease.isHeld
+    const members = tracker.propose(log, this, runsAhead ? 0 : acknowledgedEnd)
     if (members !== null) {
       this.#proposals.push(this.#changeOf(log, tracker, members))
       this.#options.wake()

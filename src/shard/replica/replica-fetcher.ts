@@ -282,7 +282,7 @@ export class ReplicaFetcher implements LinkUser {
     )
     this.#advanceStart(partition)
     if (log.endOffset > requestedOffset) {
-      if (!log.config.durable && log.transactions !== null) this.#syncTransactions(partition, data)
+      if (!log.config.durable && this.#needsSync(partition, data)) this.#sync(partition)
       this.#partitions.onAppended(partition)
     }
     if (!hasRoom) this.#partitions.backOff(partition, ErrorCode.KafkaStorageError)
@@ -298,12 +298,19 @@ export class ReplicaFetcher implements LinkUser {
   /**
    * Committed transactions survive a power cut in every topic. A coordinator has the ISR fsync before it commits, and forgets the
    * transaction once its markers are acknowledged. So a follower fsyncs markers, and all that it copies while it is outside the ISR.
+   *
+   * A replica that a reassignment adds fsyncs its copy too, because it takes the place of one that has long had those records on disk.
    */
-  #syncTransactions(partition: FollowedPartition, { recordsOffset, recordsLength }: PartitionData): void {
-    const { nodeId, changes, wake } = this.#options
-    const { route, log } = partition
-    const isInSync = route.topic.image.partitions[route.partition]!.isr.includes(nodeId)
-    if (isInSync && !changes.hasMarker(recordsOffset, recordsLength)) return
+  #needsSync({ route, log }: FollowedPartition, { recordsOffset, recordsLength }: PartitionData): boolean {
+    const { nodeId, changes } = this.#options
+    const { isr, addingReplicas } = route.topic.image.partitions[route.partition]!
+    if (log.transactions === null) return addingReplicas.includes(nodeId) && !isr.includes(nodeId)
+    return !isr.includes(nodeId) || changes.hasMarker(recordsOffset, recordsLength)
+  }
+
+  #sync(partition: FollowedPartition): void {
+    const { changes, wake } = this.#options
+    const { log } = partition
     partition.isSyncing = true
     changes.sync(log).then(() => {
       partition.isSyncing = false

@@ -53,6 +53,14 @@ export class ReplicationThrottles implements ImageListener {
     return this.#isThrottled(this.#follower, partition, this.#options.nodeId)
   }
 
+  /** Whether an operator has a rate on this leader or on that follower, and a list of the topic that may apply it. */
+  mayThrottle(partition: LogIdentity, replicaId: number): boolean {
+    const { configs } = this.#options.image
+    const hasRate = [`${replicaId}`, ''].some((name) => configs.of(RESOURCE_BROKER, name)?.has(FOLLOWER_RATE))
+    const hasList = Boolean(configs.ofTopic(partition.topic)?.get(this.#follower.replicasName))
+    return (hasRate && hasList) || this.#isThrottled(this.#leader, partition, replicaId)
+  }
+
   onReceived(partition: LogIdentity, bytes: number): void {
     this.#count(this.#follower, partition, this.#options.nodeId, bytes)
   }

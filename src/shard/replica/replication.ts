@@ -1,13 +1,18 @@
 // Assembles a shard's parts for replication, as a leader and as a follower. A single node has none of them.
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
+import { CopyTargets } from './copy-targets.ts'
 import { CopyThrottle } from './copy-throttle.ts'
 import type { FollowedLogs } from './follower-changes.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LowWatermarkWaits } from './low-watermark-waits.ts'
+import { PeerProbes } from './peer-probes.ts'
 import { ReplicaFetcherManager } from './replica-fetcher-manager.ts'
 import { ReplicationThrottles } from './replication-throttles.ts'
 import { SlowReplicas } from './slow-replicas.ts'
+
+/** Probes have their own connections, so that they never wait behind another request. A login across the globe takes about 2 s. */
+const PROBE_LIMITS = { timeoutMs: 5000, idleMsMax: 1000 }
 
 export type Replication = Readonly<ReturnType<typeof assembleReplication>>
 
@@ -20,10 +25,16 @@ export function assembleReplication(
   const { links, settings } = core
   const throttles = new ReplicationThrottles(core)
   const copies = new CopyThrottle(core, throttles)
+  const copyTargets = new CopyTargets()
+  const peerRequests = core.newBrokerRequests(PROBE_LIMITS)
+  const peers = new PeerProbes(peerRequests, core.clock)
   return {
     throttles,
     copies,
-    slowReplicas: new SlowReplicas({ ...core, onSlowBroker }),
+    copyTargets,
+    peerRequests,
+    peers,
+    slowReplicas: new SlowReplicas({ ...core, peers, copyTargets, throttles, onSlowBroker }),
     isrChanges: new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], alterIsr }),
     lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain }),
     /** Null without connections to other brokers. */

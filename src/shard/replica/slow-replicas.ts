@@ -5,75 +5,103 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import { balanceSettings, slowBrokerOf } from '../../metadata/balance-state.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
 import { NO_BROKER } from '../../model/ids.ts'
-import { LagSampler, type Probe, WINDOW_ROUNDS } from '../../replication/lag-sampler.ts'
+import type { ReplicaEnd } from '../../replication/high-watermark.ts'
+import { LagSampler, type Probe, SCORE_MIN } from '../../replication/lag-sampler.ts'
 import type { ShardCore } from '../shard-core.ts'
+import type { CopyTargets } from './copy-targets.ts'
+import type { PeerProbes } from './peer-probes.ts'
+import type { ReplicationThrottles } from './replication-throttles.ts'
 
-/** A round watches this many logs that have just grown, and as many that were not committed in the last. */
+/** A round samples this many of the logs that have just grown. */
 const LOGS_MAX = 16
+/** A timer that fires this share of a round too late shows a stall of the thread. */
+const STALL_SHARE = 0.25
 
 export interface SlowReplicasOptions extends Pick<ShardCore, 'nodeId' | 'image' | 'settings' | 'nowMs'> {
+  readonly peers: PeerProbes
+  readonly copyTargets: CopyTargets
+  readonly throttles: ReplicationThrottles
   onSlowBroker(brokerId: number): void
 }
 
 export class SlowReplicas implements ImageListener {
   readonly #options: SlowReplicasOptions
-  readonly #sampler = new LagSampler()
+  readonly #sampler: LagSampler
   #grown: PartitionLog[] = []
-  #watched: PartitionLog[] = []
-  /** It is 0 while the balancer is off. */
-  #roundMs = 0
+  #isOff = true
   #markedId = NO_BROKER
   #dueMs = Number.POSITIVE_INFINITY
   #isQuarter = false
   #idleRounds = 0
 
   constructor(options: SlowReplicasOptions) {
+    const { peers, copyTargets, settings } = options
     this.#options = options
+    this.#sampler = new LagSampler(
+      {
+        roundTripMs: (id) => peers.roundTripMs(id),
+        measure: (id, isLate) => peers.measure(id, isLate),
+        receivesCopy: (id) => copyTargets.has(id),
+      },
+      settings['millrace.balance.slow.ms'],
+    )
   }
 
   batchApplied(): void {
     const { image, settings } = this.#options
     const { mode, slowMs } = balanceSettings(image, settings)
-    this.#roundMs = mode === 'off' ? 0 : slowMs
+    this.#isOff = mode === 'off'
+    this.#sampler.roundMs = slowMs
     this.#markedId = slowBrokerOf(image)
   }
 
   /** A follower is being sent records of the log. */
   onSent(log: PartitionLog): void {
-    if (this.#roundMs === 0 || this.#grown.length >= LOGS_MAX || this.#grown.includes(log)) return
+    if (this.#isOff || this.#grown.length >= LOGS_MAX || this.#grown.includes(log)) return
     this.#grown.push(log)
     if (this.#dueMs === Number.POSITIVE_INFINITY) this.#dueMs = this.#options.nowMs()
   }
 
   run(nowMs: number): void {
     if (nowMs < this.#dueMs) return
-    if (this.#isQuarter) this.#sampler.onQuarter()
-    else this.#nextRound()
+    const sampler = this.#sampler
+    const overdueMs = nowMs - this.#dueMs
+    if (overdueMs > STALL_SHARE * sampler.roundMs) sampler.onStalled(overdueMs, nowMs)
+
+    if (this.#isQuarter) sampler.onQuarter(nowMs)
+    else this.#nextRound(nowMs)
     this.#isQuarter = !this.#isQuarter
-    this.#dueMs = nowMs + this.#roundMs * (this.#isQuarter ? 0.25 : 0.75)
-    if (!this.#isQuarter && this.#grown.length === 0 && this.#idleRounds > WINDOW_ROUNDS)
-      this.#dueMs = Number.POSITIVE_INFINITY
+    this.#dueMs = nowMs + sampler.roundMs * (this.#isQuarter ? 0.25 : 0.75)
+
+    if (this.#isQuarter || this.#grown.length > 0 || this.#idleRounds <= SCORE_MIN) return
+    sampler.rest(nowMs)
+    this.#dueMs = Number.POSITIVE_INFINITY
   }
 
   nextDeadlineMs(): number {
     return this.#dueMs
   }
 
-  #nextRound(): void {
-    const slowId = this.#sampler.end()
+  #nextRound(nowMs: number): void {
+    const slowId = this.#sampler.end(nowMs)
     if (slowId !== NO_BROKER) this.#options.onSlowBroker(slowId)
-    const isWaiting = (log: PartitionLog) =>
-      this.#roundMs > 0 && this.#replicasOf(log).some(({ end }) => end < log.endOffset)
-    this.#watched = [...new Set([...this.#watched.filter(isWaiting).slice(0, LOGS_MAX), ...this.#grown])]
+
+    const probeOf = (log: PartitionLog): Probe => ({ endOffset: log.endOffset, replicas: () => this.#replicasOf(log) })
+    this.#sampler.begin(this.#grown.map(probeOf), nowMs)
     this.#grown = []
-    this.#idleRounds = this.#watched.length === 0 ? this.#idleRounds + 1 : 0
-    this.#sampler.begin(
-      this.#watched.map((log): Probe => ({ endOffset: log.endOffset, replicas: () => this.#replicasOf(log) })),
-    )
+    this.#idleRounds = this.#sampler.hasSamples ? 0 : this.#idleRounds + 1
   }
 
-  #replicasOf({ isClosed, partition: { isr }, promisedOffset }: PartitionLog) {
-    if (isClosed || isr === null) return []
-    return [{ id: this.#options.nodeId, end: promisedOffset }, ...isr.inSyncEnds(this.#markedId)]
+  /** The marked broker is watched outside the ISR too, except in a replica that is behind because it is throttled. */
+  #replicasOf(log: PartitionLog): ReplicaEnd[] {
+    const { nodeId, throttles } = this.#options
+    const { isr } = log.partition
+    if (this.#isOff || log.isClosed || isr === null) return []
+
+    const markedId = this.#markedId
+    const isThrottled =
+      markedId !== NO_BROKER &&
+      (isr.others.copying?.includes(markedId) || throttles.mayThrottle(log.identity, markedId))
+    return [{ id: nodeId, end: log.promisedOffset }, ...isr.inSyncEnds(isThrottled ? NO_BROKER : markedId)]
   }
 }

@@ -91,6 +91,13 @@ export function evictableEnd(log: PartitionLog, endMax: number, timeMs: number, 
   return end
 }
 
+/** Counts the bytes that the log would evict if its disk were short of space. */
+export function evictableBytesOf(log: PartitionLog): number {
+  if (log.tier === null) return 0
+  const end = evictableEnd(log, Number.POSITIVE_INFINITY, 0, true)
+  return bytesFrom(log, log.localStartOffset) - bytesFrom(log, end)
+}
+
 /** Counts the bytes of the segments that end after the offset. */
 export function bytesFrom({ segments, endOffset }: PartitionLog, offset: number): number {
   return segments.reduce(

@@ -122,7 +122,7 @@ export function readListPartitionReassignmentsResponse(
     const tag = reader.readUnsignedVarint()
     const tagEnd = reader.readTagEnd()
     if (tag === 10000) {
-      into.balances = readItems(reader, version, reader.readArrayCount(true, 15, 232), readBalanceReport)
+      into.balances = readItems(reader, version, reader.readArrayCount(true, 15, 288), readBalanceReport)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -222,6 +222,9 @@ export interface BalanceReport {
   notices: string[]
   brokers: BalancedBroker[]
   moves: BalanceMove[]
+  paused?: string
+  idleMsMax?: number
+  remainingBytes?: number
 }
 
 function readBalanceReport(reader: Reader, version: number): BalanceReport {
@@ -243,9 +246,22 @@ function readBalanceReport(reader: Reader, version: number): BalanceReport {
   into.waitingCount = view.getInt32(at + 4)
   into.obstacles = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
   into.notices = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
-  into.brokers = readItems(reader, version, reader.readArrayCount(true, 43, 160), readBalancedBroker)
-  into.moves = readItems(reader, version, reader.readArrayCount(true, 19, 184), readBalanceMove)
-  reader.skipTaggedFields()
+  into.brokers = readItems(reader, version, reader.readArrayCount(true, 43, 168), readBalancedBroker)
+  into.moves = readItems(reader, version, reader.readArrayCount(true, 19, 224), readBalanceMove)
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.paused = reader.readString(true)
+    } else if (tag === 10001) {
+      const at = reader.take(8)
+      into.idleMsMax = getInt64(view, at)
+    } else if (tag === 10002) {
+      const at = reader.take(8)
+      into.remainingBytes = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -263,7 +279,29 @@ function writeBalanceReport(writer: Writer, version: number, value: BalanceRepor
   for (const item of value.brokers) writeBalancedBroker(writer, version, item)
   writer.writeArrayCount(value.moves.length, true)
   for (const item of value.moves) writeBalanceMove(writer, version, item)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.paused !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeString(value.paused, true)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.idleMsMax !== undefined) {
+    const mark = writer.beginTag(10001)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.idleMsMax)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.remainingBytes !== undefined) {
+    const mark = writer.beginTag(10002)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.remainingBytes)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface BalancedBroker {
@@ -276,6 +314,7 @@ export interface BalancedBroker {
   inRate: number
   outRate: number
   diskPercent: number
+  refusal?: string
 }
 
 function readBalancedBroker(reader: Reader, _version: number): BalancedBroker {
@@ -301,7 +340,14 @@ function readBalancedBroker(reader: Reader, _version: number): BalancedBroker {
   into.inRate = getInt64(view, at + 16)
   into.outRate = getInt64(view, at + 24)
   into.diskPercent = view.getInt32(at + 32)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.refusal = reader.readString(true)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -316,7 +362,15 @@ function writeBalancedBroker(writer: Writer, _version: number, value: BalancedBr
   setInt64(writer.view, at + 16, value.inRate)
   setInt64(writer.view, at + 24, value.outRate)
   writer.view.setInt32(at + 32, value.diskPercent)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.refusal !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeString(value.refusal, true)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface BalanceMove {
@@ -328,9 +382,10 @@ export interface BalanceMove {
   sizeBytes: number
   state: string
   reason: string
+  progress?: MoveProgress[]
 }
 
-function readBalanceMove(reader: Reader, _version: number): BalanceMove {
+function readBalanceMove(reader: Reader, version: number): BalanceMove {
   const into: BalanceMove = {
     topic: '',
     partition: 0,
@@ -351,11 +406,18 @@ function readBalanceMove(reader: Reader, _version: number): BalanceMove {
   into.sizeBytes = getInt64(view, at)
   into.state = reader.readString(true)
   into.reason = reader.readString(true)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.progress = readItems(reader, version, reader.readArrayCount(true, 33, 136), readMoveProgress)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
-function writeBalanceMove(writer: Writer, _version: number, value: BalanceMove): void {
+function writeBalanceMove(writer: Writer, version: number, value: BalanceMove): void {
   writer.writeString(value.topic, true)
   writer.writeInt32(value.partition)
   writer.writeString(value.kind, true)
@@ -367,5 +429,47 @@ function writeBalanceMove(writer: Writer, _version: number, value: BalanceMove):
   setInt64(writer.view, at, value.sizeBytes)
   writer.writeString(value.state, true)
   writer.writeString(value.reason, true)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.progress !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeArrayCount(value.progress.length, true)
+    for (const item of value.progress) writeMoveProgress(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
+}
+
+export interface MoveProgress {
+  copiedBytes: number
+  bytesPerSecond: number
+  ageMs: number
+  idleMs: number
+}
+
+function readMoveProgress(reader: Reader, _version: number): MoveProgress {
+  const into: MoveProgress = {
+    copiedBytes: 0,
+    bytesPerSecond: 0,
+    ageMs: 0,
+    idleMs: 0,
+  }
+  const { view } = reader
+  const at = reader.take(32)
+  into.copiedBytes = getInt64(view, at)
+  into.bytesPerSecond = getInt64(view, at + 8)
+  into.ageMs = getInt64(view, at + 16)
+  into.idleMs = getInt64(view, at + 24)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeMoveProgress(writer: Writer, _version: number, value: MoveProgress): void {
+  const at = writer.reserve(32)
+  setInt64(writer.view, at, value.copiedBytes)
+  setInt64(writer.view, at + 8, value.bytesPerSecond)
+  setInt64(writer.view, at + 16, value.ageMs)
+  setInt64(writer.view, at + 24, value.idleMs)
   writer.writeUnsignedVarint(0)
 }

@@ -5,6 +5,7 @@
 //
 // The tags from 10000 on are millrace's own, for the balancer.
 // The size and rates of a report are the means of its unlisted partitions.
+// A request has one claim of the lease, and its response has one answer.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -32,6 +33,7 @@ export interface BrokerHeartbeatRequest {
   cordonedLogDirs: string[] | null
   slowBroker?: number
   loads?: LoadReport[]
+  leaseClaims?: LeaseClaim[]
 }
 
 export function readBrokerHeartbeatRequest(reader: Reader, version: number): BrokerHeartbeatRequest {
@@ -62,7 +64,9 @@ export function readBrokerHeartbeatRequest(reader: Reader, version: number): Bro
     } else if (tag === 10000) {
       into.slowBroker = reader.readInt32()
     } else if (tag === 10001) {
-      into.loads = readItems(reader, version, reader.readArrayCount(true, 43, 240), readLoadReport)
+      into.loads = readItems(reader, version, reader.readArrayCount(true, 43, 384), readLoadReport)
+    } else if (tag === 10002) {
+      into.leaseClaims = readItems(reader, version, reader.readArrayCount(true, 11, 80), readLeaseClaim)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -105,6 +109,13 @@ export function writeBrokerHeartbeatRequest(writer: Writer, version: number, val
     writer.endTag(mark)
     tags++
   }
+  if (value.leaseClaims !== undefined) {
+    const mark = writer.beginTag(10002)
+    writer.writeArrayCount(value.leaseClaims.length, true)
+    for (const item of value.leaseClaims) writeLeaseClaim(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
   writer.endTags(tagsMark, tags)
 }
 
@@ -116,6 +127,10 @@ export interface LoadReport {
   outRate: number
   disks: ReportedDisk[]
   partitions: PartitionTraffic[]
+  evictableBytes?: number
+  copies?: ReportedCopy[]
+  reachedBrokers?: number[]
+  unreachedBrokers?: number[]
 }
 
 function readLoadReport(reader: Reader, version: number): LoadReport {
@@ -136,8 +151,22 @@ function readLoadReport(reader: Reader, version: number): LoadReport {
   into.inRate = getInt64(view, at + 24)
   into.outRate = getInt64(view, at + 32)
   into.disks = readItems(reader, version, reader.readArrayCount(true, 33, 96), readReportedDisk)
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 45, 128), readPartitionTraffic)
-  reader.skipTaggedFields()
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 45, 152), readPartitionTraffic)
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.evictableBytes = getInt64(view, at)
+    } else if (tag === 10001) {
+      into.copies = readItems(reader, version, reader.readArrayCount(true, 29, 80), readReportedCopy)
+    } else if (tag === 10002) {
+      into.reachedBrokers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+    } else if (tag === 10003) {
+      into.unreachedBrokers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -152,7 +181,37 @@ function writeLoadReport(writer: Writer, version: number, value: LoadReport): vo
   for (const item of value.disks) writeReportedDisk(writer, version, item)
   writer.writeArrayCount(value.partitions.length, true)
   for (const item of value.partitions) writePartitionTraffic(writer, version, item)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.evictableBytes !== undefined) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.evictableBytes)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.copies !== undefined) {
+    const mark = writer.beginTag(10001)
+    writer.writeArrayCount(value.copies.length, true)
+    for (const item of value.copies) writeReportedCopy(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.reachedBrokers !== undefined) {
+    const mark = writer.beginTag(10002)
+    writer.writeArrayCount(value.reachedBrokers.length, true)
+    writer.writeInt32s(value.reachedBrokers)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.unreachedBrokers !== undefined) {
+    const mark = writer.beginTag(10003)
+    writer.writeArrayCount(value.unreachedBrokers.length, true)
+    writer.writeInt32s(value.unreachedBrokers)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface ReportedDisk {
@@ -190,6 +249,7 @@ export interface PartitionTraffic {
   sizeBytes: number
   inRate: number
   outRate: number
+  evictableBytes?: number
 }
 
 function readPartitionTraffic(reader: Reader, _version: number): PartitionTraffic {
@@ -207,7 +267,15 @@ function readPartitionTraffic(reader: Reader, _version: number): PartitionTraffi
   into.sizeBytes = getInt64(view, at + 4)
   into.inRate = getInt64(view, at + 12)
   into.outRate = getInt64(view, at + 20)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.evictableBytes = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -218,6 +286,73 @@ function writePartitionTraffic(writer: Writer, _version: number, value: Partitio
   setInt64(writer.view, at + 4, value.sizeBytes)
   setInt64(writer.view, at + 12, value.inRate)
   setInt64(writer.view, at + 20, value.outRate)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.evictableBytes !== undefined) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.evictableBytes)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
+}
+
+export interface ReportedCopy {
+  topicId: string
+  partition: number
+  copiedBytes: number
+}
+
+function readReportedCopy(reader: Reader, _version: number): ReportedCopy {
+  const into: ReportedCopy = {
+    topicId: ZERO_UUID,
+    partition: 0,
+    copiedBytes: 0,
+  }
+  const { view } = reader
+  into.topicId = reader.readUuid()
+  const at = reader.take(12)
+  into.partition = view.getInt32(at)
+  into.copiedBytes = getInt64(view, at + 4)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeReportedCopy(writer: Writer, _version: number, value: ReportedCopy): void {
+  writer.writeUuid(value.topicId)
+  const at = writer.reserve(12)
+  writer.view.setInt32(at, value.partition)
+  setInt64(writer.view, at + 4, value.copiedBytes)
+  writer.writeUnsignedVarint(0)
+}
+
+export interface LeaseClaim {
+  sequence: number
+  isHeld: boolean
+  isWanted: boolean
+}
+
+function readLeaseClaim(reader: Reader, _version: number): LeaseClaim {
+  const into: LeaseClaim = {
+    sequence: 0,
+    isHeld: false,
+    isWanted: false,
+  }
+  const { view } = reader
+  const at = reader.take(10)
+  into.sequence = getInt64(view, at)
+  into.isHeld = view.getInt8(at + 8) !== 0
+  into.isWanted = view.getInt8(at + 9) !== 0
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeLeaseClaim(writer: Writer, _version: number, value: LeaseClaim): void {
+  const at = writer.reserve(10)
+  setInt64(writer.view, at, value.sequence)
+  writer.view.setInt8(at + 8, value.isHeld ? 1 : 0)
+  writer.view.setInt8(at + 9, value.isWanted ? 1 : 0)
   writer.writeUnsignedVarint(0)
 }
 
@@ -227,9 +362,10 @@ export interface BrokerHeartbeatResponse {
   isCaughtUp: boolean
   isFenced: boolean
   shouldShutDown: boolean
+  leaseAnswers?: LeaseAnswer[]
 }
 
-export function readBrokerHeartbeatResponse(reader: Reader, _version: number): BrokerHeartbeatResponse {
+export function readBrokerHeartbeatResponse(reader: Reader, version: number): BrokerHeartbeatResponse {
   const into: BrokerHeartbeatResponse = {
     throttleTimeMs: 0,
     errorCode: 0,
@@ -244,13 +380,20 @@ export function readBrokerHeartbeatResponse(reader: Reader, _version: number): B
   into.isCaughtUp = view.getInt8(at + 6) !== 0
   into.isFenced = view.getInt8(at + 7) !== 0
   into.shouldShutDown = view.getInt8(at + 8) !== 0
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.leaseAnswers = readItems(reader, version, reader.readArrayCount(true, 10, 72), readLeaseAnswer)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
 export function writeBrokerHeartbeatResponse(
   writer: Writer,
-  _version: number,
+  version: number,
   value: Unthrottled<BrokerHeartbeatResponse> & Partial<BrokerHeartbeatResponse>,
 ): void {
   const at = writer.reserve(9)
@@ -260,5 +403,39 @@ export function writeBrokerHeartbeatResponse(
   writer.view.setInt8(at + 7, value.isFenced ? 1 : 0)
   writer.view.setInt8(at + 8, value.shouldShutDown ? 1 : 0)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.leaseAnswers !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeArrayCount(value.leaseAnswers.length, true)
+    for (const item of value.leaseAnswers) writeLeaseAnswer(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
+}
+
+export interface LeaseAnswer {
+  grantedOffset: number
+  isRecalled: boolean
+}
+
+function readLeaseAnswer(reader: Reader, _version: number): LeaseAnswer {
+  const into: LeaseAnswer = {
+    grantedOffset: 0,
+    isRecalled: false,
+  }
+  const { view } = reader
+  const at = reader.take(9)
+  into.grantedOffset = getInt64(view, at)
+  into.isRecalled = view.getInt8(at + 8) !== 0
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeLeaseAnswer(writer: Writer, _version: number, value: LeaseAnswer): void {
+  const at = writer.reserve(9)
+  setInt64(writer.view, at, value.grantedOffset)
+  writer.view.setInt8(at + 8, value.isRecalled ? 1 : 0)
   writer.writeUnsignedVarint(0)
 }

@@ -67,3 +67,20 @@ test('a plan that was carried out leaves nothing to plan, and replicas and leade
     expect(Math.max(...loads) - Math.min(...loads), `seed ${seed}: ${loads}`).toBeLessThan(3)
   }
 })
+
+test.each(['leaving', 'unreachable', 'cordoned', 'drained', 'slow', 'full'])(
+  'a broker that is %s gets no replica while another can take it',
+  (refusal) => {
+    const brokers = [broker(1), broker(2), { ...broker(3), refusal }]
+    const partitions = [0, 1, 2, 3, 4, 5].map((i) => partition('orders', i, 1))
+    for (const factor of [null, 2]) {
+      const targets = targetsOf(planReassignments(brokers, partitions, spreadTo(factor))).join()
+      expect([targets.includes('2'), targets.includes('3')]).toEqual([true, false])
+    }
+
+    const isLastResort = ['drained', 'slow', 'full'].includes(refusal)
+    const widest = targetsOf(planReassignments(brokers, partitions, spreadTo(3)))
+    expect(widest.map((replicas) => replicas.includes('3'))).toEqual(Array(6).fill(isLastResort))
+    if (refusal === 'drained') expect(widest.some((replicas) => replicas.startsWith('3'))).toBe(false)
+  },
+)

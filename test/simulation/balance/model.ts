@@ -5,8 +5,10 @@ import type { Move } from '../../../src/balance/plan.ts'
 import { Planner, type Round } from '../../../src/balance/planner.ts'
 import { BROKER_STATE } from '../../../src/config/balance-definitions.ts'
 import { registeredFeatures } from '../../../src/controller/features.ts'
+import { storedPause } from '../../../src/metadata/balance-pause.ts'
 import type { BalanceSettings } from '../../../src/metadata/balance-state.ts'
-import type { PartitionImage } from '../../../src/metadata/topics.ts'
+import { holdsLease } from '../../../src/metadata/leader-leases.ts'
+import { isReassigned, type PartitionImage } from '../../../src/metadata/topics.ts'
 import type { LoadReport } from '../../../src/wire/generated/63-broker-heartbeat.ts'
 import { ClusterPlay } from '../../controller/cluster-play.ts'
 import { Random } from '../../kit/random.ts'
@@ -22,6 +24,8 @@ const FEATURES = registeredFeatures.map(({ name, minVersion, maxVersion }) => ({
 
 export class ModelPartition {
   sizeBytes = 0
+  /** The size of the ISR when the balancer began its running move, or 0. */
+  inSyncAtMove = 0
   inRate = 0
   outRate = 0
   /** By broker, the bytes that it has. */
@@ -45,6 +49,11 @@ class ModelBroker {
   isUp = true
   /** It fetches nothing. */
   isStalled = false
+  /** Its peers fail to connect to it. */
+  isUnreachable = false
+  /** It has producers with acks=1, and so takes its lease unless that is recalled. */
+  needsLease = false
+  isRecalled = false
   totalBytes = 1000 * GB
   otherBytes = 0
   deleted: { readonly bytes: number; readonly freedMs: number }[] = []
@@ -56,6 +65,7 @@ class ModelBroker {
 export class ClusterModel {
   settings: BalanceSettings = {
     mode: 'auto',
+    paused: null,
     lostMs: 15 * MINUTE,
     imbalanceMs: 5 * MINUTE,
     diskShare: 0.8,
@@ -128,6 +138,7 @@ export class ClusterModel {
 
   reassign({ topicId, partition }: ModelPartition, replicas: number[] | null): void {
     const { name } = this.play.committed.topics.byId(topicId)!
+    this.partitions.find((each) => each.topicId === topicId && each.partition === partition)!.inSyncAtMove = 0
     this.play.do('alter-reassignments', {
       topics: [{ name, partitions: [{ partition, replicas }] }],
       allowReplicationFactorChange: true,
@@ -195,24 +206,43 @@ export class ClusterModel {
     play.pass(ms)
     this.#replicate(ms)
     const logBytes = this.#logBytes()
-    for (const [id, broker] of this.brokers) if (broker.isUp) this.#report(id, broker, logBytes[id - 1]!)
-    const { command, begun, report } = runToEnd(this.planner.round(this.settings, play.nowMs))
+    for (const [id, broker] of this.brokers) {
+      if (!broker.isUp) continue
+      this.#claimLease(id, broker)
+      this.#report(id, broker, logBytes[id - 1]!)
+    }
+    const settings = { ...this.settings, paused: storedPause(play.committed) }
+    const { command, begun, report } = runToEnd(this.planner.round(settings, play.nowMs, play.nowMs))
     this.beforeCommand(begun)
     const results = this.#checked(begun.length > 0 ? this.partitions : [], () => play.do('apply-moves', command).result)
-    this.moves.push(...begun.filter((_, i) => results[i]))
+    const applied = begun.filter((_, i) => results[i])
+    for (const move of applied) {
+      const { kind, to, of: seen } = move
+      const inSyncCount = seen.state.isr.filter((id) => !to.includes(id)).length
+      if (kind !== 'leader') this.partitionOf(move).inSyncAtMove = kind === 'replica' ? inSyncCount : 0
+    }
+    this.moves.push(...applied)
     this.report = report
   }
 
   /** This judges the balancer's commands, and the completions of reassignments. */
-  #checked<Result>(partitions: readonly ModelPartition[], change: () => Result): Result {
+  #checked<Result>(partitions: readonly ModelPartition[], change: () => Result, isByLeader = false): Result {
     const states = partitions.map(({ state }) => state)
     const result = change()
-    for (const [i, { state: after }] of partitions.entries()) {
+    for (const [i, partition] of partitions.entries()) {
+      const after = partition.state
       const before = states[i]!
       if (after === before || this.lowersFactor) continue
       const factorOf = ({ replicas, removingReplicas }: PartitionImage) => replicas.length - removingReplicas.length
-      if (after.isr.length < before.isr.length)
+      if (!isByLeader && after.leader !== before.leader && holdsLease(this.play.committed, before.leader))
+        throw new Error('a leadership was taken from a broker with a lease')
+      if (after.isr.length < Math.min(before.isr.length, factorOf(before)))
         throw new Error(`a move has lowered the in-sync copies from ${before.isr} to ${after.isr}`)
+      if (isReassigned(before) && !isReassigned(after)) {
+        if (isByLeader && after.isr.length < partition.inSyncAtMove)
+          throw new Error(`a move that began with ${partition.inSyncAtMove} in-sync copies has ended with ${after.isr}`)
+        partition.inSyncAtMove = 0
+      }
       if (factorOf(after) !== factorOf(before)) throw new Error('a move has changed the replication factor')
       if (after.leaderRecoveryState > before.leaderRecoveryState) throw new Error('a move has elected uncleanly')
     }
@@ -240,7 +270,7 @@ export class ClusterModel {
         const bytes = Math.min(sizeBytes - (copies.get(id) ?? 0), budgets.get(id)!)
         budgets.set(id, budgets.get(id)! - bytes)
         copies.set(id, (copies.get(id) ?? 0) + bytes)
-        if (copies.get(id)! >= sizeBytes) this.#checked([each], () => this.#join(each, id))
+        if (copies.get(id)! >= sizeBytes) this.#checked([each], () => this.#join(each, id), true)
       }
       for (const [id, bytes] of copies) {
         if (each.state.replicas.includes(id)) continue
@@ -263,12 +293,29 @@ export class ClusterModel {
     })
   }
 
+  #claimLease(brokerId: number, broker: ModelBroker): void {
+    const { play } = this
+    const isHeld = broker.needsLease && !broker.isRecalled
+    const hadLease = holdsLease(play.committed, brokerId)
+    if (!broker.needsLease && !hadLease) return
+
+    const leaseClaims = [{ sequence: play.nowMs, isHeld, isWanted: isHeld && !hadLease }]
+    const { result } = play.do('heartbeat', { ...play.heartbeatOf(brokerId), leaseClaims })
+    broker.isRecalled = result.error === null && result.leaseAnswers![0]!.isRecalled
+  }
+
   #report(brokerId: number, broker: ModelBroker, logBytes: number): void {
     const { nowMs, committed } = this.play
     const noisy = (rate: number) => rate * this.tide * (1 + (this.noise * (this.#random.below(201) - 100)) / 100)
     broker.deleted = broker.deleted.filter(({ freedMs }) => freedMs > nowMs)
     const usedBytes = broker.deleted.reduce((sum, { bytes }) => sum + bytes, logBytes + broker.otherBytes)
+    const peers = [...this.brokers].filter(([id, { isUp }]) => id !== brokerId && isUp)
     broker.reports.push({
+      reachedBrokers: peers.flatMap(([id, { isUnreachable }]) => (isUnreachable ? [] : id)),
+      unreachedBrokers: peers.flatMap(([id, { isUnreachable }]) => (isUnreachable ? id : [])),
+      copies: this.partitions
+        .filter(({ state }) => state.addingReplicas.includes(brokerId))
+        .map(({ topicId, partition, copies }) => ({ topicId, partition, copiedBytes: copies.get(brokerId) ?? 0 })),
       ...{ fromOffset: broker.reportedOffset, toOffset: committed.offset, sizeBytes: 0, inRate: 0, outRate: 0 },
       disks: [
         {
@@ -289,7 +336,12 @@ export class ClusterModel {
     })
     broker.reportedOffset = committed.offset
     this.planner.onHeartbeat(
-      { brokerId, slowBroker: -1, loads: broker.reports.splice(0, broker.reports.length - this.delay).slice(-1) },
+      {
+        brokerId,
+        slowBroker: -1,
+        leaseClaims: [],
+        loads: broker.reports.splice(0, broker.reports.length - this.delay).slice(-1),
+      },
       nowMs,
     )
   }

@@ -1,5 +1,6 @@
 // One history of the balancer: a skewed cluster meets faults and operators, comes to rest, and must then move nothing for a day.
 import { avoidanceOf, hiddenConfigs } from '../../../src/metadata/balance-state.ts'
+import { MOVE_PREFIX } from '../../../src/metadata/move-notes.ts'
 import { Random } from '../../kit/random.ts'
 import { ClusterModel, GB, MINUTE, type ModelPartition } from './model.ts'
 
@@ -63,6 +64,7 @@ export class World {
       () => model.setUp(id, true),
       () => model.addBroker(this.#rackOf(model.brokers.size)),
       () => model.failOver(),
+      () => (broker.needsLease = !broker.needsLease),
       () => model.setState(id, random.oneOf(['drained', 'leaving', null, null])),
       () => this.#addTopic(),
       () => model.partitions.length > 15 && model.deleteTopic(random.oneOf(model.partitions).topicId),
@@ -80,7 +82,8 @@ export class World {
 
   #request(partition: ModelPartition, id: number): void {
     const { replicas, addingReplicas } = partition.state
-    if (replicas.includes(id) || addingReplicas.length > 0) return
+    const isRefused = avoidanceOf(this.#model.play.committed, id) === 'leaving'
+    if (replicas.includes(id) || addingReplicas.length > 0 || isRefused) return
     this.#model.reassign(partition, replicas.with(0, id))
     this.#requested.set(partition, `${replicas.with(0, id)}`)
   }
@@ -93,9 +96,10 @@ export class World {
       const target = this.#requested.get(partition)
       // The planner saw either the finished reassignment, or one that it had no right to change.
       if (target !== undefined && goal !== 'avoided' && `${of.state.replicas}` !== target)
-        throw new Error("an operator's reassignment was changed")
+        throw new Error(`an operator's reassignment to ${target} was changed: ${kind} ${goal} of ${of.state.replicas}`)
       if (goal !== 'avoided') this.#requested.delete(partition)
-      if (kind === 'replica' && avoidanceOf(model.play.committed, to[0]!) !== null)
+      const isNewCopy = kind === 'replica' && !of.state.replicas.includes(to[0]!)
+      if (isNewCopy && avoidanceOf(model.play.committed, to[0]!) !== null)
         throw new Error('a replica moves to a drained or leaving broker')
     }
   }
@@ -114,7 +118,10 @@ export class World {
     const isFull = model.diskShares().some((share, i) => share > 0.8 && model.brokers.get(i + 1)!.isUp)
     const isUnfinished =
       isFull || model.partitions.some(({ state }) => state.replicas.some(isGone) || state.addingReplicas.length > 0)
-    if (model.report.obstacles.length === 0 && (isUnfinished || hiddenConfigs(image).size > 0))
+    if (
+      model.report.obstacles.length === 0 &&
+      (isUnfinished || [...hiddenConfigs(image).keys()].some((name) => name.startsWith(MOVE_PREFIX)))
+    )
       throw new Error('work is left, and no obstacle is named')
     for (let hour = 0; hour < 24; hour++) {
       model.tide = hour < 8 ? 0.001 : 1

@@ -5,6 +5,7 @@ import { controllerApis } from '../../../src/api/table.ts'
 import { automaticAssignment } from '../../../src/controller/assignment.ts'
 import { Controller } from '../../../src/controller/controller.ts'
 import { balanceLeaders, electUncleanLeaders } from '../../../src/controller/elections.ts'
+import { RECOVERING } from '../../../src/controller/partition-change.ts'
 import { MetadataImage } from '../../../src/metadata/image.ts'
 import { UNASSIGNED } from '../../../src/model/directory-ids.ts'
 import { errorName } from '../../../src/model/error-codes.ts'
@@ -27,7 +28,7 @@ export class Difference extends Error {}
 /**
  * The history has hit a known fault of Kafka's controller, after which nothing can be compared. Kafka's classes have thrown an unexpected
  * exception, or have mishandled the ELR (KIP-966): it keeps a replica that was reassigned away or has lost its directory, it is used after it
- * was cleared, or it is cleared for an offline partition, which then stays offline.
+ * was cleared, or it is cleared for an offline partition, which then stays offline. Or it has elected the partial copy of a reassignment.
  */
 export class KafkaFails extends Error {}
 
@@ -36,6 +37,7 @@ export class ControllerPair {
   /** The image that Kafka's records produce. */
   readonly #theirs = new MetadataImage()
   #hasClearedElr = false
+  #hasElectedPartialCopy = false
   #nowMs = 0
   controller!: Controller
   /** A description of the last event, for a report. */
@@ -108,6 +110,11 @@ export class ControllerPair {
       if (theirs.records.length === 0) return []
       throw new KafkaFails('a part of the request names a cordoned broker')
     }
+    // Kafka counts the replicas that a reassignment removes towards the replication factor of new partitions.
+    const isMoving = ({ name }: { name: string }) =>
+      this.image.topics.byName(name)?.partitions[0]?.removingReplicas.length
+    if (codec.name === 'CreatePartitions' && (request as { topics: { name: string }[] }).topics.some(isMoving))
+      throw new KafkaFails('a topic grows while its first partition is being reassigned')
     const records: AnyMetadataRecord[] = []
     const api = controllerApis.cold.get(codec.key)!
     const response = await api.handle(
@@ -228,6 +235,7 @@ export class ControllerPair {
       record.type === 'ConfigRecord' &&
       record.resourceName === '' &&
       record.value === '1'
+    if (this.#hasElectedPartialCopy) throw new KafkaFails('a replica that is still being added was elected uncleanly')
     if (has(ours, 'ClearElrRecord') && has(ours, 'PartitionChangeRecord'))
       throw new KafkaFails('an offline partition has lost its ELR')
     const textsOf = (records: Records) => records.map((record) => this.#textOf(record)).sort()
@@ -256,6 +264,12 @@ export class ControllerPair {
     if (records.length === 0) return
     const image = this.#theirs
     this.#hasClearedElr ||= has(records, 'ClearElrRecord')
+    this.#hasElectedPartialCopy ||= records.some(
+      (record) =>
+        record.type === 'PartitionChangeRecord' &&
+        record.leaderRecoveryState === RECOVERING &&
+        image.topics.byId(record.topicId)?.partitions[record.partitionId]?.addingReplicas.includes(record.leader),
+    )
     image.apply({ offset: image.offset + records.length, epoch: 1, records })
     for (const record of records) {
       const state =

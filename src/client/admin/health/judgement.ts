@@ -183,7 +183,7 @@ function transactionProblems(transactions: readonly StuckTransaction[] | Unknown
 }
 
 /** These are advice and no problems, because they must not stop a rolling restart. */
-function balanceAdvice({ obstacles, brokers }: Balance): string[] {
+function balanceAdvice({ obstacles, brokers, paused }: Balance): string[] {
   const effects: Record<string, string> = {
     slow: 'is far slower than its peers, and leads nothing until that ends',
     drained: 'is drained, and leads nothing until millrace cluster undrain',
@@ -191,8 +191,14 @@ function balanceAdvice({ obstacles, brokers }: Balance): string[] {
   }
   return [
     ...brokers.flatMap(({ node, state }) => (Object.hasOwn(effects, state) ? `node ${node} ${effects[state]}` : [])),
+    ...(paused === null ? [] : [pauseAdvice(paused)]),
     ...obstacles.map((text) => `the balancer is blocked: ${text}`),
   ]
+}
+
+export function pauseAdvice(paused: string): string {
+  const effect = paused === 'all' ? 'is paused, and repairs nothing' : 'repairs, but evens nothing out'
+  return `the balancer ${effect} until millrace cluster balance resume`
 }
 
 /** These must not stop a rolling upgrade, which may be their remedy. Brokers of one release report the same. */

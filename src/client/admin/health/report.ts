@@ -38,6 +38,8 @@ export interface Balance {
   readonly mode: string
   /** Why nothing moves unasked, or null. */
   readonly restraint: string | null
+  /** `all` or `evening-out` while the balancer is paused, and otherwise null. */
+  readonly paused: string | null
   readonly runningCount: number
   readonly waitingCount: number
   readonly obstacles: readonly string[]
@@ -59,6 +61,8 @@ export interface BrokerLoad {
   readonly bytesOutPerSecond: number | null
   /** That of its fullest disk. */
   readonly diskPercent: number | null
+  /** Why it should get no new replica, such as `leaving` or `full`; null if it may. */
+  readonly refusal: string | null
 }
 
 export interface Move {
@@ -70,6 +74,17 @@ export interface Move {
   readonly sizeBytes: number
   readonly state: string
   readonly reason: string
+  /** Only a running copy has it. */
+  readonly progress?: MoveProgress
+}
+
+/** A figure is null if it is unknown. */
+export interface MoveProgress {
+  readonly copiedBytes: number | null
+  readonly bytesPerSecond: number | null
+  readonly ageMs: number
+  /** The time since the copy last advanced. */
+  readonly idleMs: number | null
 }
 
 export interface Quorum {

@@ -55,7 +55,8 @@ export function summaryOf(lacking: readonly UnhealthyPartition[]): string {
   return counts.flatMap(([count, state]) => (count > 0 ? `${count} ${state}` : [])).join(', ')
 }
 
-async function inSyncMinimums(
+/** A topic whose configs could not be read has no entry. */
+export async function inSyncMinimums(
   client: Pick<Client, 'request'>,
   topics: readonly string[],
 ): Promise<ReadonlyMap<string, number>> {
@@ -65,9 +66,9 @@ async function inSyncMinimums(
     [IN_SYNC_MIN],
   )
   return new Map(
-    results.map(({ resourceName, configs }) => [
-      resourceName,
-      Number(configs.find(({ name }) => name === IN_SYNC_MIN)?.value ?? 1),
-    ]),
+    results.flatMap(({ resourceName, configs }) => {
+      const value = configs.find(({ name }) => name === IN_SYNC_MIN)?.value
+      return value == null ? [] : [[resourceName, Number(value)]]
+    }),
   )
 }

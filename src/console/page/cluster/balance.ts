@@ -10,6 +10,7 @@ export function balanceParts({
   runningCount,
   waitingCount,
   restraint,
+  paused,
   notices,
 }: Balance): HTMLElement[] {
   const size = (figure: number | null, unit = '') => (figure === null ? UNKNOWN : bytes(figure) + unit)
@@ -17,6 +18,7 @@ export function balanceParts({
   return [
     element('h2', {}, 'Balance'),
     element('p', {}, restraint === null ? summary : `${summary} Nothing moves unasked, because ${restraint}.`),
+    ...(restraint === null && paused !== null ? [element('p', {}, 'Evening out is paused.')] : []),
     ...notices.map((text) => element('p', {}, `Note: ${text}`)),
     table(
       'Shares',
@@ -41,6 +43,19 @@ export function balanceParts({
               { title: 'Partition', cell: ({ topic, partition }) => `${topic}-${partition}` },
               { title: 'Move', cell: ({ kind, from, to }) => `${kind} ${from.join(', ')} → ${to.join(', ')}` },
               { title: 'Size', isNumber: true, isMinor: true, cell: ({ sizeBytes }) => size(sizeBytes) },
+              { title: 'Copied', isNumber: true, cell: ({ progress }) => (progress ? size(progress.copiedBytes) : '') },
+              {
+                title: 'Rate',
+                isNumber: true,
+                isMinor: true,
+                cell: ({ progress }) => (progress ? size(progress.bytesPerSecond, '/s') : ''),
+              },
+              {
+                title: 'Age',
+                isNumber: true,
+                isMinor: true,
+                cell: ({ progress }) => (progress ? `${count(Math.round(progress.ageMs / 1000))} s` : ''),
+              },
               { title: 'State', cell: ({ state }) => state },
               { title: 'Reason', cell: ({ reason }) => reason },
             ],

@@ -1,0 +1,75 @@
+// Decides what stopping a node would cost now: a partition that goes offline or rejects acks=all, or the quorum. Pure.
+//
+// Invariant: another node counts only if it has fetched metadata since the check began. So a node that has just died or
+// frozen does not count, although it is still in its ISRs.
+import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import { nameOf } from '../../partitions.ts'
+import type { Controllers } from './controllers.ts'
+import type { Quorum } from './report.ts'
+
+const NAMED_MAX = 5
+
+export interface StopFacts extends Pick<Controllers, 'quorum' | 'reassignments'> {
+  readonly topics: readonly MetadataResponseTopic[]
+  /** `min.insync.replicas` by topic. */
+  readonly inSyncMinimums: ReadonlyMap<string, number>
+}
+
+export interface Objection {
+  readonly text: string
+  /** It ends when other nodes return or catch up. Otherwise the layout has too few replicas or voters. */
+  readonly mayPass: boolean
+}
+
+export function objectionsToStopping(node: number, facts: StopFacts): Objection[] {
+  return [...quorumObjections(node, facts.quorum), ...partitionObjections(node, facts)]
+}
+
+function quorumObjections(node: number, { voters }: Quorum): Objection[] {
+  const others = voters.filter((each) => each.node !== node)
+  const majority = Math.floor(voters.length / 2) + 1
+  const liveCount = others.filter(({ isCaughtUp }) => isCaughtUp).length
+  if (others.length === voters.length || liveCount >= majority) return []
+
+  const text = `the controller quorum needs ${majority} of its ${voters.length} voters, and ${liveCount} others are caught up`
+  return [{ text, mayPass: others.length >= majority }]
+}
+
+function partitionObjections(node: number, { quorum, reassignments, topics, inSyncMinimums }: StopFacts): Objection[] {
+  const live = new Set(
+    [...quorum.voters, ...quorum.observers].filter(({ isHeard }) => isHeard).map((each) => each.node),
+  )
+  const addingOf = new Map(
+    reassignments.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partitionIndex: partition, addingReplicas }) => [nameOf({ topic, partition }), addingReplicas]),
+    ),
+  )
+
+  const found = new Map<string, { readonly mayPass: boolean; readonly names: string[] }>()
+  for (const { name: topicName, partitions } of topics) {
+    const topic = topicName ?? ''
+    for (const { partitionIndex: partition, replicaNodes, isrNodes } of partitions) {
+      if (!isrNodes.includes(node)) continue
+      const name = nameOf({ topic, partition })
+
+      // A new replica counts for the minimum once it is in sync, and a partition with fewer replicas needs all of them.
+      const adding = addingOf.get(name) ?? []
+      const counted = replicaNodes.filter((id) => isrNodes.includes(id) || !adding.includes(id))
+      const neededCount = Math.min(inSyncMinimums.get(topic) ?? 1, counted.length)
+      const leftCount = isrNodes.filter((id) => id !== node && live.has(id)).length
+      if (leftCount >= neededCount) continue
+
+      const mayPass = counted.length > neededCount
+      const effect = leftCount === 0 ? 'would go offline' : 'would fall below min.insync.replicas'
+      const cause = mayPass ? 'because another replica is down or behind' : 'because they have no replica to spare'
+      const entry = found.get(`${effect}, ${cause}`) ?? { mayPass, names: [] }
+      found.set(`${effect}, ${cause}`, entry)
+      entry.names.push(name)
+    }
+  }
+
+  return Array.from(found, ([why, { mayPass, names }]) => {
+    const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : ''
+    return { text: `${names.length} partitions ${why}: ${names.slice(0, NAMED_MAX).join(', ')}${more}`, mayPass }
+  })
+}
