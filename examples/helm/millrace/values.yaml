@@ -99,6 +99,9 @@ metrics:
 
 # An update waits this long after a pod is ready. Until then, DNS caches may have its old address.
 minReadySeconds: 30
+# Before a pod stops, it waits up to this long for `millrace cluster can-stop` to agree. With 0 it does not ask.
+stopWaitSeconds: 300
+# The time for the shutdown itself, after that wait.
 terminationGracePeriodSeconds: 60
 # Every object and pod gets `labels`.
 labels: {}

@@ -97,6 +97,7 @@ export class Kubernetes {
       if (!isDeepStrictEqual(pod.options.template, this.#set.spec.template)) {
         await beforeEach()
         assert(await pod.delete(), `${pod.options.name} did not shut down cleanly`)
+        assert.equal(pod.preStop!.stdout, `node ${ordinal} can be stopped now\n`, pod.preStop!.stderr)
         this.create(ordinal)
         replaced.push(ordinal)
       }

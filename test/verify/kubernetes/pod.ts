@@ -1,10 +1,11 @@
-// Runs one rendered pod as a kubelet does: its variables, mounts, user, command and probes. It never restarts the container.
+// Runs one rendered pod as a kubelet does: its variables, mounts, user, command, probes and hook. It never restarts the container.
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { send } from '../../kit/http.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
+import { run } from '../../kit/run.ts'
 import { ROOT } from '../lib/verify.ts'
 import type { Manifest } from './helm.ts'
 import { Sandbox } from './sandbox.ts'
@@ -30,6 +31,8 @@ export class Pod {
   readonly process: NodeProcess
   /** The time at which the pod became ready, or null while it is not. */
   readySinceMs: number | null = null
+  /** The outcome of the hook that ran before the pod was stopped. */
+  preStop: Awaited<ReturnType<typeof run>> | null = null
   readonly #container: Manifest
   readonly #sandbox: Sandbox
   readonly #environment = imageEnvironment()
@@ -64,6 +67,7 @@ export class Pod {
     this.#terminate()
     const graceMs = this.options.template.spec.terminationGracePeriodSeconds * 1000
     const deadline = setTimeout(() => this.process.signal('SIGKILL'), graceMs)
+    this.preStop = await run(this.#command(this.#container.lifecycle.preStop.exec.command))
     const exit = await this.process.stop()
     clearTimeout(deadline)
     this.#ip('address', 'flush', 'dev', 'eth0')

@@ -73,3 +73,13 @@ millrace.security.required: true
 {{ $key }}={{ kindIs "string" $value | ternary $value (toJson $value) | replace "\\" "\\\\" | replace "\n" "\\n" }}
 {{- end }}
 {{- end }}
+
+{{/* A command in a pod reaches the INTERNAL listener with the node's own certificate. */}}
+{{- define "millrace.clientProperties" }}
+security.protocol={{ .Values.tls.secret | empty | ternary "PLAINTEXT" "SSL" }}
+{{- range $key, $value := include "millrace.ownSettings" . | fromYaml }}
+{{- if regexMatch "^(config[.]providers|ssl[.](key|trust)store)" $key }}
+{{ $key }}={{ $value }}
+{{- end }}
+{{- end }}
+{{- end }}

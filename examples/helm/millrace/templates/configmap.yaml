@@ -8,3 +8,5 @@ metadata:
 data:
   server.properties: |
     {{- include "millrace.properties" . | trim | nindent 4 }}
+  client.properties: |
+    {{- include "millrace.clientProperties" . | trim | nindent 4 }}

@@ -31,7 +31,7 @@ spec:
       automountServiceAccountToken: false
       # A service named kafka would add variables that look like settings, such as KAFKA_PORT.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds .Values.terminationGracePeriodSeconds }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -141,6 +141,18 @@ spec:
             - { name: external, containerPort: 9095 }
             {{- end }}
             - { name: http, containerPort: 9644 }
+          {{- if .Values.stopWaitSeconds }}
+          # Kubernetes stops the pod whatever the verdict is, and shows a negative one as an event.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - >-
+                    exec timeout {{ .Values.stopWaitSeconds }} millrace cluster can-stop "$KAFKA_NODE_ID" --wait {{ max 0 (sub .Values.stopWaitSeconds 10) }}
+                    --bootstrap "$POD_HOST:9094" --command-config /etc/millrace/config/client.properties
+          {{- end }}
           # The port opens after recovery and registration, which may take an hour before the pod is restarted.
           startupProbe:
             httpGet: { path: /livez, port: http, scheme: {{ $scheme }} }
