@@ -1,6 +1,7 @@
 // Does a cluster route around a slow broker, and balance and heal itself? Its hosts are network namespaces. Only its waits are shortened.
 //
 //   npm run verify -- balance [--only PART,…] [--small] [--keep]     needs root, iproute2, nft and Java
+import { busy } from './balance/busy.ts'
 import { dead, filling, hot, join, scale } from './balance/moves.ts'
 import { behind, frozen, slowDisk } from './balance/slow.ts'
 import { runParts } from './lib/parts.ts'
@@ -18,7 +19,12 @@ await verify('balance', { only: { type: 'string' } }, ({ only, small }, report) 
     'slow-disk': slowDisk,
     join: (each: Report) => join(each, false),
     'join-failover': (each: Report) => join(each, true),
-    ...{ behind, dead, filling, hot, scale },
+    behind,
+    busy,
+    dead,
+    filling,
+    hot,
+    scale,
   }
   return runParts(parts, only ?? (small ? 'frozen,dead' : undefined), report)
 })

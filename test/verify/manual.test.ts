@@ -18,6 +18,8 @@ const PLAYS = [
   'queue-worker',
   'controller-changes',
 ]
+/** These have no page, but take as long as a play. */
+const HISTORIES = ['upheaval --small']
 const isEquipped = hasKafka && networksMissing() === null && ['nft', 'kcat', 'micromamba', 'go'].every(hasProgram)
 
 test('every script that has blocks of the manual is played', ({ expect }) => {
@@ -26,9 +28,13 @@ test('every script that has blocks of the manual is played', ({ expect }) => {
   expect(new Set(PLAYS.map((play) => play.split(' ')[0]))).toEqual(new Set(scripts))
 })
 
-test.runIf(isEquipped).concurrent.for(PLAYS)('verify %s', { timeout: 0 }, async (play, { expect }) => {
-  const [name, ...flags] = play.split(' ')
-  const command = typescriptCommand(new URL(`${name}.ts`, import.meta.url), ...flags)
-  const { code, stdout, stderr } = await run(command, { timeoutSeconds: TIMEOUT_SECONDS })
-  expect(code, `${stdout}${stderr}`.slice(-6000)).toBe(0)
-})
+test.runIf(isEquipped).concurrent.for([...HISTORIES, ...PLAYS])(
+  'verify %s',
+  { timeout: 0 },
+  async (play, { expect }) => {
+    const [name, ...flags] = play.split(' ')
+    const command = typescriptCommand(new URL(`${name}.ts`, import.meta.url), ...flags)
+    const { code, stdout, stderr } = await run(command, { timeoutSeconds: TIMEOUT_SECONDS })
+    expect(code, `${stdout}${stderr}`.slice(-6000)).toBe(0)
+  },
+)
