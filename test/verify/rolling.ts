@@ -8,7 +8,6 @@ import { balanceOf } from '../../src/client/admin/balance.ts'
 import { createTopics } from '../kit/admin.ts'
 import { startCluster } from '../kit/cluster.ts'
 import { STRESS_SETTINGS } from '../kit/settings.ts'
-import { until } from '../kit/until.ts'
 import { Operator } from './grow/operator.ts'
 import { installRelease, RELEASES } from './lib/releases.ts'
 import { verify } from './lib/verify.ts'
@@ -37,9 +36,7 @@ await verify('rolling', {}, async ({ small }, report) => {
   }
   await operator.succeeds('a feature is enabled', 'feature set eligible.leader.replicas.version=1')
   const restraint = async () => (await cluster.withClient(1, balanceOf))?.restraint
-  report.check((await restraint()) === 'millrace.balance.mode is plan', 'the upgraded cluster only plans')
-  await operator.succeeds('the balancer is switched on', 'config set --broker= millrace.balance.mode=auto')
-  await until(async () => (await restraint()) === null)
+  report.check((await restraint()) === null, 'the upgraded cluster has kept its mode, and balances itself')
   await operator.succeeds('a node is drained', 'cluster drain 2')
   await endWorkload()
 })
