@@ -51,6 +51,8 @@ export async function serveMirrorChanges(bytes: Uint8Array, validateOnly: boolea
     changes.topics.every(({ state }) => PHASES.includes(state.phase))
   if (!isValid || validateOnly)
     return [row('mirrors', { code: ErrorCode.InvalidRequest, message: 'The changes are malformed.' })]
+  // This comes first, so that no broker learns of a mirror before it has learnt to give up its old block of ids.
+  await context.submit('ensure-site-range', { seed: context.newUuid() })
   const topics = changes!.topics.map((each) => ({ ...each, newId: context.newUuid() }))
   return (await context.submit('alter-mirrors', { links: changes!.links, topics })).map(({ name, error }) =>
     row(name, error),

@@ -306,6 +306,8 @@ export interface Commands {
       readonly endedTokens: readonly DelegationTokenRecord[]
     }[]
   }
+  /** `seed` is random. */
+  'ensure-site-range': { command: { readonly seed: Uuid }; result: null }
   /** A cluster that has a key keeps it. */
   'ensure-decoy-key': { command: { readonly key: string }; result: null }
   'alter-client-quotas': {

@@ -30,7 +30,7 @@ import { brokerDied, fence, heartbeat } from './heartbeats.ts'
 import { asWhole } from './log-batches.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
 import { alterMirrors } from './mirrors.ts'
-import { allocateProducerIds } from './producer-ids.ts'
+import { allocateProducerIds, ensureSiteRange } from './producer-ids.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker, unregisterController } from './registration.ts'
 import { createAcls, deleteAcls } from './security/acls.ts'
@@ -74,6 +74,7 @@ const handlers: {
   'alter-group-configs': alterGroupConfigs,
   'alter-subscriptions': alterSubscriptions,
   'allocate-producer-ids': allocateProducerIds,
+  'ensure-site-range': ensureSiteRange,
   'update-features': updateFeatures,
   'elect-leaders': electLeaders,
   'alter-reassignments': alterReassignments,

@@ -8,16 +8,19 @@ export type Allocate = () => Promise<ResultOf<'allocate-producer-ids'>>
 
 export class ProducerIdPool {
   private readonly allocate: Allocate
+  private readonly isRetired: (producerId: number) => boolean
   private next = 0
   private end = 0
   private allocating: Promise<ApiError | null> | null = null
 
-  constructor(allocate: Allocate) {
+  /** The rest of a block is given up once `isRetired` holds for its ids. */
+  constructor(allocate: Allocate, isRetired: (producerId: number) => boolean = () => false) {
     this.allocate = allocate
+    this.isRetired = isRetired
   }
 
   async take(): Promise<number | ApiError> {
-    while (this.next === this.end) {
+    while (this.next === this.end || this.isRetired(this.next)) {
       this.allocating ??= this.refill()
       const error = await this.allocating
       if (error !== null) return error

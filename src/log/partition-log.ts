@@ -53,6 +53,8 @@ export class PartitionLog extends LogProgress {
   readonly leaderEpochs: LeaderEpochs
   /** Null until an idempotent producer writes. */
   producers: ProducerState | null
+  /** The producers that a promoted mirror had copied, only to recognise their retries. No file has this state. */
+  mirroredProducers: ProducerState | null = null
   /** Null until there is a transaction. */
   transactions: Transactions | null
   readonly arrivals: Arrivals
@@ -243,10 +245,14 @@ export class PartitionLog extends LogProgress {
     return localProducersFrom(this.config.mirror, this.identity.partition)
   }
 
-  /** This comes before each local batch of a promoted mirror, and acts before the first: local producers may have the same ids. */
+  /**
+   * Sets the copied producers aside, because local ones may have the same ids. It comes before each local batch of a
+   * promoted mirror and before a shutdown, and acts only while the log has no local batch.
+   */
   forgetMirroredProducers(): void {
     if (this.endOffset > this.localProducersFrom) return
     this.beforeRowChange()
+    this.mirroredProducers = this.producers ?? this.mirroredProducers
     this.producers = null
     this.transactions?.forgetEnded()
   }
@@ -439,6 +445,7 @@ export class PartitionLog extends LogProgress {
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
     this.producers = producers
+    if (offset < this.localProducersFrom) this.mirroredProducers = null
     this.transactions?.truncateFrom(offset)
     this.waits.wakeReaders()
     return gone
@@ -457,6 +464,7 @@ export class PartitionLog extends LogProgress {
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
     this.producers?.truncateFrom(offset)
+    if (offset < this.localProducersFrom) this.mirroredProducers = null
     this.waits.wakeReaders()
     return gone
   }
@@ -477,6 +485,7 @@ export class PartitionLog extends LogProgress {
     this.leaderEpochs.truncateFrom(seed === null && this.logStartOffset < offset ? offset : 0)
     for (const [epoch, startOffset] of seed?.epochs ?? []) this.leaderEpochs.assign(epoch, startOffset)
     this.producers = seed && stateOf(seed.producers, this.#rolls.wallMs)
+    this.mirroredProducers = null
     // A log that had transactions keeps an empty state, so that its checkpoint row tells stale `.txnindex` files from valid ones.
     if (this.transactions !== null) this.transactions = new Transactions()
     this.#beginSegment()

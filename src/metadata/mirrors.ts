@@ -18,6 +18,11 @@ export function isMirrorConfig(name: string): boolean {
   return name.startsWith(LINK_PREFIX) || name.startsWith(TOPIC_PREFIX)
 }
 
+/** Promoted topics count too. */
+export function hasMirrorState(image: MetadataImage): boolean {
+  return [...hiddenConfigs(image).keys()].some(isMirrorConfig)
+}
+
 /** Returns the topic whose state the hidden config is a piece of, if that exists. */
 export function mirroredTopicOf({ topics }: MetadataImage, name: string): TopicImage | undefined {
   return name.startsWith(TOPIC_PREFIX) ? topics.byId(name.slice(TOPIC_PREFIX.length, name.lastIndexOf('.'))) : undefined

@@ -452,6 +452,8 @@ export class Storage {
     this.#isClosing = true
     const { env, native, logs } = this.#options
     await this.#clearer?.stop()
+    // Apache Kafka or an earlier release may open these files next, and would take copied producers for local ones.
+    for (const log of logs()) if (log.config.mirror?.phase === 'writable') log.forgetMirroredProducers()
     const { count } = this.sleeping
     const left = count + ((await this.#checkpointer?.finish(drainsMax - count)) ?? 0)
     if (left === 0) {

@@ -167,6 +167,7 @@ export class Retention {
     const { producers, transactions } = log
     const beforeMs = timeMs - this.#options.producerExpirationMs()
     transactions?.expire(beforeMs)
+    log.mirroredProducers?.expire(beforeMs)
     if (!producers?.hasExpired(beforeMs, transactions)) return
     log.beforeRowChange()
     producers.expire(beforeMs, transactions)

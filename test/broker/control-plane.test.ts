@@ -10,6 +10,8 @@ import { realDisk } from '../../src/lib/real-env.ts'
 import { type MetadataBatch, MetadataImage } from '../../src/metadata/image.ts'
 import { imageRecords } from '../../src/metadata/image-records.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { NEW_LINK } from '../../src/model/mirror.ts'
+import { isInSiteRange } from '../../src/model/producer-ids.ts'
 import { openLogDirectory } from '../../src/raft/store/log-directory.ts'
 import { seededRandom } from '../kit/random.ts'
 import { uuid } from '../metadata/records.ts'
@@ -104,6 +106,20 @@ test('a restart brings back topics, configs and producer ids; the broker leads i
   expect([second.epoch, second.image.nextProducerId]).toEqual([2, 1000])
   expect(await joinCluster(second, 2)).toBeGreaterThan(brokerEpoch)
   expect(second.image.topics.byName('a')?.partitions.map(({ leaderEpoch }) => leaderEpoch)).toEqual([1, 1])
+})
+
+test('a cluster whose mirror an earlier release has started moves to a site range of producer ids, once', async () => {
+  const disk = new FakeDisk()
+  const first = await start(disk)
+  await first.submit('alter-mirrors', { links: [{ ...NEW_LINK, name: 'east', version: 1 }], topics: [] })
+  expect(first.image.nextProducerId).toBe(0)
+  await first.close()
+
+  const second = await start(disk)
+  const { nextProducerId } = second.image
+  expect(isInSiteRange(nextProducerId)).toBe(true)
+  await second.close()
+  expect((await start(disk)).image.nextProducerId).toBe(nextProducerId)
 })
 
 test('a cluster with a metadata version that this node does not know is rejected', async () => {

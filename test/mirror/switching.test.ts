@@ -91,7 +91,7 @@ test('a failover aborts open transactions, a reversal counts what it drops, and 
     'orders-0: aborted the transaction of producer 0, from offset 1 on',
   ])
   const successor = await initProducer(west.client, 'checkout')
-  expect([successor.producerId, successor.producerEpoch]).toEqual([producer.producerId, producer.producerEpoch - 1])
+  expect(successor.producerId).not.toBe(producer.producerId)
   expect(await write(west.client, successor, 'orders', [[0, 'west']])).toEqual([0])
   await endTransaction(west.client, successor, true)
   await expect.poll(() => readCommitted(west.client, 'orders', 0)).toEqual(['a', 'b', 'west'])

@@ -13,6 +13,7 @@ import { type Allocate, ProducerIdPool } from '../../controller/producer-id-pool
 import type { Env } from '../../lib/env.ts'
 import { dynamicSetting } from '../../metadata/topic-defaults.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { isRetiredProducerId } from '../../model/producer-ids.ts'
 import { randomUuid } from '../../model/uuid.ts'
 import type { ChangeVotersResponse } from '../../raft/machine/quorum-messages.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
@@ -68,7 +69,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     clusterId,
     submit: plane.submit.bind(plane),
     newUuid: () => randomUuid((count) => env.random.bytes(count)),
-    producerIds: new ProducerIdPool(allocateProducerIds),
+    producerIds: new ProducerIdPool(allocateProducerIds, (id) => isRetiredProducerId(id, plane.image.nextProducerId)),
     brokerConfigs: describeSettings(settings),
     internalTopics: internalTopics(settings, () => plane.image.brokers.count),
     quorum: () => plane.quorum.describe(),

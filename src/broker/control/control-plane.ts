@@ -19,6 +19,7 @@ import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Env } from '../../lib/env.ts'
 import { nextTurn } from '../../lib/timers.ts'
 import { type MetadataBatch, MetadataImage } from '../../metadata/image.ts'
+import { hasMirrorState } from '../../metadata/mirrors.ts'
 import type { JudgedSettings } from '../../metadata/protections.ts'
 import { isSecurityRecord } from '../../metadata/security.ts'
 import { loadSnapshot, type MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
@@ -312,6 +313,9 @@ export class ControlPlane {
     if (isRescued) await removeRescueNote(env.disk, logDirectory)
     if (this.image.security.users.size > 0)
       await this.submit('ensure-decoy-key', { key: randomUuid((count) => env.random.bytes(count)) })
+    // An earlier release may have started mirrors without a site range.
+    if (hasMirrorState(this.image))
+      await this.submit('ensure-site-range', { seed: randomUuid((count) => env.random.bytes(count)) })
   }
 
   #controllerSettings(): ControllerSettings {

@@ -58,6 +58,8 @@ export interface TransactionSettings {
   readonly level: () => number
   /** Returns the current leader epoch of the machine's partition. */
   readonly coordinatorEpoch: () => number
+  /** Returns whether a new producer must not inherit this producer id: see model/producer-ids.ts. */
+  readonly isRetired?: (producerId: number) => boolean
 }
 
 export interface TransactionMachineOptions {

@@ -94,6 +94,7 @@ export class InitProducerId {
     else if (state.status === Status.Ongoing)
       this.#endings.fence(id, (error) => respond(error === ErrorCode.None ? ErrorCode.ConcurrentTransactions : error))
     else if (isEpochExhausted(state.epoch) && (known ?? state).epoch === state.epoch) rotate(state, known?.epoch ?? -1)
+    else if (known === null && this.#settings.isRetired?.(state.producerId)) rotate(state, -1)
     else {
       const next = nextProducer(state, known)
       if (next === null) respond(ErrorCode.ProducerFenced)

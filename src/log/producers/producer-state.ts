@@ -17,6 +17,8 @@ export interface ProducerBatch {
   lastSequence: number
   baseOffset: number
   maxTimestamp: number
+  /** The checksum of the stored batch. Only mirrors and former mirrors note it, and only in memory. */
+  crc?: number | undefined
 }
 
 /** A producer as a `.snapshot` file has it: see segment/producer-snapshot.ts. */
@@ -38,6 +40,8 @@ interface Producer {
   batches: ProducerBatch[]
   /** The epoch began with a marker, so its first sequence must be 0. Otherwise a producer without batches may send any sequence. */
   beganWithMarker: boolean
+  /** Two producers use this id: see shard/produce/promoted-sequences.ts. Only the leader's memory has this. */
+  isShared?: boolean
 }
 
 /** `check` returns a Kafka error code or one of these. */
@@ -66,19 +70,41 @@ export class ProducerState {
     if (producer === undefined) return SEQUENCE_OK
     if (epoch < producer.epoch) return ErrorCode.InvalidProducerEpoch
     if (epoch > producer.epoch) return baseSequence === 0 ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
-    const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
-    const oldest = Math.max(0, producer.batches.length - BATCHES_RECOGNISED)
-    for (let i = producer.batches.length - 1; i >= oldest; i--) {
-      const batch = producer.batches[i]!
-      if (batch.baseSequence !== baseSequence || batch.lastSequence !== lastSequence) continue
-      this.duplicateOffset = batch.baseOffset
-      this.duplicateTimestamp = batch.maxTimestamp
+    const original = recentBatchOf(producer, baseSequence, recordCount)
+    if (original !== null) {
+      this.noteDuplicate(original)
       return SEQUENCE_DUPLICATE
     }
     const newest = producer.batches.at(-1)
     if (newest === undefined && !producer.beganWithMarker) return SEQUENCE_OK
     const expected = newest === undefined ? 0 : sequenceAfter(newest.lastSequence, 1)
     return baseSequence === expected ? SEQUENCE_OK : ErrorCode.OutOfOrderSequenceNumber
+  }
+
+  /** Returns the recent batch with this epoch and these sequences, or null. */
+  findBatch(producerId: number, epoch: number, baseSequence: number, recordCount: number): ProducerBatch | null {
+    const producer = this.#producers.get(producerId)
+    return producer?.epoch === epoch ? recentBatchOf(producer, baseSequence, recordCount) : null
+  }
+
+  noteDuplicate(original: ProducerBatch): void {
+    this.duplicateOffset = original.baseOffset
+    this.duplicateTimestamp = original.maxTimestamp
+  }
+
+  /** The producer must be known. */
+  markShared(producerId: number): void {
+    this.#producers.get(producerId)!.isShared = true
+  }
+
+  isShared(producerId: number): boolean {
+    return this.#producers.get(producerId)?.isShared === true
+  }
+
+  /** Notes the checksum of the batch at `baseOffset`, if `record` has just taken that batch. */
+  noteCrc(producerId: number, baseOffset: number, crc: number): void {
+    const newest = this.#producers.get(producerId)?.batches.at(-1)
+    if (newest?.baseOffset === baseOffset) newest.crc = crc
   }
 
   record(
@@ -103,7 +129,9 @@ export class ProducerState {
     const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
     // The oldest entry is reused, so a steady producer allocates nothing per batch.
     const full = producer.batches.length === BATCHES_REMEMBERED
-    const entry = full ? producer.batches[0]! : { baseSequence: 0, lastSequence: 0, baseOffset: 0, maxTimestamp: 0 }
+    const entry: ProducerBatch = full
+      ? producer.batches[0]!
+      : { baseSequence: 0, lastSequence: 0, baseOffset: 0, maxTimestamp: 0 }
     if (full) producer.batches.copyWithin(0, 1)
     else producer.batches.push(entry)
     producer.batches[producer.batches.length - 1] = entry
@@ -111,6 +139,7 @@ export class ProducerState {
     entry.lastSequence = lastSequence
     entry.baseOffset = baseOffset
     entry.maxTimestamp = maxTimestamp
+    if (entry.crc !== undefined) entry.crc = undefined
   }
 
   /** Restores a producer whose epoch is known, but none of the batches that it may have written. */
@@ -198,6 +227,16 @@ export class ProducerState {
       yield { producerId, epoch, lastTimestamp, batches: before.map((batch) => ({ ...batch })) }
     }
   }
+}
+
+function recentBatchOf({ batches }: Producer, baseSequence: number, recordCount: number): ProducerBatch | null {
+  const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
+  const oldest = Math.max(0, batches.length - BATCHES_RECOGNISED)
+  for (let i = batches.length - 1; i >= oldest; i--) {
+    const batch = batches[i]!
+    if (batch.baseSequence === baseSequence && batch.lastSequence === lastSequence) return batch
+  }
+  return null
 }
 
 /** Sequences run 0 … 2^31-1 and wrap to 0. */

@@ -26,6 +26,7 @@ interface SnapshotSource {
   readonly endOffset: number
   readonly producers: ProducerState | null
   readonly transactions: Transactions | null
+  readonly localProducersFrom?: number
 }
 
 /** Throws if the snapshot is torn or corrupt, or has an unknown version. */
@@ -133,11 +134,16 @@ export async function storeSegmentSnapshot(disk: Disk, segment: Segment, crc32c:
 /** Stores the producer state of an idle, fully drained log. Apache Kafka loads this snapshot before it reads batches. */
 export async function storeProducerSnapshot(disk: Disk, log: SnapshotSource, crc32c: Crc32c): Promise<void> {
   const { identity, producers, transactions, endOffset, segments } = log
-  if ((producers === null && transactions === null) || endOffset === 0) return
+  // Where a promoted mirror ends, a snapshot must say that there are no producers. Without one, Apache Kafka would find
+  // the copied ones in the batches, and one from before the promotion lists them.
+  const endsAtPromotion = endOffset === log.localProducersFrom
+  if ((producers === null && transactions === null && !endsAtPromotion) || endOffset === 0) return
   const path = segmentPath(identity.directory, endOffset, 'snapshot')
-  if (await disk.exists(path)) return
+  if (!endsAtPromotion && (await disk.exists(path))) return
   const bases = new Set(segments.map(({ baseOffset }) => baseOffset))
-  const older = snapshotOffsets(await disk.list(identity.directory)).filter((offset) => !bases.has(offset))
+  const older = snapshotOffsets(await disk.list(identity.directory)).filter(
+    (offset) => !bases.has(offset) && offset !== endOffset,
+  )
   await writeSnapshot(disk, path, snapshotOf(producers, transactions), crc32c)
   for (const offset of older) await disk.remove(segmentPath(identity.directory, offset, 'snapshot'))
 }

@@ -63,6 +63,7 @@ import { Append } from './append.ts'
 import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
 import type { Decompressions } from './decompressions.ts'
+import { checkPromotedSequence } from './promoted-sequences.ts'
 import type { DecompressedBatch } from './recompress.ts'
 import type { Recompressions } from './recompressions.ts'
 import { type TransactionVerifications, VERIFYING } from './transaction-verification.ts'
@@ -264,6 +265,8 @@ export class Appends {
     if (marker !== null) verdict = validateMarker(log, marker)
     else if (append.isInternal)
       verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
+    else if (mirror !== null)
+      verdict = checkPromotedSequence(append, this.#options.arenas[append.arena]!, this.#options.native.crc32c)
     else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional)
     if (verdict === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
     // A producer recovers from INVALID_PRODUCER_EPOCH, but not from the error for an ended transaction, so the former takes precedence.
@@ -299,6 +302,7 @@ export class Appends {
       stampTimestamp(arena, batch, attributes & ~LOG_APPEND_TIME, this.#options.native.crc32c)
     }
     stampOffset(arena, batch)
+    if (mirror !== null) log.producers?.noteCrc(producerId, batch.baseOffset, batch.crc)
     if ((attributes & TRANSACTIONAL) !== 0) {
       log.trackTransaction(arena.bytes, arena.view, batch.offset)
       if (marker === null) verifications.onAppended(log, producerId, producerEpoch)

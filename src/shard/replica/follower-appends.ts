@@ -129,8 +129,11 @@ export class FollowerAppends {
     batch.nextOffset = baseOffset + offsets
     log.appendAsIs(batch, recordCount, leaderEpoch)
     if (batchIsTransactional(arena.view, batch.offset)) log.trackTransaction(arena.bytes, arena.view, batch.offset)
-    if (batchProducerId(arena.view, batch.offset) >= 0) {
-      countProducer(log.trackProducers(), arena.view, batch.offset, wallMs())
+    const producerId = batchProducerId(arena.view, batch.offset)
+    if (producerId >= 0) {
+      const producers = log.trackProducers()
+      countProducer(producers, arena.view, batch.offset, wallMs())
+      if (log.config.mirror !== null) producers.noteCrc(producerId, baseOffset, batch.crc)
     }
     drainer.onAppended(batch)
     if (log.isDirect) directWrites.onAppended(log)

@@ -1,6 +1,7 @@
 // Creates the transaction coordinators of a shard, and reports on them.
 //
 // Owner: the shard.
+
 import type { Settings } from '../../config/settings.ts'
 import { CoordinatorMemory } from '../../coordinator/memory.ts'
 import type { RejectedMarker } from '../../coordinator/transactions/contract.ts'
@@ -9,6 +10,7 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { coordinatorPartition } from '../../model/coordinator-partition.ts'
 import { errorName } from '../../model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../model/ids.ts'
+import { isRetiredProducerId } from '../../model/producer-ids.ts'
 import type { Log } from '../../observe/log.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import type { CoordinatorHost } from '../coordinators/coordinator.ts'
@@ -76,6 +78,7 @@ export class TransactionCoordinators implements CoordinatorKind {
         batchBytesMax: settings['message.max.bytes'],
         level: () => image.features.get('transaction.version') ?? 0,
         coordinatorEpoch: () => coordinatorEpoch,
+        isRetired: (producerId) => isRetiredProducerId(producerId, image.nextProducerId),
       },
       memory: this.#memory.part(),
       offsetsPartitionOf: (groupId) => coordinatorPartition(groupId, offsetsPartitions()),
