@@ -217,6 +217,7 @@ export class Connection {
   }
 
   #onData(bytes: Buffer): void {
+    this.throttle.onBytes()
     const isAlert = this.#responseCount === 0 && TLS_ALERT.equals(bytes.subarray(0, TLS_ALERT.length))
     try {
       const onFrame = (frame: Buffer) => this.#onFrame(frame)

@@ -7,7 +7,20 @@ import { TIMER_MS_MAX } from '../lib/timers.ts'
 export class Throttle {
   /** The end of the last pause, by the monotonic clock. */
   untilMs = Number.NEGATIVE_INFINITY
+  /** If it is set, a timeout limits the broker's silence, and no longer the time that a whole response takes. */
+  timesSilenceOnly = false
   #announcedMs = Number.NEGATIVE_INFINITY
+  #receivedMs = Number.NEGATIVE_INFINITY
+
+  /** No timeout begins before this time. */
+  get excusedUntilMs(): number {
+    return Math.max(this.untilMs, this.#receivedMs)
+  }
+
+  /** Some bytes of a response have arrived. */
+  onBytes(): void {
+    if (this.timesSilenceOnly) this.#receivedMs = realClock.nowMs()
+  }
 
   /** Takes the decoded response of any API. Those with records have their fields beside the bytes. */
   heed(decoded: unknown, sentMs: number): void {
@@ -29,7 +42,7 @@ export function startTimeout(
   onTimeout: () => void,
 ): () => void {
   const onDue = () => {
-    const leftMs = (throttle()?.untilMs ?? Number.NEGATIVE_INFINITY) + timeoutMs - realClock.nowMs()
+    const leftMs = (throttle()?.excusedUntilMs ?? Number.NEGATIVE_INFINITY) + timeoutMs - realClock.nowMs()
     if (leftMs > 0) timer = setTimeout(onDue, Math.min(leftMs, TIMER_MS_MAX))
     else onTimeout()
   }

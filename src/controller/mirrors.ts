@@ -8,7 +8,15 @@ import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { linkOf, linkRecords, mirrorStateOf, mirrorStateRecords } from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { type MirrorLink, NEVER_MIRRORED, type Phase, type TopicChange } from '../model/mirror.ts'
+import {
+  isCopying,
+  keptStartsWith,
+  type MirrorLink,
+  type MirrorState,
+  NEVER_MIRRORED,
+  type Phase,
+  type TopicChange,
+} from '../model/mirror.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { configRecords } from './configs/config-changes.ts'
@@ -71,11 +79,24 @@ function alterTopic(state: ControllerState, change: TopicChange): Decided {
   const added = partitionCount === topic.partitions.length ? [] : addedPartitions(state, name, partitionCount)
   if ('code' in added) return added
   return [
-    ...mirrorStateRecords(image, topicId, change.state),
+    ...mirrorStateRecords(image, topicId, withAddedPartitions(before, change, topic.partitions.length)),
     ...configRecords(RESOURCE_TOPIC, name, new Map(), configs),
     ...(needsEpoch(before.phase, change.state.phase) ? newEpochs(topic) : []),
     ...added,
   ]
+}
+
+/** Partitions that the source adds to a mirrored topic start at offset 0, however late the mirror learns of them. */
+function withAddedPartitions(
+  before: MirrorState,
+  { state, partitionCount }: TopicChange,
+  oldCount: number,
+): MirrorState {
+  if (!isCopying(before) || partitionCount === oldCount) return state
+  const added = Array.from({ length: partitionCount - oldCount }, (_, i) => oldCount + i)
+  // A reversal has stored the starts of all partitions that the source had then.
+  const unknown = added.filter((partition) => partition >= state.keptStarts.length)
+  return { ...state, keptStarts: keptStartsWith(state, unknown, 0) }
 }
 
 function needsEpoch(from: Phase, to: Phase): boolean {

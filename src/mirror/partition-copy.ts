@@ -1,28 +1,28 @@
 // Decides how one partition's log continues its source's: where to fetch, what of a response to append, and when to stop. Pure.
 //
 // Owner: the local leader, for one leader epoch.
-// Invariant: after `doubt`, nothing is appended and the log start stays, until the source has shown this log's last batch, or has
-//            deleted or compacted it.
+// Invariants: after `doubt`, nothing is appended and the log start stays, until the source has shown this log's last
+//             batch, or has deleted or compacted it.
+//             The log moves past a loss only when its finding is stored, because a new leader could not find it again.
 import { fingerprintOf } from '../tier/format/manifest.ts'
 import {
-  BATCH_HEADER_BYTES,
   BATCH_MAGIC,
   batchBaseOffset,
   batchBytes,
   batchLastOffset,
   batchMagic,
   batchMaxTimestamp,
-  batchRecordCount,
 } from '../wire/record-batch.ts'
+import { MarkerWatch, type WatchedLog } from './marker-watch.ts'
+import { isWholeBatch, lacksOffsets } from './whole-batches.ts'
 
 /** A replaced leader of the source may respond from a shorter log for a moment. */
 const SHORT_RESPONSES_MAX = 3
 /** Messages of every format have their magic byte within this many bytes. */
 const MAGIC_BYTES = 17
 
-export interface CopiedLog {
+export interface CopiedLog extends WatchedLog {
   readonly logStartOffset: number
-  readonly endOffset: number
   readonly highWatermark: number
 }
 
@@ -33,6 +33,10 @@ export interface CopyRules {
   readonly tombstoneMs: number
   /** See `MirrorState`. */
   readonly keptStart: number
+  /** The topic's `delete.retention.ms`, whatever its policy, which may have changed in the source. */
+  readonly markerMs?: number
+  /** The topic's state does not have this partition's `loss` yet. */
+  readonly awaitsFinding?: boolean
 }
 
 export interface LastBatch {
@@ -48,9 +52,9 @@ export interface Fetched {
   readonly logStartOffset: number
 }
 
-/** `append` takes the whole batches from a position on. `restart` empties the log, and starts it at an offset. */
+/** `append` takes the whole batches between two positions. `restart` empties the log, and starts it at an offset. */
 export type CopyStep =
-  | { readonly kind: 'append'; readonly at: number }
+  | { readonly kind: 'append'; readonly at: number; readonly until: number }
   | { readonly kind: 'restart'; readonly offset: number }
   | null
 
@@ -58,13 +62,16 @@ export class PartitionCopy {
   /** `onRange` must come before the next fetch. */
   needsRange = true
   isVerified = false
-  /** The last response had nothing but the batch to compare. */
+  /** The last response had nothing but batches to compare. */
   hasOnlyCompared = false
   /** Why nothing is copied any more. */
   stop: string | null = null
   /** What the log lacks, or may lack. */
   loss: string | null = null
+  /** The source has been seen to start at offset 0, so a later start is a deletion that this mirror has witnessed. */
+  hasSeenZeroStart = false
   readonly #log: CopiedLog
+  readonly #markers: MarkerWatch
   readonly #rules: () => CopyRules
   #fingerprint: number | null
   #sourceStart = 0
@@ -82,6 +89,7 @@ export class PartitionCopy {
 
   constructor(log: CopiedLog, rules: () => CopyRules, last: LastBatch, wallMs: number) {
     this.#log = log
+    this.#markers = new MarkerWatch(log, wallMs)
     this.#rules = rules
     this.#fingerprint = last.fingerprint
     this.#timestampMs = last.timestampMs
@@ -91,6 +99,12 @@ export class PartitionCopy {
   /** The source's log may have changed unseen: its leader or the connection is another, or time has passed. */
   doubt(): void {
     this.isVerified = false
+    this.#markers.cancelSearch()
+  }
+
+  /** A fetch is of no use until the finding is stored. */
+  get isHeldByLoss(): boolean {
+    return this.loss !== null && this.#rules().awaitsFinding === true
   }
 
   /** The time whose offset `onRange` needs, or -1. */
@@ -99,6 +113,8 @@ export class PartitionCopy {
   }
 
   get fetchOffset(): number {
+    const { searchOffset } = this.#markers
+    if (searchOffset !== null) return Math.max(searchOffset, this.#sourceStart)
     const { endOffset, logStartOffset } = this.#log
     const own = this.isVerified || endOffset === logStartOffset ? endOffset : endOffset - 1
     return Math.max(own, this.#sourceStart, this.#beginOffset)
@@ -119,6 +135,7 @@ export class PartitionCopy {
   onRange(start: number, end: number, atTime: number): void {
     if (this.wantedTimeMs >= 0) this.#beginOffset = atTime < 0 ? end : atTime
     this.needsRange = false
+    this.hasSeenZeroStart ||= start === 0
     this.#sourceStart = start
     this.#sourceEnd = end
   }
@@ -132,14 +149,17 @@ export class PartitionCopy {
 
   /** Takes the response to a fetch at `fetchOffset`. */
   onFetched(fetched: Fetched, wallMs: number): CopyStep {
-    const [{ records }, offset] = [fetched, this.fetchOffset]
+    const { records } = fetched
+    const offset = this.fetchOffset
     this.hasOnlyCompared = false
     this.#shortResponses = 0
     this.#sourceEnd = fetched.highWatermark
     if (fetched.logStartOffset >= 0) this.#sourceStart = fetched.logStartOffset
     if (records.byteLength >= MAGIC_BYTES && batchMagic(records, 0) !== BATCH_MAGIC)
       return this.#halt(`the records at offset ${offset} have a format from before Kafka 0.11`)
-    const step = isWholeBatch(records, 0) ? this.#onBatches(records, offset) : this.#onNoBatch(offset)
+    if (this.#markers.searchOffset !== null) return this.#onSearched(records, offset, wallMs)
+
+    const step = isWholeBatch(records, 0) ? this.#onBatches(records, offset, wallMs) : this.#onNoBatch(offset)
     this.#observe()
     if (this.isVerified) this.#goal ??= { offset: this.#sourceEnd, atMs: wallMs }
     return step
@@ -148,18 +168,16 @@ export class PartitionCopy {
   /** The log ended at `fromOffset`, and has taken the batches from `at` on, or some of them. */
   onAppended(records: DataView, at: number, fromOffset: number, wallMs: number): void {
     const { endOffset } = this.#log
-    let [last, count] = [-1, 0]
+    if (endOffset === fromOffset) return
+    let last = -1
     for (let next = at; isWholeBatch(records, next); next += batchBytes(records, next)) {
       if (batchLastOffset(records, next) >= endOffset) break
-      count += batchRecordCount(records, next)
+      this.#markers.onAppended(records, next, wallMs)
       last = next
     }
     if (last < 0) return
     this.#fingerprint = fingerprintOf(new DataView(records.buffer, records.byteOffset + last), endOffset - 1)
     this.#timestampMs = batchMaxTimestamp(records, last)
-    const isLate = wallMs - (this.#caughtUpMs ?? this.#beganMs) > this.#rules().tombstoneMs
-    if (isLate && count < endOffset - fromOffset && fromOffset > this.#log.logStartOffset)
-      this.loss ??= `it was behind for longer than delete.retention.ms, and may lack tombstones from offset ${fromOffset} on`
   }
 
   lag(wallMs: number): { lagRecords: number | null; lagMs: number | null } {
@@ -186,7 +204,7 @@ export class PartitionCopy {
     return null
   }
 
-  #onBatches(records: DataView, offset: number): CopyStep {
+  #onBatches(records: DataView, offset: number, wallMs: number): CopyStep {
     const { endOffset, logStartOffset } = this.#log
     const baseOffset = batchBaseOffset(records, 0)
     if (offset > endOffset && baseOffset > endOffset) return this.#skipTo(Math.min(offset, baseOffset))
@@ -197,7 +215,33 @@ export class PartitionCopy {
       return this.#halt(`the source has another batch at offset ${endOffset - 1}: ${LOST}`)
     this.hasOnlyCompared = overlaps && !isWholeBatch(records, batchBytes(records, 0))
     this.isVerified = true
-    return { kind: 'append', at: overlaps ? batchBytes(records, 0) : 0 }
+    return this.#appendFrom(records, overlaps ? batchBytes(records, 0) : 0, wallMs)
+  }
+
+  /** The batches from `at` on continue the log, but compaction may have removed something that the log needs. */
+  #appendFrom(records: DataView, at: number, wallMs: number): CopyStep {
+    const { endOffset, logStartOffset } = this.#log
+    const { tombstoneMs, markerMs = tombstoneMs } = this.#rules()
+    const until = this.#markers.limitOf(records, at, wallMs - markerMs)
+    if (this.#markers.searchOffset !== null) {
+      this.hasOnlyCompared = true
+      return null
+    }
+
+    const isLate = wallMs - (this.#caughtUpMs ?? this.#beganMs) > tombstoneMs
+    if (isLate && endOffset > logStartOffset && lacksOffsets(records, at, endOffset))
+      this.loss ??= `it was behind for longer than delete.retention.ms, and may lack tombstones from offset ${endOffset} on`
+    return this.isHeldByLoss ? null : { kind: 'append', at, until }
+  }
+
+  #onSearched(records: DataView, offset: number, wallMs: number): null {
+    this.hasOnlyCompared = true
+    const gone = this.#markers.onSearched(records, offset, wallMs)
+    if (gone === null) return null
+    return this.#halt(
+      `it was behind for longer than delete.retention.ms, and the source has compacted the transaction of producer ` +
+        `${gone.producerId} from offset ${gone.firstOffset} on, so it is unknown whether that was committed`,
+    )
   }
 
   isLastBatch(records: DataView): boolean {
@@ -207,11 +251,19 @@ export class PartitionCopy {
   }
 
   #skipTo(offset: number): CopyStep {
-    const { endOffset } = this.#log
-    const text = `the source deleted offsets ${endOffset} to ${offset - 1} before they were copied`
-    if (endOffset > 0 && !this.#rules().skipsDeleted) return this.#halt(text)
-    if (endOffset > 0) this.loss = text
-    return { kind: 'restart', offset }
+    if (this.#hasMissedRecords) {
+      const text = `the source deleted offsets ${this.#log.endOffset} to ${offset - 1} before they were copied`
+      if (!this.#rules().skipsDeleted) return this.#halt(text)
+      this.loss = text
+    }
+    return this.isHeldByLoss ? null : { kind: 'restart', offset }
+  }
+
+  /** The source starts after this log's end. That is no loss if it did so when the mirror began, or `fromMs` is later. */
+  get #hasMissedRecords(): boolean {
+    if (this.#log.endOffset > 0) return true
+    const firstStart = this.hasSeenZeroStart ? 0 : this.#rules().keptStart
+    return firstStart >= 0 && this.#sourceStart > firstStart && this.#sourceStart >= this.#beginOffset
   }
 
   #halt(reason: string): null {
@@ -222,8 +274,3 @@ export class PartitionCopy {
 }
 
 const LOST = 'it has lost records, as after an unclean election, or its topic is a new one'
-
-export function isWholeBatch(records: DataView, at: number): boolean {
-  const left = records.byteLength - at
-  return left >= BATCH_HEADER_BYTES && batchBytes(records, at) >= BATCH_HEADER_BYTES && batchBytes(records, at) <= left
-}

@@ -4,6 +4,7 @@ import { findingsOf, type ViewedTopic } from '../client/admin/mirrors.ts'
 import {
   changeOf,
   isReadOnly,
+  keptStartsWith,
   type MirrorLink,
   type MirrorState,
   NEVER_MIRRORED,
@@ -18,6 +19,8 @@ export function nextChange(topic: ViewedTopic): TopicChange | null {
   if (!isReadOnly(state)) return null
   const findings = findingsOf(topic)
   if (findings.length > state.findings.length) return changeOf(topic, { findings })
+  const begun = partitionsBegunAtZero(topic)
+  if (begun.length > 0) return changeOf(topic, { keptStarts: keptStartsWith(state, begun, 0) })
   const reports = settledReports(topic)
   if (reports === null) return null
   const next = (fields: Partial<MirrorState>) =>
@@ -29,11 +32,23 @@ export function nextChange(topic: ViewedTopic): TopicChange | null {
       return next({ copiedEnds: ends, aborted, ...(aborted.length > 0 ? { phase: 'aborting' } : writable) })
     case 'aborting':
       return next(writable)
-    case 'truncating':
-      return next({ phase: 'mirroring', targets: [] })
+    case 'truncating': {
+      // A log that was emptied begins anew, wherever the source starts by now.
+      const emptied = state.targets.flatMap((target, partition) => (target === 0 ? partition : []))
+      return next({ phase: 'mirroring', targets: [], keptStarts: keptStartsWith(state, emptied, -1) })
+    }
     default:
       return null
   }
+}
+
+/** Returns the empty partitions of which only the leader's memory knows that their source started at offset 0. */
+function partitionsBegunAtZero({ state, reports }: ViewedTopic): number[] {
+  if (state.phase !== 'mirroring' && state.phase !== 'paused') return []
+  return reports.flatMap((report, partition) => {
+    const isNews = report?.hasSeenZeroStart && report.version === state.version && state.keptStarts[partition] !== 0
+    return isNews ? partition : []
+  })
 }
 
 /** Returns null unless every leader has settled in the topic's present state. */

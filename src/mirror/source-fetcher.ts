@@ -10,6 +10,7 @@ import { nameOf, type TopicPartition } from '../client/partitions.ts'
 import { fetchRequest } from '../client/record-requests.ts'
 import { metadataOf, NO_LEADER } from '../client/routing/metadata.ts'
 import { BACKOFF_MS, isTransient, pause } from '../client/routing/retries.ts'
+import { startTimeout } from '../client/throttle.ts'
 import { Alarm } from '../lib/alarm.ts'
 import { freeIfAlone } from '../lib/free-now.ts'
 import { groupBy } from '../lib/group-by.ts'
@@ -20,12 +21,18 @@ import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import type { PartitionData } from '../wire/generated/01-fetch.ts'
 import type { MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
-import { type Fetched, isWholeBatch, type PartitionCopy } from './partition-copy.ts'
+import type { Fetched, PartitionCopy } from './partition-copy.ts'
 import { isSameTopic } from './phases.ts'
+import { ResponseSize } from './response-size.ts'
 import { firstLineOf, requireCluster, type Source } from './source.ts'
+import { isWholeBatch } from './whole-batches.ts'
 
 const WAIT_MS = 500
-const RESPONSE_BYTES_MAX = 8 << 20
+/**
+ * A source responds to a fetch after `WAIT_MS` at the latest. Ten times that is more than a collection of its heap
+ * takes. The request goes on waiting, but the partitions report the silence.
+ */
+const SILENCE_MS = 5000
 const REFRESH_MS = 5000
 const RETRY_MS = 250
 /** A source that responds at once without a batch must not keep the shard busy. */
@@ -57,6 +64,11 @@ export interface SourceFetcherOptions {
   readonly onFetched: (bytes: number) => Promise<number>
 }
 
+interface Bounds {
+  readonly maxWaitMs: number
+  readonly maxBytes: number
+}
+
 class Route {
   readonly to: Destination
   leaderId = NO_LEADER
@@ -71,6 +83,10 @@ class Route {
 
   constructor(to: Destination) {
     this.to = to
+  }
+
+  get isReceiving(): boolean {
+    return this.client !== null && realClock.nowMs() - this.client.throttle.excusedUntilMs < SILENCE_MS
   }
 }
 
@@ -108,10 +124,9 @@ export class SourceFetcher {
         const { topics } = await source.metadata(new Set(routes.map(({ to }) => to.topic)), link().clusterId)
         for (const route of routes) this.#route(route, topics.get(route.to.topic))
       } catch (error) {
-        await this.#onFailure(
-          routes.filter(({ heardMs }) => realClock.nowMs() - heardMs > WAIT_MS || heardMs === 0),
-          error,
-        )
+        // On a narrow link the metadata may time out behind a fetch, whose response must not be thrown away for that.
+        const silent = routes.filter((route) => !route.isReceiving)
+        await this.#onFailure(silent, error)
       }
       await pause(RETRY_MS, this.#closed)
       await this.#refresh.wait(REFRESH_MS)
@@ -141,14 +156,17 @@ export class SourceFetcher {
   async #runLane(leaderId: number): Promise<void> {
     if (this.#lanes.has(leaderId)) return
     this.#lanes.add(leaderId)
+    const size = new ResponseSize()
     while (!this.#closed.aborted) {
-      const [led, nowMs] = [this.#routes.filter((route) => route.leaderId === leaderId), realClock.nowMs()]
+      const led = this.#routes.filter((route) => route.leaderId === leaderId)
+      const nowMs = realClock.nowMs()
       if (led.length === 0) break
       const ready = led.filter(({ to, retryMs }) => to.copy !== null && retryMs <= nowMs)
       try {
         if (ready.length === 0) await pause(BACKOFF_MS, this.#closed)
-        else await this.#fetch(leaderId, ready, ready.length < led.length ? BACKOFF_MS : WAIT_MS)
+        else await this.#fetch(leaderId, ready, size, ready.length < led.length ? BACKOFF_MS : WAIT_MS)
       } catch (error) {
+        size.onFailure()
         await this.#onFailure(
           ready.filter((route) => route.leaderId === leaderId),
           error,
@@ -158,24 +176,15 @@ export class SourceFetcher {
     this.#lanes.delete(leaderId)
   }
 
-  async #fetch(leaderId: number, ready: readonly Route[], maxWaitMs: number): Promise<void> {
-    const { source, link, onFetched } = this.#options
+  async #fetch(leaderId: number, ready: readonly Route[], size: ResponseSize, maxWaitMs: number): Promise<void> {
+    const { onFetched } = this.#options
     const sentMs = realClock.nowMs()
-    const { client, asked, bytes, response } = await source.at(leaderId, async (client) => {
-      if (!this.#checked.has(client)) requireCluster(await metadataOf(client, []), link().clusterId)
-      this.#checked.add(client)
-      await this.#listRanges(
-        client,
-        ready.filter(({ to }) => to.copy?.needsRange),
-      )
-      const routes = ready.filter((route) => route.leaderId === leaderId && route.to.copy?.needsRange === false)
-      const isById =
-        routes.every(({ topicId }) => topicId !== ZERO_UUID) &&
-        client.versionOf({ ...FETCH_BY_ID, minVersion: 0 }) >= FETCH_BY_ID.minVersion
-      const { request, asked } = this.#request(client, routes, isById, maxWaitMs)
-      return { client, asked, ...(await client.request(isById ? FETCH_BY_ID : fetch, request)) }
-    })
+    const { client, asked, bytes, response } = await this.#watched(leaderId, ready, (client) =>
+      this.#send(client, leaderId, ready, { maxWaitMs, maxBytes: size.bytes }),
+    )
+    const elapsedMs = realClock.nowMs() - sentMs
     throwIfError(response.errorCode)
+
     const applied: Promise<void>[] = []
     let recordBytes = 0
     for (let i = 0; i < response.responses.count; i++) {
@@ -188,12 +197,49 @@ export class SourceFetcher {
           applied.push(this.#apply(route, data, bytes))
       }
     }
+    size.onResponse(recordBytes, elapsedMs)
     await Promise.all(applied)
     freeIfAlone(bytes, SIZE_BYTES)
+
     const isServed = ready.some(({ servedMs }) => servedMs >= sentMs)
     await this.#rest(
       Math.max((await onFetched(recordBytes)) + realClock.nowMs(), isServed ? 0 : sentMs + EMPTY_FETCH_MS_MIN),
     )
+  }
+
+  /** Runs `send` at the leader, for as long as bytes keep arriving. The routes report a silence while it lasts. */
+  async #watched<Result>(leaderId: number, routes: readonly Route[], send: (client: Client) => Promise<Result>) {
+    let connected: Client | undefined
+    const onSilence = () => {
+      for (const route of routes) {
+        if (route.leaderId === leaderId)
+          route.to.problem ??= `the source has sent nothing for ${SILENCE_MS / 1000} seconds`
+      }
+    }
+    const cancelTimeout = startTimeout(SILENCE_MS, () => connected?.throttle, onSilence)
+    try {
+      return await this.#options.source.at(leaderId, (client) => {
+        connected = client
+        client.throttle.timesSilenceOnly = true
+        return send(client)
+      })
+    } finally {
+      cancelTimeout()
+    }
+  }
+
+  async #send(client: Client, leaderId: number, ready: readonly Route[], bounds: Bounds) {
+    if (!this.#checked.has(client)) requireCluster(await metadataOf(client, []), this.#options.link().clusterId)
+    this.#checked.add(client)
+    const withoutRange = ready.filter(({ to }) => to.copy?.needsRange)
+    await this.#listRanges(client, withoutRange)
+
+    const routes = ready.filter((route) => route.leaderId === leaderId && route.to.copy?.needsRange === false)
+    const isById =
+      routes.every(({ topicId }) => topicId !== ZERO_UUID) &&
+      client.versionOf({ ...FETCH_BY_ID, minVersion: 0 }) >= FETCH_BY_ID.minVersion
+    const { request, asked } = this.#request(client, routes, isById, bounds)
+    return { client, asked, ...(await client.request(isById ? FETCH_BY_ID : fetch, request)) }
   }
 
   /** A new rate ends the pause. */
@@ -206,12 +252,11 @@ export class SourceFetcher {
       await pause(Math.min(WAIT_MS, untilMs - realClock.nowMs()), this.#closed)
   }
 
-  #request(client: Client, routes: Route[], isById: boolean, maxWaitMs: number) {
-    const [{ bytesPerSecond }, nowMs] = [this.#options.link(), realClock.nowMs()]
-    const maxBytes = Math.ceil(
-      bytesPerSecond > 0 ? Math.min(RESPONSE_BYTES_MAX, bytesPerSecond / 4) : RESPONSE_BYTES_MAX,
-    )
-    const request = fetchRequest('', [], { maxWaitMs, maxBytes })
+  #request(client: Client, routes: Route[], isById: boolean, bounds: Bounds) {
+    const { bytesPerSecond } = this.#options.link()
+    const nowMs = realClock.nowMs()
+    const maxBytes = Math.ceil(bytesPerSecond > 0 ? Math.min(bounds.maxBytes, bytesPerSecond / 4) : bounds.maxBytes)
+    const request = fetchRequest('', [], { maxWaitMs: bounds.maxWaitMs, maxBytes })
     const asked = new Map<string, { route: Route; offset: number }>()
     routes.sort((a, b) => a.servedMs - b.servedMs)
     for (const [topic, ofTopic] of groupBy(routes, ({ to }) => to.topic)) {

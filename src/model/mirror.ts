@@ -63,7 +63,10 @@ export interface MirrorState {
   readonly fromMs: number
   /** `promoting`: where the source ended. `truncating`: where the log is to end, or -1. */
   readonly targets: readonly number[]
-  /** The source's log starts at a reversal. Older records were never the source's to delete. */
+  /**
+   * The source's log starts at a reversal. Older records were never the source's to delete. An empty log cannot show
+   * where its copy began, so it has a 0 here if the source started there. A missing or negative start is unknown.
+   */
   readonly keptStarts: readonly number[]
   /** Where the copy ended at the last promotion or failover, and the transactions that were open there. */
   readonly copiedEnds: readonly number[]
@@ -105,6 +108,8 @@ export interface PartitionReport {
   readonly lagMs: number | null
   /** The log is known to continue the source's. */
   readonly isVerified: boolean
+  /** The log is empty at offset 0, where the source has been seen to start. An earlier release lacks this member. */
+  readonly hasSeenZeroStart?: boolean
   /** The phase's work is done, and every replica that could lead ends at the high watermark. */
   readonly isSettled: boolean
   readonly open: readonly OpenTransaction[]
@@ -189,6 +194,18 @@ export function isCopying({ phase }: MirrorState): boolean {
 
 export function readOnlyMessage(topic: string, { source }: MirrorState): string {
   return `The topic ${topic} is a read-only mirror of ${source}: see millrace mirror status.`
+}
+
+/** Returns `keptStarts` with `start` for each of the partitions. */
+export function keptStartsWith({ keptStarts }: MirrorState, partitions: readonly number[], start: number): number[] {
+  const starts = [...keptStarts]
+  for (const partition of partitions) starts[partition] = start
+  return Array.from(starts, (each) => each ?? -1)
+}
+
+/** Returns the lag in records, or null. While a partition fails, its figure is only the last one that was known. */
+export function currentLagOf({ lagRecords, problem }: PartitionReport): number | null {
+  return problem === null ? lagRecords : null
 }
 
 /** Producer ids before this offset were another cluster's. It is -1 for a partition that was never promoted. */

@@ -1,6 +1,9 @@
 // Single nodes with two shards that know each other as mirror sources, and keep their ports across restarts.
 
 import { expect } from 'vitest'
+import { queryMirrors } from '../../src/client/admin/mirrors.ts'
+import { Client as AdminClient } from '../../src/client/client.ts'
+import type { MirrorState } from '../../src/model/mirror.ts'
 import { EARLIEST, LATEST } from '../../src/model/offset-marks.ts'
 import { batchBaseOffset, batchCrc, batchLastOffset } from '../../src/wire/record-batch.ts'
 import { millrace } from '../cli/millrace.ts'
@@ -73,6 +76,12 @@ export class Site {
 
   untilStatus(pattern: RegExp): Promise<void> {
     return expect.poll(async () => (await this.run('mirror status')).join('\n'), { timeout: 20_000 }).toMatch(pattern)
+  }
+
+  async storedState(topic: string): Promise<MirrorState> {
+    const client = await AdminClient.connect({ host: '127.0.0.1', port: this.broker.port })
+    const { topics } = await queryMirrors(client, 'stored').finally(() => client.close())
+    return topics.find(({ name }) => name === topic)!.state
   }
 
   /** Resolves to the offset and the CRC of every batch. */

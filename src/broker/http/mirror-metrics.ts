@@ -1,7 +1,7 @@
 // The metrics of mirrors, for the partitions that this broker leads.
 
 import { groupBy } from '../../lib/group-by.ts'
-import type { MirrorState, PartitionReport } from '../../model/mirror.ts'
+import { currentLagOf, type MirrorState, type PartitionReport } from '../../model/mirror.ts'
 import { counter, type Family, gauge } from '../../observe/prometheus.ts'
 import type { MirrorFacts } from '../mirror/node-mirrors.ts'
 
@@ -28,8 +28,8 @@ export function mirrorMetrics({ topics, partitions, passes, fetchedBytes }: Mirr
   return [
     gauge(
       'mirror_lag_records',
-      'Offsets that the source had at its last response, and the mirror lacks. NaN is unknown.',
-      ofTopics((all) => all.reduce((sum, each) => sum + (each.lagRecords ?? Number.NaN), 0)),
+      'Offsets that the source had at its last response, and the mirror lacks. NaN is unknown, as while a partition fails.',
+      ofTopics((all) => all.reduce((sum, each) => sum + (currentLagOf(each) ?? Number.NaN), 0)),
     ),
     gauge(
       'mirror_lag_seconds',

@@ -132,11 +132,11 @@ async function emptyTopics({ client, cluster, view }: Local, wanted: readonly Su
     throw new InputError(
       `these topics exist here, with records or with more partitions: ${someOf(taken.map(({ name }) => name!))}. Delete them, narrow --topics, or see \`millrace mirror reverse\``,
     )
-  return here.map(({ name, topicId, partitions }) => {
+  return here.map(({ name, topicId }) => {
     return {
       name: name!,
       topicId,
-      partitionCount: partitions.length,
+      partitionCount: theirs.get(name!)!.ends.length,
       state: NEVER_MIRRORED,
       sourceTopicId: theirs.get(name!)!.topicId,
     }

@@ -40,9 +40,11 @@ export function lagText({ lagRecords, lagSeconds }: Pick<MirrorStatus, 'lagRecor
 }
 
 function textOf(status: MirrorStatus): string {
-  const rows = status.topics.map(({ topic, state, partitionCount, lagRecords, lagSeconds, stoppedCount }) => [
-    ...[topic, state, partitionCount],
-    ...(state === 'writable' ? ['', '', ''] : [lagRecords ?? 'unknown', lagSeconds ?? 'unknown', stoppedCount]),
-  ])
+  const rows = status.topics.map(
+    ({ topic, state, isFailing, partitionCount, lagRecords, lagSeconds, stoppedCount }) => [
+      ...[topic, isFailing ? 'failing' : state, partitionCount],
+      ...(state === 'writable' ? ['', '', ''] : [lagRecords ?? 'unknown', lagSeconds ?? 'unknown', stoppedCount]),
+    ],
+  )
   return `${mirrorLine(status)}\n${table(['TOPIC', 'STATE', 'PARTITIONS', 'LAG', 'SECONDS', 'STOPPED'], rows)}`
 }

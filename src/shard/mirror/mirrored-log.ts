@@ -9,10 +9,10 @@ import type { Limited } from '../../lib/limited.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { markerBatch } from '../../log/producers/transaction-marker.ts'
 import type { Pieces } from '../../memory/pieces.ts'
-import type { Fetched } from '../../mirror/partition-copy.ts'
-import { isWholeBatch, PartitionCopy } from '../../mirror/partition-copy.ts'
+import { type Fetched, PartitionCopy } from '../../mirror/partition-copy.ts'
 import { firstLineOf } from '../../mirror/source.ts'
 import type { Destination } from '../../mirror/source-fetcher.ts'
+import { isWholeBatch } from '../../mirror/whole-batches.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import {
   isCopying,
@@ -105,7 +105,8 @@ export class MirroredLog implements Destination {
   }
 
   get copy(): PartitionCopy | null {
-    return this.work === null && this.isWanted && this.#mayChange && this.#obstacle === null ? this.#copy : null
+    const isReady = this.work === null && this.isWanted && this.#mayChange && this.#obstacle === null
+    return isReady && !this.#copy?.isHeldByLoss ? this.#copy : null
   }
 
   end(): void {
@@ -132,7 +133,7 @@ export class MirroredLog implements Destination {
     if (step === null && copy.startOffset <= log.logStartOffset) return Promise.resolve()
     return this.#run(async () => {
       if (step?.kind === 'restart') return this.#restart(step.offset)
-      if (step !== null) await this.#append(fetched, step.at)
+      if (step !== null) await this.#append(fetched, step.at, step.until)
       if (this.#mayChange && copy.startOffset > log.logStartOffset) await changes.advanceStart(log, copy.startOffset)
     })
   }
@@ -149,6 +150,7 @@ export class MirroredLog implements Destination {
       ...{ startOffset: log.logStartOffset, highWatermark },
       ...(copy?.lag(this.#host.core.clock.wallMs()) ?? { lagRecords: null, lagMs: null }),
       isVerified: this.isWanted && copy?.isVerified === true,
+      ...(endOffset === 0 && copy?.hasSeenZeroStart && { hasSeenZeroStart: true }),
       isSettled: isDone && isReplicated,
       open: Array.from(log.transactions?.open ?? [], ({ producerId, firstOffset }) => ({
         partition,
@@ -199,13 +201,17 @@ export class MirroredLog implements Destination {
       skipsDeleted: linkOf(this.state.source).skipsDeleted,
       tombstoneMs: log.config.cleanupPolicy.compact ? log.config.deleteRetentionMs : Number.POSITIVE_INFINITY,
       keptStart: this.state.keptStarts[this.partition] ?? -1,
+      markerMs: log.config.deleteRetentionMs,
+      awaitsFinding: !this.state.findings.some(({ partition, isStop }) => !isStop && partition === this.partition),
     })
     const timestampMs = header === null ? -1 : batchMaxTimestamp(header, 0)
     this.#copy = new PartitionCopy(log, rules, { fingerprint, timestampMs }, core.clock.wallMs())
   }
 
-  async #append({ records, highWatermark }: Fetched, from: number): Promise<void> {
-    const [{ log }, { core, logs }] = [this, this.#host]
+  async #append(fetched: Fetched, from: number, until: number): Promise<void> {
+    const { log } = this
+    const { core, logs } = this.#host
+    const records = new DataView(fetched.records.buffer, fetched.records.byteOffset, until)
     const untilMs = core.clock.nowMs() + PATIENCE_MS
     if (log.highWatermark < log.endOffset) this.#isStalled = !(await committedWithin(log, PATIENCE_MS))
     // The log start still follows on a full disk, which frees room.
@@ -222,7 +228,7 @@ export class MirroredLog implements Destination {
       if (end === at) await pause(NO_ROOM_MS)
       at = end
     }
-    if (highWatermark > log.endOffset) log.markLate()
+    if (fetched.highWatermark > log.endOffset) log.markLate()
   }
 
   /** Appends as many batches as one block takes, with this leader's epoch. Returns the position after those that the log has taken. */
@@ -252,7 +258,8 @@ export class MirroredLog implements Destination {
 
   async #restart(offset: number): Promise<void> {
     const [{ log, topic, partition }, { core, logs }] = [this, this.#host]
-    if (log.endOffset > 0 && offset > log.endOffset) core.log.warn({ topic, partition }, this.#copy!.loss!)
+    const { loss } = this.#copy!
+    if (loss !== null && offset > log.endOffset) core.log.warn({ topic, partition }, loss)
     if (log.tier !== null) await logs.tier.get().files.advanceStart(log, offset)
     if (this.#mayChange && this.isWanted)
       await this.#whileNotLeading(logs.followed.truncations.truncateFully(log, offset))

@@ -3,6 +3,7 @@
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { Transactions } from '../../../src/log/producers/transactions.ts'
 import { CopiedCommits } from '../../../src/mirror/commits.ts'
+import { MarkerWatch } from '../../../src/mirror/marker-watch.ts'
 import { PartitionCopy } from '../../../src/mirror/partition-copy.ts'
 import { batchRecordCount } from '../../../src/wire/record-batch.ts'
 import { testCanaries, testHistories } from '../histories.ts'
@@ -67,6 +68,12 @@ testCanaries<never, Bug>(
         self.loss = null
         return step
       },
+    ),
+    'a hole is never taken for a removed marker': canary(
+      /passes a marker/,
+      MarkerWatch.prototype,
+      'limitOf',
+      (_, __, records) => records.byteLength,
     ),
     'commits are copied as they are': canary(
       /exceeds the high watermark/,

@@ -5,7 +5,7 @@ import { Batch } from '../../../src/log/batch.ts'
 import { emptyLogAt } from '../../../src/log/empty-log.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { countProducer } from '../../../src/log/read/segment-walk.ts'
-import type { MirrorState } from '../../../src/model/mirror.ts'
+import { type MirrorState, NEVER_MIRRORED } from '../../../src/model/mirror.ts'
 import { batchIsTransactional, batchRecordCount } from '../../../src/wire/record-batch.ts'
 import { type ModelBatch, viewOf } from './source-log.ts'
 
@@ -18,6 +18,10 @@ export class Replica {
   highWatermark = 0
   /** How far it has fetched from the present leader, or -1. */
   fetchedOffset = -1
+
+  get transactions() {
+    return this.recover(NEVER_MIRRORED).transactions
+  }
 
   append(batch: ModelBatch): void {
     this.batches = [...this.batches, batch]

@@ -2,13 +2,15 @@
 
 import { markerBatch } from '../../../src/log/producers/transaction-marker.ts'
 import type { Fetched } from '../../../src/mirror/partition-copy.ts'
-import { setBatchBaseOffset, TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
+import { batchProducerId, setBatchBaseOffset, TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
 import type { Random } from '../../kit/random.ts'
 import { leaderBatch } from '../../log/leader-batches.ts'
 import { crc32c } from '../../wire/support/crc32c.ts'
 
 export const PRODUCERS = [0, 1, 2, 3]
+/** The topic's `delete.retention.ms`. */
+export const MARKER_MS = 30
 
 export interface ModelBatch {
   readonly bytes: Uint8Array
@@ -43,6 +45,11 @@ export class SourceLog {
   readonly open = new Set<number>()
   readonly #random: Random
   readonly #thinned = new Map<number, () => Uint8Array>()
+  /** The offset of the marker that has ended each transactional batch, by the batch's id. */
+  readonly markerOffsets = new Map<number, number>()
+  /** The time from which each spent marker may be removed, by its id. */
+  readonly #horizonsMs = new Map<number, number>()
+  #unended: ModelBatch[] = []
   #lastId = 0
 
   constructor(random: Random) {
@@ -67,11 +74,16 @@ export class SourceLog {
     if (producerId > 1) this.open.add(producerId)
     this.#thinned.set(id, () => leaderBatch(options, records, (i) => i === 1))
     this.#add(leaderBatch(options, records), records.length)
+    if (producerId > 1) this.#unended.push(this.batches.at(-1)!)
   }
 
   endTransaction(producerId: number): void {
-    if (this.open.delete(producerId))
-      this.#add(markerAt(this.end, producerId, this.#random.chance(2), ++this.#lastId), 1)
+    if (!this.open.delete(producerId)) return
+    for (const { id, bytes } of this.#unended) {
+      if (batchProducerId(viewOf(bytes), 0) === producerId) this.markerOffsets.set(id, this.end)
+    }
+    this.#unended = this.#unended.filter(({ id }) => !this.markerOffsets.has(id))
+    this.#add(markerAt(this.end, producerId, this.#random.chance(2), ++this.#lastId), 1)
   }
 
   deleteSome(): void {
@@ -85,6 +97,21 @@ export class SourceLog {
       if (thinned === undefined || batch.next >= this.highWatermark || !this.#random.chance(4)) return batch
       return this.#random.chance(2) ? [] : { ...batch, bytes: thinned() }
     })
+  }
+
+  /** Removes the batches of some ended transactions, and the markers that have had no batch for `MARKER_MS`. */
+  cleanTransactions(nowMs: number): void {
+    const isMarker = ({ id, next }: ModelBatch) => !this.#thinned.has(id) && next < this.highWatermark
+    const cleaned = new Set(this.batches.flatMap((each) => (isMarker(each) && this.#random.chance(2) ? each.base : [])))
+    this.batches = this.batches.filter(({ id }) => !cleaned.has(this.markerOffsets.get(id) ?? -1))
+
+    const needed = new Set(this.batches.map(({ id }) => this.markerOffsets.get(id)))
+    for (const marker of this.batches.filter(isMarker)) {
+      if (!needed.has(marker.base) && !this.#horizonsMs.has(marker.id))
+        this.#horizonsMs.set(marker.id, nowMs + MARKER_MS)
+    }
+    const isExpired = (each: ModelBatch) => isMarker(each) && (this.#horizonsMs.get(each.id) ?? Infinity) <= nowMs
+    this.batches = this.batches.filter((each) => !isExpired(each))
   }
 
   /** A new leader's high watermark steps back. After an unclean election its log does too. */

@@ -20,12 +20,13 @@ import {
   type TopicChange,
 } from '../../../src/model/mirror.ts'
 import { fingerprintOf } from '../../../src/tier/format/manifest.ts'
+import { batchProducerId } from '../../../src/wire/record-batch.ts'
 import { ClusterPlay } from '../../controller/cluster-play.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { Random } from '../../kit/random.ts'
 import { uuid } from '../../metadata/records.ts'
 import { Replica } from './replicas.ts'
-import { markerAt, PRODUCERS, SourceLog, viewOf } from './source-log.ts'
+import { MARKER_MS, markerAt, PRODUCERS, SourceLog, viewOf } from './source-log.ts'
 
 /** These bugs are built into the model of the shard. */
 export type Bug = 'ignores followers' | 'writes no markers'
@@ -41,6 +42,7 @@ export class World {
   /** No comparison can see a divergence that deletion or compaction has removed, so those have histories of their own. */
   readonly #isUnclean: boolean
   readonly #skipsDeleted: boolean
+  readonly #cleansTransactions: boolean
   readonly #counts = {
     appended: 0,
     restarts: 0,
@@ -66,6 +68,7 @@ export class World {
     this.#source = new SourceLog(this.#random)
     this.#isUnclean = this.#random.chance(4)
     this.#skipsDeleted = this.#random.chance(2)
+    this.#cleansTransactions = !this.#isUnclean && this.#random.chance(3)
   }
 
   run() {
@@ -131,6 +134,7 @@ export class World {
       source.elect(this.#isUnclean && this.#random.chance(3))
       if (isMirrored) this.#copy.doubt()
     } else if (!this.#isUnclean) event === 18 ? source.deleteSome() : source.compact()
+    if (this.#cleansTransactions && event >= 14) source.cleanTransactions(this.#nowMs)
   }
 
   #stepMirror(): void {
@@ -160,6 +164,7 @@ export class World {
       skipsDeleted: this.#skipsDeleted,
       tombstoneMs: Number.POSITIVE_INFINITY,
       keptStart: -1,
+      ...(this.#cleansTransactions && { markerMs: MARKER_MS }),
     }
     const fingerprint = last === undefined ? null : fingerprintOf(viewOf(last.bytes), last.next - 1)
     this.#copy = new PartitionCopy(this.#leader, () => rules, { fingerprint, timestampMs: last?.id ?? -1 }, this.#nowMs)
@@ -200,7 +205,13 @@ export class World {
     if (copy.stop === null) return
     this.#counts.stops++
     const hasDiverged = this.#isUnclean && !source.batches.some(({ id }) => id === leader.batches.at(-1)?.id)
-    ok(hasDiverged || source.start > leader.endOffset, `it stops without a cause: ${copy.stop}`)
+    const hasLostTransaction = this.#openIn(leader).some(({ producerId, firstOffset }) =>
+      source.batches.every(
+        ({ bytes, base }) =>
+          base < firstOffset || base >= leader.endOffset || batchProducerId(viewOf(bytes), 0) !== producerId,
+      ),
+    )
+    ok(hasDiverged || hasLostTransaction || source.start > leader.endOffset, `it stops without a cause: ${copy.stop}`)
   }
 
   #fetch(): void {
@@ -214,9 +225,17 @@ export class World {
       leader.restart(step.offset)
       for (const replica of this.#replicas) replica.fetchedOffset = -1
     } else if (step !== null) {
+      let position = step.at
       // The log may have no room for all of them.
       for (const batch of fetched.batches.slice(step.at > 0 ? 1 : 0, 1 + this.#random.below(8))) {
+        if (position >= step.until) break
+        position += batch.bytes.length
         ok(batch.base >= leader.endOffset, 'a batch overlaps the log')
+        const passesMarker = leader.batches.some(({ id }) => {
+          const markerOffset = source.markerOffsets.get(id) ?? -1
+          return markerOffset >= leader.endOffset && markerOffset < batch.base
+        })
+        ok(!this.#cleansTransactions || !passesMarker, 'the log passes a marker that it lacks')
         ok(
           !this.#isUnclean || batch.previous === (leader.batches.at(-1)?.id ?? 0),
           'the log mixes two histories of the source',

@@ -1,7 +1,7 @@
 // Sums up a cluster's mirrors, for `millrace mirror status`, `millrace status` and the console.
 
 import { groupBy } from '../../../lib/group-by.ts'
-import { isReadOnly } from '../../../model/mirror.ts'
+import { currentLagOf, isCopying, isReadOnly } from '../../../model/mirror.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { findingsOf, type MirrorView, queryMirrors, type ViewedTopic, viewMirrors } from '../mirrors.ts'
@@ -24,10 +24,11 @@ export function mirrorStatuses({ links, topics, passes }: MirrorView): MirrorSta
     return {
       source,
       isFollowing: links.some(({ name, isFollowing }) => name === source && isFollowing),
-      ...figuresOf(mirrors),
+      ...currentFiguresOf(mirrors),
       topics: own.map((topic) => ({
         ...{ topic: topic.name, state: topic.state.phase, partitionCount: topic.partitionCount },
-        ...figuresOf(isReadOnly(topic.state) ? [topic] : []),
+        ...currentFiguresOf(isReadOnly(topic.state) ? [topic] : []),
+        ...(isCopying(topic.state) && problemLines([topic]).length > 0 && { isFailing: true }),
       })),
       findings: mirrors.flatMap(findingLines),
       problems: [...(pass?.problems ?? []), ...problemLines(mirrors)],
@@ -36,6 +37,14 @@ export function mirrorStatuses({ links, topics, passes }: MirrorView): MirrorSta
   })
 }
 
+/** The lag in records is unknown while a partition fails, because the source may have grown since. */
+function currentFiguresOf(topics: readonly ViewedTopic[]) {
+  const figures = figuresOf(topics)
+  const isCurrent = topics.every(({ reports }) => reports.every((each) => each && currentLagOf(each) !== null))
+  return isCurrent ? figures : { ...figures, lagRecords: null }
+}
+
+/** The lag in records is the last one that was known. */
 export function figuresOf(topics: readonly ViewedTopic[]) {
   const reports = topics.flatMap((topic) => topic.reports)
   const fold = (key: 'lagRecords' | 'lagMs', add: (a: number, b: number) => number) =>

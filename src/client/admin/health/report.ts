@@ -168,5 +168,7 @@ export interface MirrorStatus {
 export interface MirrorTopicStatus extends Pick<MirrorStatus, 'lagRecords' | 'lagSeconds' | 'stoppedCount'> {
   readonly topic: string
   readonly state: string
+  /** The topic should be copying, and a partition is not. It is absent otherwise. */
+  readonly isFailing?: boolean
   readonly partitionCount: number
 }

@@ -24,7 +24,10 @@ export function mirrorParts({ source, topics, isFollowing, notices }: MirrorStat
       `Topics of ${source}`,
       [
         { title: 'Topic', cell: ({ topic }) => element('a', { href: linkTo('topic', { name: topic }) }, topic) },
-        { title: 'State', cell: ({ state }) => state },
+        {
+          title: 'State',
+          cell: ({ state, isFailing }) => (isFailing ? element('span', { class: 'ill' }, 'failing') : state),
+        },
         { title: 'Partitions', isNumber: true, isMinor: true, cell: ({ partitionCount }) => count(partitionCount) },
         { title: 'Lag', isNumber: true, cell: ({ lagRecords }) => count(lagRecords, UNKNOWN) },
         { title: 'Seconds', isNumber: true, cell: ({ lagSeconds }) => count(lagSeconds, UNKNOWN) },
