@@ -1,6 +1,7 @@
 // Decides the first command of each controller epoch. It gives a new cluster its features, and finishes what the
 // previous controller left undone. Pure.
 import { DEFAULT_MODE, hiddenRecord } from '../metadata/balance-state.ts'
+import { copyRepairs } from '../metadata/config-copies.ts'
 import { ELR_FEATURE } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { CommandOf } from './commands.ts'
@@ -26,6 +27,7 @@ export function bootstrap(state: ControllerState, command: CommandOf<'bootstrap'
     yield firstRecords(state, command)
     if (command.isRescued) yield* fenceLostNodes(state)
     yield* updatePartitions(state, {}, isLeaderless)
+    for (const repair of copyRepairs(state.image)) yield [repair]
   }
   // On a lone node, a separate command elects the leaders.
   const isLone = (state.settings.cluster ?? null) === null

@@ -10,6 +10,7 @@
 // one batch or one transaction. `nextOffset` is the offset of the next record. Nothing else is decided between two
 // parts.
 import { assert } from '../lib/assert.ts'
+import { copyRecordsFor } from '../metadata/config-copies.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { alterPartition } from './alter-partition.ts'
@@ -204,7 +205,9 @@ export class Controller implements ControllerState {
 
   #append(records: readonly AnyMetadataRecord[]): readonly AnyMetadataRecord[] {
     if (records.length === 0) return records
-    const whole = asWhole(records)
+    // No node of Apache Kafka shares the metadata of a lone node.
+    const copies = (this.settings.cluster ?? null) === null ? [] : copyRecordsFor(this.image, records)
+    const whole = asWhole(copies.length === 0 ? records : [...records, ...copies])
     this.#nextOffset += whole.length
     this.image.apply({ offset: this.#nextOffset - 1, epoch: this.#epoch, records: whole })
     return whole

@@ -12,6 +12,7 @@ export function* imageRecords(image: MetadataImage): Generator<AnyMetadataRecord
   for (const [name, featureLevel] of image.features) yield { type: 'FeatureLevelRecord', name, featureLevel }
   for (const broker of image.brokers.all()) yield brokerRecord(broker)
   yield* image.controllers.values()
+  // Configs come before topics, which tells this snapshot from one of Apache Kafka's: see config-copies.ts.
   for (const { type, name, configs } of image.configs.all()) {
     for (const [key, value] of configs) {
       yield { type: 'ConfigRecord', resourceType: type, resourceName: name, name: key, value }

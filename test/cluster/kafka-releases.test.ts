@@ -1,6 +1,9 @@
 // What Apache Kafka 4.4 stores takes effect in millrace, and a cluster of the release before it can still be joined.
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, expect, test } from 'vitest'
+import { realDisk } from '../../src/lib/real-env.ts'
+import { listSnapshots } from '../../src/raft/store/snapshot.ts'
 import { millrace } from '../cli/millrace.ts'
 import { startBroker, startNode } from '../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
@@ -114,6 +117,57 @@ test.runIf(hasKafka)(
     await type('produce jobs', 'good')
     expect(await type('consume jobs --share g --count 1')).toMatch('good')
     await expect.poll(() => type('consume dead.jobs --from beginning --until-end')).toMatch('bad')
+  },
+)
+
+test.runIf(hasKafka)(
+  "millrace's own configs outlast the snapshots of Kafka, in a controller and in a broker that fetches one",
+  async () => {
+    const own = await soleController(await freePort())
+    const settings = { ...NODE, ...own, ...QUICK_SETTINGS }
+    const options = { directory: join(base, 'own-configs'), settings }
+    await formatKafka(options)
+    const first = await startBroker(options)
+    const type = commandAt(first.port)
+    for (const line of [
+      'topic create held --config millrace.retention.hold.groups=billing',
+      'topic create released --config millrace.retention.hold.groups=billing',
+      'config delete --topic released millrace.retention.hold.groups',
+      'topic create recreated --config millrace.retention.hold.groups=billing',
+      'config set --group workers millrace.share.ordering=key',
+    ])
+      expect(await type(line)).toMatch('exit 0')
+    await first.stop()
+
+    // Kafka writes a snapshot after each change, and deletes the log before it.
+    const forgetful = {
+      'metadata.log.max.record.bytes.between.snapshots': 1,
+      'metadata.log.segment.ms': 1,
+      'metadata.max.retention.ms': 1,
+      'metadata.max.retention.bytes': 1,
+    }
+    const kafka = await startKafka({ ...options, settings: { ...settings, ...forgetful } })
+    const snapshots = () => listSnapshots(realDisk, join(options.directory, '__cluster_metadata-0'))
+    expect(await type('topic delete recreated')).toMatch('exit 0')
+    await expect.poll(() => type('topic create recreated')).toMatch('exit 0')
+    await expect.poll(async () => (await snapshots()).some(({ endOffset }) => endOffset > 0)).toBe(true)
+    const expectConfigsAt = async (port: number) => {
+      const describe = (resource: string) => commandAt(port)(`config describe ${resource}`)
+      expect(await describe('--topic held')).toMatch(/hold\.groups +billing/)
+      for (const topic of ['released', 'recreated']) expect(await describe(`--topic ${topic}`)).not.toMatch('billing')
+      expect(await describe('--group workers')).toMatch(/millrace\.share\.ordering +key/)
+    }
+
+    // A new broker can only begin with Kafka's snapshot.
+    const firstSegment = join(options.directory, '__cluster_metadata-0', `${'0'.repeat(20)}.log`)
+    await expect.poll(() => existsSync(firstSegment), { timeout: 100_000 }).toBe(false)
+    const voters = `${own['controller.quorum.voters']}`
+    const broker = await startNode(base, nodeSettings(base, 3, voters, { 'process.roles': 'broker' }))
+    await expectConfigsAt(broker.port)
+    await broker.stop()
+
+    await kafka.stop()
+    await expectConfigsAt((await startBroker(options)).port)
   },
 )
 

@@ -9,6 +9,7 @@ import { isSetterConfig } from '../../src/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
 import { REMOVED_PREFIX } from '../../src/controller/balance/removed-brokers.ts'
 import { DEFAULT_MODE, SLOW_BROKER } from '../../src/metadata/balance-state.ts'
+import { GROUP_COPY_PREFIX, TOPIC_COPY_PREFIX } from '../../src/metadata/config-copies.ts'
 import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
 import { LEASE_PREFIX } from '../../src/metadata/leader-leases.ts'
 import { LINK_PREFIX, TOPIC_PREFIX } from '../../src/metadata/mirrors.ts'
@@ -72,6 +73,7 @@ test('npm scripts, settings and metrics in the prose exist', () => {
       return (
         !DEFINITIONS.has(setting) &&
         !topicConfigs.has(setting) &&
+        ![TOPIC_COPY_PREFIX, GROUP_COPY_PREFIX].includes(setting) &&
         !isSetterConfig(setting) &&
         ![LINK_PREFIX, TOPIC_PREFIX].includes(setting) &&
         ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER].includes(setting) &&

@@ -7,6 +7,7 @@
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { dirname, join } from '../../lib/paths.ts'
+import { droppedConfigsOf } from '../../metadata/config-copies.ts'
 import type { MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
 import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
 import { batchBytes } from '../../wire/record-batch.ts'
@@ -79,10 +80,21 @@ export async function loadSnapshot(
     batches.push(new Uint8Array(batch))
     for (const record of records) if (record.type !== 'PartitionRecord') outline.push(record)
   })
-  return { offset: endOffset - 1, epoch, outline, records: { [Symbol.iterator]: () => recordsIn(batches) } }
+  const dropped = droppedConfigsOf(outline)
+  return {
+    offset: endOffset - 1,
+    epoch,
+    outline: outline.concat(dropped),
+    records: { [Symbol.iterator]: () => recordsIn(batches, dropped) },
+  }
 }
 
-function* recordsIn(batches: readonly Uint8Array[]): Generator<AnyMetadataRecord> {
+/** The dropped configs come first, so that no thread ever sees a topic without them. */
+function* recordsIn(
+  batches: readonly Uint8Array[],
+  dropped: readonly AnyMetadataRecord[],
+): Generator<AnyMetadataRecord> {
+  yield* dropped
   const decoder = new MetadataDecoder()
   for (const bytes of batches) yield* decoder.decode(bytes, new DataView(bytes.buffer), 0).records
 }
