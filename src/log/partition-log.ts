@@ -23,6 +23,7 @@ import { CheckpointMarks } from './checkpoint-marks.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
 import { LogProgress } from './log-progress.ts'
+import { FirstBatches } from './producers/first-batches.ts'
 import { ProducerState, SEQUENCE_OK } from './producers/producer-state.ts'
 import { Transactions } from './producers/transactions.ts'
 import { RetentionHold } from './retention-hold.ts'
@@ -55,6 +56,8 @@ export class PartitionLog extends LogProgress {
   producers: ProducerState | null
   /** The producers that a promoted mirror had copied, only to recognise their retries. No file has this state. */
   mirroredProducers: ProducerState | null = null
+  /** It is null unless the log was empty when it was opened. */
+  readonly #firstBatches: FirstBatches | null
   /** Null until there is a transaction. */
   transactions: Transactions | null
   readonly arrivals: Arrivals
@@ -91,6 +94,7 @@ export class PartitionLog extends LogProgress {
     this.arrivals = state.arrivals ?? newArrivals(state.endOffset, rolls)
     this.leaderEpochs = state.leaderEpochs
     this.producers = state.producers
+    this.#firstBatches = state.endOffset === 0 ? new FirstBatches() : null
     this.transactions = state.transactions
     this.isSparse = state.isSparse === true
     this.#rows = rows
@@ -168,13 +172,23 @@ export class PartitionLog extends LogProgress {
     recordCount: number,
     isTransactional: boolean,
   ): number {
-    if (producerId < 0 || this.producers === null) return SEQUENCE_OK
+    if (producerId < 0) return SEQUENCE_OK
+    // Clients retry after this error, the oldest batch first. A transaction's verification keeps its batches in order.
+    if (baseSequence > 0 && !isTransactional && this.#awaitsFirstBatchOf(producerId))
+      return ErrorCode.NotLeaderOrFollower
+    if (this.producers === null) return SEQUENCE_OK
     const verdict = this.producers.check(producerId, epoch, baseSequence, recordCount)
     // A producer with an open transaction may not write records outside it.
     if (!isTransactional && verdict === SEQUENCE_OK && this.transactions?.isOpen(producerId)) {
       return ErrorCode.InvalidTxnState
     }
     return verdict
+  }
+
+  /** The producers of a promoted mirror have sent their first batches to its source. */
+  #awaitsFirstBatchOf(producerId: number): boolean {
+    if (this.#firstBatches === null || !this.#firstBatches.areAwaited(this.#rolls.wallMs)) return false
+    return this.localProducersFrom < 0 && (this.producers?.epochOf(producerId) ?? -1) < 0
   }
 
   /**
@@ -259,7 +273,10 @@ export class PartitionLog extends LogProgress {
 
   /** Returns the log's producer state, which is created for the first idempotent producer. */
   trackProducers(): ProducerState {
-    this.producers ??= new ProducerState()
+    if (this.producers === null) {
+      this.producers = new ProducerState()
+      this.#firstBatches?.onProducer(this.#rolls.wallMs)
+    }
     return this.producers
   }
 

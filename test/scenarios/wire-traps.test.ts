@@ -279,7 +279,8 @@ inEveryWorld({}, (broker) => {
     const client = await broker().connect()
     await createTopic(client, 'stranger', 1)
     const batch = (baseSequence: number) => batchOf(['x'], { producerId: 4711, producerEpoch: 0, baseSequence })
-    expect((await produce(client, 'stranger', 0, batch(500))).errorCode).toBe(ErrorCode.None)
+    // A new partition first waits a moment for earlier batches.
+    await expect.poll(async () => (await produce(client, 'stranger', 0, batch(500))).errorCode).toBe(ErrorCode.None)
     expect((await produce(client, 'stranger', 0, batch(501))).errorCode).toBe(ErrorCode.None)
     expect((await produce(client, 'stranger', 0, batch(503))).errorCode).toBe(ErrorCode.OutOfOrderSequenceNumber)
   })
