@@ -2,13 +2,14 @@
 import type { TlsSettings } from '../config/security/security-settings.ts'
 import type { TlsOptions } from '../native/tls-contract.ts'
 import { ciphersOf } from './ciphers.ts'
-import { nodeTls, secureContextOf } from './node-tls.ts'
+import { defaultAuthorities } from './default-authorities.ts'
+import { secureContextOf } from './node-tls.ts'
 import { describeStore, readKeystore, readTruststore } from './stores.ts'
 
 /** Throws an error that names the setting. Options that it returns are ones that OpenSSL accepts. */
 export function loadTlsOptions(settings: TlsSettings, side: 'server' | 'client'): TlsOptions {
   const { keystore, truststore, clientAuth } = settings
-  const byDefault = () => (side === 'client' ? nodeTls().rootCertificates.join('\n') : '')
+  const byDefault = () => (side === 'client' ? defaultAuthorities() : '')
   const options: TlsOptions = {
     ...(keystore === null ? { key: '', cert: '' } : readKeystore(keystore)),
     ca: truststore === null ? byDefault() : readTruststore(truststore),

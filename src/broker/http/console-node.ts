@@ -7,7 +7,7 @@ import type { SaslMechanism } from '../../config/security/security-settings.ts'
 import type { Settings } from '../../config/settings.ts'
 import { loopbackHosts } from '../../http/guards.ts'
 import type { TlsOptions } from '../../native/tls-contract.ts'
-import { nodeTls } from '../../tls/node-tls.ts'
+import { defaultAuthorities } from '../../tls/default-authorities.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
 import type { NodeTls } from '../security/certificates.ts'
 import type { ServingNode } from '../service.ts'
@@ -123,12 +123,7 @@ function wayTo(
   const { truststore, checksHostName } = settings.security.listeners[listener.name]!.tls!
   const options = asClient ?? served
   // A listener's truststore is about clients, and need not have the authority of the brokers.
-  const trusted = [
-    options.ca,
-    served.cert,
-    tls.toBrokers?.ca ?? '',
-    ...(truststore === null ? nodeTls().rootCertificates : []),
-  ]
+  const trusted = [options.ca, served.cert, tls.toBrokers?.ca ?? '', truststore === null ? defaultAuthorities() : '']
   // A single node reaches only its own socket, whatever name it advertises.
   const isAlone = settings.cluster === null
   const { host, port } = isAlone ? localAddress(listener) : advertisedOf(settings, [listener])[0]!
