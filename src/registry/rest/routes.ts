@@ -26,10 +26,11 @@ import {
   withoutContext,
 } from '../state/contexts.ts'
 import { Code, refuse } from '../state/errors.ts'
-import { inContext, subjectToRead, unaliased, versionOf, versionsOf, versionsWithId } from '../state/lookups.ts'
-import { subjectKey, type Version } from '../state/records.ts'
+import { subjectToRead, unaliased, versionOf, versionsOf } from '../state/lookups.ts'
+import { subjectKey } from '../state/records.ts'
 import { live, type State } from '../state/state.ts'
 import { type Call, entityOf } from './call.ts'
+import { holdersOf, schemaOf } from './holders.ts'
 import { listContexts, listSchemas, listSubjects, listVersions } from './lists.ts'
 
 /** A string is sent as it is, null as no content, and any other result as JSON. */
@@ -184,29 +185,6 @@ async function withOffer<Result>(
 
 function chosenVersion(call: Call, subject: string) {
   return entityOf(call, versionOf(call.state, subject, call.request.version, call.request.flag('deleted')))
-}
-
-/** Resolves to the versions with the request's id or guid that the caller may see. There is at least one. */
-async function holdersOf({ request, rights, store, state }: Call): Promise<readonly Version[]> {
-  const [id, guid] = [request.part('id'), request.part('guid')]
-  const all = () =>
-    guid === null
-      ? versionsWithId(state, Number(id), request.subjectIn('subject'))
-      : [...state.byGuid.of(guid.toLowerCase())]
-  const known = store.isLoaded ? await rights.visible(all()) : []
-  if (known.length > 0) return known
-  await store.readToEnd()
-  if (all().length === 0) refuse(Code.NoSchema, `Schema ${id ?? guid} not found`)
-  const visible = await rights.visible(all())
-  return visible.length > 0
-    ? visible
-    : refuse(Code.Forbidden, `Schema ${id ?? guid} needs Describe on the topic of one of its subjects.`)
-}
-
-async function schemaOf(call: Call): Promise<Version> {
-  const [holders, preferred] = [await holdersOf(call), call.request.subjectIn('subject')]
-  // A guid covers the names of references, which each context resolves by itself.
-  return holders.findLast(({ subject }) => subject === preferred) ?? inContext(holders, preferred)[0] ?? holders[0]!
 }
 
 async function usesOf(call: Call) {

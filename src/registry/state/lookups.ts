@@ -1,5 +1,5 @@
 // Finds subjects and versions, or refuses with the API's error. Pure.
-import { contextOf, qualified, withoutContext } from './contexts.ts'
+import { contextOf, qualified } from './contexts.ts'
 import { Code, refuse } from './errors.ts'
 import type { Version } from './records.ts'
 import { live, type State } from './state.ts'
@@ -37,12 +37,12 @@ export function subjectToRead(state: State, given: string): string {
   return other === undefined ? only : subject
 }
 
-/** Returns the versions with this id in the subject's context. A subject without one is in the context in which it has that id. */
-export function versionsWithId(state: State, id: number, given: string): Version[] {
-  const [all, subject] = [state.byId.of(id), unaliased(state, given)]
-  const named = all.filter((each) => withoutContext(each.subject) === subject)
-  if (named.length === 0 || named.some((each) => each.subject === subject)) return inContext(all, subject)
-  if (named.some(({ guid }) => guid !== named[0]!.guid))
+/** Returns the context in which a subject means this id. A subject without one is in the context in which it has that id. */
+export function contextOfId(state: State, id: number, given: string): string {
+  const subject = unaliased(state, given)
+  const elsewhere = state.byPlainSubject.of(subject).filter((each) => each.id === id)
+  if (elsewhere.length === 0 || state.bySubject.of(subject).some((each) => each.id === id)) return contextOf(subject)
+  if (elsewhere.some(({ guid }) => guid !== elsewhere[0]!.guid))
     refuse(Code.NoSchema, `Schema ${id} of '${subject}' differs between contexts: name one.`)
-  return inContext(all, named[0]!.subject)
+  return contextOf(elsewhere[0]!.subject)
 }
