@@ -26,7 +26,7 @@ const together = TOGETHER.map((folder) => `test/${folder}/**/!(allocation).test.
 const SLOW = [
   '{bench,examples,outage,verify}/*',
   '**/allocation',
-  'broker/{embedded-broker,metadata-guard,services,stored-stores}',
+  'broker/{embedded-broker,metadata-guard,runtime-limits,services,stored-stores}',
   'cli/{apply/apply,cluster/try,completion,failover,hot-and-behind,queue-troubles,records/options,records/outages,records/records,secrets,security/commands,share-groups}',
   'cluster/!(hostile-leader)',
   'console/{cluster,client-certificates,login,records}',

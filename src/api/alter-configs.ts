@@ -18,6 +18,7 @@ import { groupSettingsOf } from './broker-config.ts'
 import { authorizeDeadLetters, withSetters } from './dead-letter-rights.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
+import { lockOutBy } from './lock-out.ts'
 import { authorizeConfigs, clusterDenied, isClusterAllowed, isTopicAllowed, silently } from './permissions.ts'
 import { authorizeReserved } from './reserved-configs.ts'
 
@@ -62,7 +63,7 @@ export async function alterConfigs(
     const key = keyOf(resource)
     const error = byKey.has(key)
       ? invalid('Each resource must appear at most once.')
-      : validateResource(resource, context)
+      : (validateResource(resource, context) ?? validateLimits(resource, isWhole, context))
     errors.set(key, error ?? (await validateStores(resource, { isWhole, validateOnly }, context)))
     byKey.set(key, resource)
   }
@@ -120,7 +121,9 @@ export async function rejectProtective(
     // A duplicate would have the stores read once more, and its changes would be judged without those before it.
     const error = seen.has(resource.resourceName)
       ? invalid('Each resource must appear at most once.')
-      : (validateProtective(resource, context) ?? (await validateStores(resource, { isWhole, validateOnly }, context)))
+      : (validateProtective(resource, context) ??
+        validateLimits(resource, isWhole, context) ??
+        (await validateStores(resource, { isWhole, validateOnly }, context)))
     seen.add(resource.resourceName)
     if (error !== null) return rejected(error)
   }
@@ -143,6 +146,17 @@ function validateProtective({ resourceName, configs }: NamedConfigs, context: Fo
     if (reason !== null) return authorizeBroker(resourceName, context) ?? invalid(`${name} ${reason}`)
   }
   return null
+}
+
+function validateLimits(
+  { resourceType, resourceName, configs }: NamedConfigs,
+  isWhole: boolean,
+  context: ForwardingContext,
+): ApiError | null {
+  if (resourceType !== RESOURCE_BROKER) return null
+  const changes = new Map(configs.map((each) => [each.name, isSet(each) ? each.value : null]))
+  const reason = lockOutBy(resourceName, changes, isWhole, context)
+  return reason === null ? null : (authorizeBroker(resourceName, context) ?? invalid(reason))
 }
 
 /**

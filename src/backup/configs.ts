@@ -1,10 +1,12 @@
 // Saves and restores the dynamic configs of all that is not a topic.
+
 import { SET } from '../client/admin/configs.ts'
 import { errorLines } from '../client/admin/errors.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../client/apis.ts'
 import { type Client, throwIfError } from '../client/client.ts'
 import { brokerStates } from '../config/balance-definitions.ts'
 import { changeableDefaults } from '../config/changeable-defaults.ts'
+import { isConnectionLimit } from '../config/connection-limits.ts'
 import { CORDONED } from '../config/cordoned-directories.ts'
 import { SETTER_CONFIGS } from '../config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS } from '../config/groups/group-configs.ts'
@@ -103,7 +105,7 @@ export async function restoreResources(
       resource.resourceType === RESOURCE_BROKER && resource.resourceName !== '' ? Number(resource.resourceName) : null
     const obstacleTo = (name: string) => {
       if (resource.resourceType !== RESOURCE_BROKER) return name in old ? 'it has another value here' : null
-      if (!changeableDefaults.has(name) || brokerStates.has(name) || name === CORDONED)
+      if (!changeableDefaults.has(name) || brokerStates.has(name) || name === CORDONED || isConnectionLimit(name))
         return "it is no default of topics, and belongs to the old cluster's hosts"
       if (nodeId !== null && !cluster.brokerIds.includes(nodeId)) return 'there is no such broker'
       return isEmpty ? null : 'it would change the topics that the cluster has'

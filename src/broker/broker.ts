@@ -314,7 +314,7 @@ class LocalBroker implements EngineBroker {
     await run.recovered(image)
     await strays.keep()
     plane.forgetDeletions()
-    if (this.#hasListeners) await this.#listeners.open(this.#shards.all[0]!)
+    if (this.#hasListeners) await this.#listeners.open(this.#shards.all[0]!, plane.image)
     await this.#unlessFailed(this.#membership.serve())
     await this.#openServices(plane, directories)
     this.#env.disk.isPatient = true

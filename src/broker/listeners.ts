@@ -9,15 +9,17 @@ import type { Settings } from '../config/settings.ts'
 import { descriptorLimit } from '../lib/descriptor-limit.ts'
 import type { Clock } from '../lib/env.ts'
 import { canonicalHostName } from '../lib/host-name.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import type { Native } from '../native/contract.ts'
-import { type ConnectionQuota, connectionQuota } from '../net/connection-quota.ts'
+import { connectionQuota } from '../net/connection-quota.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
 import { SleepFlags } from '../ring/sleep.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
+import { followConnectionLimits } from './connection-limits.ts'
 import type { NodeSecurity } from './security/node-security.ts'
-import { Acceptors, type AcceptorsOptions } from './threads/acceptors.ts'
+import { type AcceptLimits, Acceptors, type AcceptorsOptions } from './threads/acceptors.ts'
 import type { ShardHandle } from './threads/shard-handle.ts'
 
 const BACKLOG = 1024
@@ -81,10 +83,12 @@ export class Listeners {
   }
 
   /** Starts accepting connections. `shard` is the first shard. Rejects if an address cannot be bound. */
-  async open(shard: ShardHandle): Promise<void> {
+  async open(shard: ShardHandle, image: MetadataImage): Promise<void> {
     const { configured, native } = this.#options
-    if (this.#acceptors !== null) return this.#acceptors.resume()
-    if (native.kind === 'addon') this.#acceptors = await this.#accept()
+    const isBound = this.#acceptors !== null
+    if (native.kind === 'addon') this.#acceptors ??= await this.#accept()
+    if (this.#acceptors !== null) await this.#followLimits(this.#acceptors, image)
+    if (isBound) return this.#acceptors!.resume()
     for (const [number, { name, host, port }] of configured.entries()) {
       const address = await resolveAddress(host)
       const bound =
@@ -131,17 +135,28 @@ export class Listeners {
       wake: (shard) => native.ringDoorbell(Atomics.load(doorbells, shard) - 1),
       endedCount: (shard) => counters[shard]!.get(COUNTER.connectionsEnded),
       addresses: shared.addresses,
-      quota: await this.#quota(),
-      perSecond: settings['max.connection.creation.rate'],
+      limits: await this.#limitsOf(settings, resolveAddress),
       clock,
       log: clientLog,
     })
   }
 
-  async #quota(): Promise<ConnectionQuota> {
-    const { settings, shared, log } = this.#options
+  #followLimits(acceptors: Acceptors, image: MetadataImage): Promise<void> {
+    const { settings, log } = this.#options
+    return followConnectionLimits({
+      image,
+      settings,
+      log,
+      lookUp: resolveAddress,
+      limitsOf: (effective, lookUp) => this.#limitsOf(effective, lookUp),
+      apply: (limits) => acceptors.setLimits(limits),
+    })
+  }
+
+  async #limitsOf(settings: Settings, lookUp: (host: string) => Promise<string>): Promise<AcceptLimits> {
+    const { shared, log } = this.#options
     const descriptors = descriptorLimit()
-    const quota = await connectionQuota(settings, shared.shards, descriptors, resolveAddress)
+    const quota = await connectionQuota(settings, shared.shards, descriptors, lookUp)
     const { connectionsMax } = quota
     if (connectionsMax < settings['max.connections']) {
       log.info(
@@ -149,7 +164,7 @@ export class Listeners {
         'the limit of file descriptors allows fewer connections than max.connections',
       )
     }
-    return quota
+    return { quota, perSecond: settings['max.connection.creation.rate'] }
   }
 
   #bind(acceptors: Acceptors, number: number, host: string, address: string, port: number): number {

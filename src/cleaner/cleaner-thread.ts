@@ -17,18 +17,22 @@ export interface CleaningTask {
   /** The port to the shard that owns the log. */
   readonly port: MessagePort
   readonly memory: CleaningMemory
-  /** The limit for this thread's reads and writes together. */
-  readonly bytesPerSecond: number
+  /** Its one element is the limit for this thread's reads and writes together, in bytes a second, or 0 for none. */
+  readonly rate: Uint32Array
 }
+
+/** A throttled pass notices a new rate, or that it was cancelled, within this time. */
+const WAIT_MS_MAX = 200
 
 const env = realEnv()
 const disk = new PatientDisk(env)
 let hash: KeyHash | null = null
 
 export default async function runCleaning(task: CleaningTask): Promise<CleaningReport | null> {
-  const { job, port, memory, bytesPerSecond } = task
+  const { job, port, memory, rate } = task
   hash ??= new KeyHash(env.random)
-  const throttle = new Throttle(env.clock, bytesPerSecond)
+  const bytesPerSecond = () => Atomics.load(rate, 0) || Number.MAX_VALUE
+  const throttle = new Throttle(env.clock, bytesPerSecond())
   const abort = new AbortController()
   const shard = new ThreadCalls<LogOwnerApi, CleanerApi>(port, { cancel: () => abort.abort() })
   try {
@@ -39,8 +43,11 @@ export default async function runCleaning(task: CleaningTask): Promise<CleaningR
       memory,
       signal: abort.signal,
       throttle: async (bytes) => {
-        const waitMs = throttle.take(bytes)
-        if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs))
+        throttle.setRate(bytesPerSecond())
+        for (let waitMs = throttle.take(bytes); waitMs > 0 && !abort.signal.aborted; waitMs = throttle.take(0)) {
+          await new Promise((resolve) => setTimeout(resolve, Math.min(waitMs, WAIT_MS_MAX)))
+          throttle.setRate(bytesPerSecond())
+        }
       },
       swapIn: shard.call.swapIn,
     })

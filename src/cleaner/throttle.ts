@@ -6,12 +6,21 @@ const WAIT_MS_MIN = 10
 
 export class Throttle {
   readonly #clock: Clock
-  readonly #bytesPerSecond: number
+  #bytesPerSecond: number
   /** The time at which all bytes so far would be done at the allowed rate. */
   #doneAtMs = 0
 
   constructor(clock: Clock, bytesPerSecond: number) {
     this.#clock = clock
+    this.#bytesPerSecond = bytesPerSecond
+  }
+
+  /** The bytes that still wait are spread at the new rate too. */
+  setRate(bytesPerSecond: number): void {
+    if (bytesPerSecond === this.#bytesPerSecond) return
+    const nowMs = this.#clock.nowMs()
+    const waitingBytes = this.#doneAtMs > nowMs ? ((this.#doneAtMs - nowMs) / 1000) * this.#bytesPerSecond : 0
+    this.#doneAtMs = nowMs + (waitingBytes / bytesPerSecond) * 1000
     this.#bytesPerSecond = bytesPerSecond
   }
 

@@ -3,6 +3,7 @@
 //
 // Pure. Each function returns the error text that follows "key=value", or null if the value may be ignored.
 import { changeableDefaults } from './changeable-defaults.ts'
+import { isConnectionLimit } from './connection-limits.ts'
 import { factsOf, withoutListener } from './given.ts'
 import { canonicalText, parseValue } from './values.ts'
 
@@ -17,8 +18,6 @@ export const PROTECTIVE_SETTINGS: ReadonlyMap<string, string> = new Map([
   ],
 ])
 
-/** A limit of 0 on one of these keeps clients out, so it works as an access list. */
-const CONNECTION_LIMITS = /^max\.connection(s|s\.per\.ip|s\.per\.ip\.overrides|\.creation\.rate)$/
 const VARIABLE = /\$\{[^}:]+:[^}]*\}/
 const UNRESOLVED =
   "names a variable of config.providers, which millrace resolves only in a node's own settings: write the value itself"
@@ -43,13 +42,13 @@ export function validateStoredSetting(key: string, text: string, inFile: string 
   // Kafka ignores these too.
   if (facts?.update === undefined || 'problem' in parseValue(text, facts)) return null
   if (canonicalText(text, facts.type) === inFile) return null
-  const decidesAccess = key === 'listeners' || key === 'listener.security.protocol.map' || blocksClients(key, text)
-  if (decidesAccess && key === withoutListener(key)) {
+  if (key === 'listeners' || key === 'listener.security.protocol.map') {
     return "decides who may connect, and millrace reads it only from a node's file, which does not say the same"
   }
   return validateIgnoredSetting(key, text)
 }
 
+/** A limit of 0 keeps clients out, so it works as an access list. */
 function blocksClients(key: string, text: string): boolean {
-  return CONNECTION_LIMITS.test(withoutListener(key)) && /(^|:)\s*\+?0+\s*(,|$)/.test(text)
+  return isConnectionLimit(withoutListener(key)) && /(^|:)\s*\+?0+\s*(,|$)/.test(text)
 }

@@ -4,6 +4,7 @@
 // It is pure, except for the directories. It reports every problem, not only the first.
 
 import type { Machine } from '../lib/machine.ts'
+import { type AddressOverride, parseOverrides } from './connection-limits.ts'
 import type { Values } from './definitions.ts'
 import { fitToMachine } from './fit.ts'
 import { journalBytesFor, LIMITS } from './limits.ts'
@@ -35,7 +36,7 @@ export interface Resolved {
   readonly 'millrace.http.listener': Pick<Endpoint, 'host' | 'port'> | null
   readonly 'millrace.schema.registry.listener': Pick<Endpoint, 'host' | 'port'> | null
   readonly 'millrace.http.token': string | null
-  readonly 'max.connections.per.ip.overrides': readonly { readonly host: string; readonly count: number }[]
+  readonly 'max.connections.per.ip.overrides': readonly AddressOverride[]
 }
 
 /** These values are derived from several settings. */
@@ -169,16 +170,11 @@ function resolveToken(
   return token
 }
 
-/** Parses a list of `host:count`. The host may be an IPv6 address, with or without brackets. */
-function resolveOverrides(values: Values, report: Report): { host: string; count: number }[] {
+function resolveOverrides(values: Values, report: Report): AddressOverride[] {
   const key = 'max.connections.per.ip.overrides'
-  const entries = values[key].split(',').filter((entry) => entry.trim() !== '')
-  return entries.flatMap((entry) => {
-    const match = /^\[?([^\s[\]]+?)\]?:([0-9]{1,10})$/.exec(entry.trim())
-    if (match) return { host: match[1]!, count: Number(match[2]) }
-    report.problem(key, 'is not a list of host:count')
-    return []
-  })
+  const overrides = parseOverrides(values[key])
+  if (overrides === null) report.problem(key, 'is not a list of host:count')
+  return overrides ?? []
 }
 
 const MS_PER_MINUTE = 60_000

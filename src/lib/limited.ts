@@ -28,12 +28,18 @@ export async function forEachLimited<Item>(
 
 /** Runs at most `limit` tasks at a time. The others wait in the order of their arrival. */
 export class Limited {
-  readonly #limit: number
+  #limit: number
   readonly #waiting = new Queue<() => void>()
   #running = 0
 
   constructor(limit: number) {
     this.#limit = limit
+  }
+
+  /** A lower limit lets the running tasks finish. */
+  setLimit(limit: number): void {
+    this.#limit = limit
+    this.#startWaiting()
   }
 
   async run<Result>(action: () => Promise<Result>): Promise<Result> {
@@ -42,9 +48,17 @@ export class Limited {
     try {
       return await action()
     } finally {
+      this.#running--
+      this.#startWaiting()
+    }
+  }
+
+  #startWaiting(): void {
+    while (this.#running < this.#limit) {
       const next = this.#waiting.shift()
-      if (next === undefined) this.#running--
-      else next()
+      if (next === undefined) return
+      this.#running++
+      next()
     }
   }
 }

@@ -1,6 +1,6 @@
 // Looks up the dynamic topic defaults in the metadata: first those of one broker, then those of all. They override the
 // broker's file, and may change while it runs. Pure.
-import { changeableDefaults } from '../config/changeable-defaults.ts'
+import { changeableDefaults, problemOfDynamicValue } from '../config/changeable-defaults.ts'
 import type { SettingName } from '../config/definitions.ts'
 import type { Settings } from '../config/settings.ts'
 import type { ServerProperty } from '../config/topic-configs.ts'
@@ -24,7 +24,7 @@ export function storedTopicDefault(
   if (facts === undefined) return undefined
   // Kafka's controllers store any text, and its brokers skip a value that is not valid.
   const valid = (text: string | undefined) =>
-    text !== undefined && 'value' in parseValue(text, facts) ? text : undefined
+    text !== undefined && problemOfDynamicValue(name, text) === null ? text : undefined
   const ofBroker = valid(configs.of(RESOURCE_BROKER, `${nodeId}`)?.get(name))
   const value = ofBroker ?? valid(configs.of(RESOURCE_BROKER, '')?.get(name))
   return value === undefined

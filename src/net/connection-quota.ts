@@ -37,7 +37,11 @@ export async function addressLimits(
 ): Promise<Pick<ConnectionQuota, 'perAddressMax' | 'overrides'>> {
   const overrides = new Map<string, number>()
   for (const { host, count } of settings['max.connections.per.ip.overrides']) {
-    overrides.set(isIP(host) === 0 ? await lookUp(host) : host, count)
+    if (isIP(host) === 0) overrides.set(await lookUp(host), count)
+  }
+  // An entry with the address itself takes precedence over one whose name stands for it.
+  for (const { host, count } of settings['max.connections.per.ip.overrides']) {
+    if (isIP(host) !== 0) overrides.set(host, count)
   }
   return { perAddressMax: settings['max.connections.per.ip'], overrides }
 }

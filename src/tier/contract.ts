@@ -11,7 +11,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { Heartbeat } from './cluster/heartbeats.ts'
 import type { Manifest, Run, TopicDescription } from './format/manifest.ts'
 import type { Aborted } from './format/run-index.ts'
-import type { Compaction } from './partition/compaction.ts'
+import type { Compaction, CompactionWorld } from './partition/compaction.ts'
 import type { Leader } from './partition/tier-writer.ts'
 import type { Upload } from './partition/upload.ts'
 
@@ -47,7 +47,7 @@ export interface TierApi {
   clear(place: Place, leader: Leader): Promise<Manifest>
   discard(place: Place, leader: Leader, offset: number): Promise<Manifest>
   upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest>
-  compact(place: Place, leader: Leader, job: Compaction): Promise<void>
+  compact(place: Place, leader: Leader, job: Compaction, memory?: CompactionWorld['memory']): Promise<void>
   /** Uploads the offsets of the runs `old` again. */
   replace(place: Place, leader: Leader, old: readonly Run[], uploads: readonly Upload[]): Promise<Manifest>
   /** Resolves to what is wrong with each damaged run, by name. It sets and removes their marks. */

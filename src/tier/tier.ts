@@ -17,7 +17,7 @@ import { SavedStates } from './cluster/saved-states.ts'
 import type { Evicted, LoadedChunk, Place, TierApi } from './contract.ts'
 import { Damaged } from './format/documents.ts'
 import { fingerprintOf, type Manifest, type Run } from './format/manifest.ts'
-import { type Compaction, compactRuns } from './partition/compaction.ts'
+import { type Compaction, type CompactionWorld, compactRuns } from './partition/compaction.ts'
 import { DamageMarks } from './partition/damage-marks.ts'
 import { ManifestObject, nameIn } from './partition/manifest-object.ts'
 import { removePartition } from './partition/removal.ts'
@@ -136,9 +136,10 @@ export class Tier implements TierApi {
     return this.#marks.list()
   }
 
-  compact(place: Place, leader: Leader, job: Compaction): Promise<void> {
+  /** `given` replaces the memory of the broker's file. */
+  compact(place: Place, leader: Leader, job: Compaction, given?: CompactionWorld['memory']): Promise<void> {
     const { settings, env } = this.#options
-    const memory = {
+    const memory = given ?? {
       mapBytes: settings['log.cleaner.dedupe.buffer.size'],
       mapLoadFactor: settings['log.cleaner.io.buffer.load.factor'],
     }

@@ -59,6 +59,7 @@ export interface CleaningOptions {
   /** Whether every replica of the log has all committed records. */
   areAllInSync: (log: PartitionLog) => boolean
   guard: WallClockGuard
+  /** These two hold until `configure`. */
   isEnabled: boolean
   backoffMs: number
   clean: RunCleaning
@@ -108,10 +109,15 @@ export class Cleaning {
   #state = { dirtyBytes: 0, dirtyRatioMax: 0, logsSetAside: 0 }
   #scannedAtMs = 0
   #nowMs = 0
-  #isClosed = false
+  #isEnabled: boolean
+  #backoffMs: number
+  /** It is true from `open` until `close`. */
+  #isOpen = false
 
   constructor(options: CleaningOptions) {
     this.#options = options
+    this.#isEnabled = options.isEnabled
+    this.#backoffMs = options.backoffMs
   }
 
   get state(): CleaningState {
@@ -121,16 +127,32 @@ export class Cleaning {
   /** Called once the logs are recovered and the journal is open. */
   open(nowMs: number): void {
     this.#scannedAtMs = nowMs
-    if (this.#options.isEnabled) this.#nextScanMs = nowMs + this.#options.backoffMs
+    this.#isOpen = true
+    if (this.#isEnabled) this.#nextScanMs = nowMs + this.#backoffMs
+  }
+
+  /** A change takes effect at once: the cleaner scans without waiting out the old backoff, or gives up its pass. */
+  configure(isEnabled: boolean, backoffMs: number): void {
+    if (isEnabled === this.#isEnabled && backoffMs === this.#backoffMs) return
+    this.#isEnabled = isEnabled
+    this.#backoffMs = backoffMs
+    if (!this.#isOpen) return
+    if (isEnabled) this.#nextScanMs = 0
+    else this.#stop()
+    this.#options.wake()
   }
 
   /** Starts no more work, and resolves when none is in flight. */
   async close(): Promise<void> {
-    this.#isClosed = true
+    this.#isOpen = false
+    this.#stop()
+    await this.#pass?.done
+  }
+
+  #stop(): void {
     this.#nextScanMs = Number.POSITIVE_INFINITY
     this.#remaining = null
     this.#pass?.abort.abort()
-    await this.#pass?.done
   }
 
   /** Aborts the pass over a log that is closed or about to move, and resolves when it writes nothing any more. */
@@ -159,7 +181,7 @@ export class Cleaning {
     if (this.#remaining === null) this.#beginScan()
     if (!this.#scan(nowMs, timeMs)) return
     this.#endScan(nowMs)
-    this.#nextScanMs = nowMs + this.#options.backoffMs
+    this.#nextScanMs = nowMs + this.#backoffMs
     const { log } = this.#found ?? { log: null }
     if (this.#undated.length > 0) this.#begin(null, () => this.#dateSegments())
     else if (log !== null) this.#begin(log, (signal) => this.#clean(this.#found!, timeMs, signal))
@@ -213,7 +235,7 @@ export class Cleaning {
       .catch((error: Error) => this.#options.onFailure(error))
       .finally(() => {
         this.#pass = null
-        if (!this.#isClosed) this.#nextScanMs = 0
+        if (this.#isOpen && this.#isEnabled) this.#nextScanMs = 0
         this.#options.wake()
       })
     this.#pass = { log, abort, done }

@@ -2,11 +2,14 @@
 //
 // Owner: the shard. Each task visits a limited number of logs a tick, and does its I/O asynchronously. Between `open`
 // and `close` all logs are recovered and the journal is open.
+
 import type { CoordinatorCalls } from '../api/coordinator-calls.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Clock, Disk, Env } from '../lib/env.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
+import { cleanerSettings, followCleanerSettings } from '../metadata/cleaner-settings.ts'
+import type { MetadataImage } from '../metadata/image.ts'
 import type { Native } from '../native/contract.ts'
 import type { Counters } from '../observe/counters.ts'
 import type { Log } from '../observe/log.ts'
@@ -41,6 +44,7 @@ export interface UpkeepSetup {
 
 export interface UpkeepOptions {
   shard: UpkeepSetup
+  image: MetadataImage
   disk: Disk
   holds: DescriptorHolds
   storage: Storage
@@ -62,6 +66,8 @@ export interface UpkeepOptions {
 
 export class Upkeep {
   readonly #clock: Clock
+  readonly #image: MetadataImage
+  readonly #settings: Settings
   readonly #guard: WallClockGuard
   readonly #retentionHolds: RetentionHolds
   readonly #retention: Retention
@@ -70,6 +76,7 @@ export class Upkeep {
 
   constructor({
     shard,
+    image,
     disk,
     holds,
     storage,
@@ -86,6 +93,8 @@ export class Upkeep {
     const { settings, env, native, log, trustedTimeMs } = shard
     const { files, drainer, fileChanges } = storage
     this.#clock = env.clock
+    this.#image = image
+    this.#settings = settings
     this.#guard = new WallClockGuard(settings['millrace.retention.clock.jump.max.ms'], trustedTimeMs, (jumpMs) => {
       if (jumpMs === 0) log.info('the clock is trusted again: retention goes by it')
       else log.warn({ jumpMs: Math.round(jumpMs) }, 'the clock has jumped: retention goes by the time that passes')
@@ -122,13 +131,14 @@ export class Upkeep {
       log,
       wake,
     })
+    const { isEnabled, backoffMs } = cleanerSettings(image.configs, settings)
     this.#cleaning = new Cleaning({
       ...common,
       replacements: new SegmentReplacements({ disk, files, drainer, fileChanges, onFailure }),
       logs: () => manager.compacted,
       areAllInSync,
-      isEnabled: settings['log.cleaner.enable'] && settings['log.cleaner.threads'] > 0,
-      backoffMs: settings['log.cleaner.backoff.ms'],
+      isEnabled,
+      backoffMs,
       clean: shard.clean,
       checkpoint: () => storage.checkpointAgain(),
       storeCleanOffsets: shard.storeCleanOffsets,
@@ -157,6 +167,8 @@ export class Upkeep {
   open(nowMs: number): void {
     this.#retention.open(nowMs)
     this.#scrubber.open(nowMs)
+    // The image was still empty when this object was made.
+    followCleanerSettings(this.#image, this.#settings, (now) => this.#cleaning.configure(now.isEnabled, now.backoffMs))
     this.#cleaning.open(nowMs)
   }
 

@@ -69,8 +69,6 @@ test('ACLs count while they exist, unless the operator gives them up', () => {
 test.each([
   ['listeners', 'PLAINTEXT://127.0.0.1:9192'],
   ['listener.security.protocol.map', 'PLAINTEXT:PLAINTEXT,OUTER:SSL'],
-  ['max.connections.per.ip', '0'],
-  ['max.connections.per.ip.overrides', '127.0.0.2:0,127.0.0.3:5'],
 ])('a stored %s=%s is rejected, unless it is for another broker or the file has the same value', (name, value) => {
   expect(errorOf([stored('1', name, value)])).toMatch(`${name}=${value} (stored in the metadata) decides who may`)
   expect(errorOf([stored('2', name, value)])).toBeNull()
@@ -81,7 +79,8 @@ test('other stored settings are rejected only if Kafka would protect something w
   expect(errorOf([stored('1', 'cordoned.log.dirs', '*')])).toMatch('keeps new partitions out')
   expect(errorOf([], 'cordoned.log.dirs=/data/old')).toMatch('keeps new partitions out')
   expect(errorOf([stored('', 'log.retention.ms', ['$', '{env:KEEP}'].join(''))])).toMatch('names a variable')
-  expect(errorOf([stored('', 'max.connections.per.ip', '0'), stored('1', 'max.connections.per.ip', '10')])).toBeNull()
+  expect(errorOf([stored('', 'max.connections.per.ip', '0')])).toBeNull()
+  expect(errorOf([stored('', 'listener.name.outer.max.connections', '0')])).toMatch('keeps clients out of one listener')
   // Kafka does not read this one from the metadata.
   expect(errorOf([stored('', 'authorizer.class.name', 'x'), stored('', 'num.io.threads', '9')])).toBeNull()
 })
@@ -151,7 +150,7 @@ test.each([['acls', [acl(1)], 'the metadata has ACLs']])(
 )
 
 test('a broker forwards no setting that would stop it', async () => {
-  const context = await controlContext({ brokerConfigs: describeSettings(settingsOf('max.connections.per.ip=0')) })
+  const context = await controlContext({ brokerConfigs: describeSettings(settingsOf()) })
   const errorOf = async (resourceName: string, name: string, configOperation = 0) => {
     const resources = [
       { resourceType: RESOURCE_BROKER, resourceName, configs: [{ name, value: '0', configOperation }] },
@@ -160,15 +159,12 @@ test('a broker forwards no setting that would stop it', async () => {
       (await rejectProtective({ resources, validateOnly: false }, false, context))?.responses[0]?.errorMessage ?? null
     )
   }
-  expect(await errorOf('', 'max.connections')).toMatch(/^Nothing was altered: max.connections decides who may connect/)
+  expect(await errorOf('', 'max.connections')).toMatch(/^Nothing was altered: max.connections=0 would shut out/)
+  expect(await errorOf('', 'listeners')).toMatch('decides who may connect')
   expect(await errorOf('1', 'listener.name.ssl.ssl.client.auth')).toMatch('secures a listener')
   expect(await errorOf('2', 'listener.name.ssl.ssl.keystore.location')).toMatch(
     'must be sent to the broker that it is for',
   )
-  const forwarded = [
-    errorOf('2', 'max.connections'),
-    errorOf('1', 'max.connections', 1),
-    errorOf('', 'max.connections.per.ip'),
-  ]
+  const forwarded = [errorOf('2', 'listeners'), errorOf('1', 'max.connections', 1), errorOf('', 'log.cleaner.threads')]
   expect(await Promise.all(forwarded)).toEqual([null, null, null])
 })

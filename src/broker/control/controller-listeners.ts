@@ -2,6 +2,7 @@
 // ports. They serve requests once the metadata has loaded, and are then registered in it.
 //
 // Owner: the control thread.
+
 import { lookup } from 'node:dns/promises'
 import type { Features } from '../../api/18-api-versions.ts'
 import { controllerApis } from '../../api/table.ts'
@@ -16,6 +17,7 @@ import type { Log } from '../../observe/log.ts'
 import type { QuorumLeader } from '../../raft/quorum-driver.ts'
 import type { LogDirectory } from '../../raft/store/log-directory.ts'
 import { ActiveController } from '../active-controller.ts'
+import { followConnectionLimits } from '../connection-limits.ts'
 import { listenAddress } from '../listen-address.ts'
 import { advertisedOf, type BoundListener, cannotListen } from '../listeners.ts'
 import type { NodeConnector } from '../node-connector.ts'
@@ -70,6 +72,8 @@ export class ControllerListeners {
   #reached: ReachedBrokers | null = null
   #rivals: RivalQuorums | null = null
   #served: Served | null = null
+  /** It is null until the first listener opens. */
+  #addressLimits: Awaited<ReturnType<typeof addressLimits>> | null = null
   /** The quorum's last leader that this node knows of. */
   #lastLeaderId = NO_BROKER
   /** Resolves to `#served`. A request that arrives during startup waits for it, without a timeout. */
@@ -138,6 +142,16 @@ export class ControllerListeners {
       onProblem,
       onFatal,
     })
+    await followConnectionLimits({
+      image: plane.image,
+      settings,
+      log: this.#options.log,
+      lookUp,
+      limitsOf: addressLimits,
+      apply: (limits) => {
+        this.#addressLimits = limits
+      },
+    })
     await this.#rivals.start()
     this.#reached = new ReachedBrokers({ clock: env.clock, image: plane.image, reach: connector.reach })
     this.balancer = new BalanceDriver({ clock: env.clock, settings, plane, log: this.#options.log })
@@ -187,7 +201,7 @@ export class ControllerListeners {
 
   async #listen(listenerName: string, address: { host?: string; port: number }): Promise<ControllerPort> {
     const { settings, metadata, security, onProblem } = this.#options
-    const { perAddressMax, overrides } = await addressLimits(settings, async (host) => (await lookup(host)).address)
+    this.#addressLimits ??= await addressLimits(settings, lookUp)
     return ControllerPort.listen(address, {
       cluster: { clusterId: metadata.clusterId, listenerName },
       quorum: { handle: async (request) => (await this.#serving).plane.quorum.handle(request) },
@@ -201,7 +215,7 @@ export class ControllerListeners {
       onProblem,
       requestBytesMax: settings['socket.request.max.bytes'],
       connectionsMax: CONNECTIONS_MAX,
-      isShutOut: (from) => (overrides.get(from) ?? perAddressMax) === 0,
+      isShutOut: (from) => (this.#addressLimits!.overrides.get(from) ?? this.#addressLimits!.perAddressMax) === 0,
       bytesInFlightMax: BYTES_IN_FLIGHT_MAX,
       idleMsMax: settings['connections.max.idle.ms'],
     })
@@ -222,4 +236,8 @@ export class ControllerListeners {
       })),
     }
   }
+}
+
+async function lookUp(host: string): Promise<string> {
+  return (await lookup(host)).address
 }

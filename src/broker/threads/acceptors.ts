@@ -37,10 +37,15 @@ export interface AcceptorsOptions {
   endedCount: (shard: number) => number
   /** The memory in which shards count closed connections by client address. */
   addresses: SharedArrayBuffer
-  quota: ConnectionQuota
-  /** max.connection.creation.rate. */
-  perSecond: number
+  /** They hold until `setLimits`. */
+  limits: AcceptLimits
   log: LimitedLog
+}
+
+export interface AcceptLimits {
+  readonly quota: ConnectionQuota
+  /** max.connection.creation.rate. */
+  readonly perSecond: number
 }
 
 export class Acceptors {
@@ -52,7 +57,8 @@ export class Acceptors {
   readonly #givenCounts: number[]
   readonly #addresses: AddressCounts
   readonly #ends: AddressEnds
-  readonly #rate: AcceptRate
+  #quota: ConnectionQuota
+  #rate: AcceptRate
   readonly #tls: TlsAccepts
   /** The sockets that wait because of their address's rate. */
   readonly #held = new Set<number>()
@@ -74,12 +80,18 @@ export class Acceptors {
     })
     this.#tls.configure(certificates.current.listeners)
     certificates.onRenewed(({ listeners }) => this.#tls.configure(listeners))
-    this.#rate = new AcceptRate(options.perSecond, options.clock.nowMs())
+    this.#quota = options.limits.quota
+    this.#rate = new AcceptRate(options.limits.perSecond, options.clock.nowMs())
     this.#acceptor = options.native.createAcceptor((descriptor, listener, address) => {
       const throttleMs = this.#rate.take(options.clock.nowMs())
       if (throttleMs > 0) this.#acceptor.pause(throttleMs)
       this.#admit(descriptor, listener, address)
     })
+  }
+
+  setLimits({ quota, perSecond }: AcceptLimits): void {
+    this.#quota = quota
+    this.#rate = new AcceptRate(perSecond, this.#options.clock.nowMs())
   }
 
   /** Returns the bound port. Throws `{ code, errno }`. */
@@ -172,7 +184,8 @@ export class Acceptors {
 
   /** Returns the reason to reject one more connection, or null. */
   #rejection(listener: number, address: string): string | null {
-    const { quota, listenerNames, security } = this.#options
+    const { listenerNames, security } = this.#options
+    const quota = this.#quota
     const isOfBrokers = listenerNames[listener] === security.options.settings['inter.broker.listener.name']
     const connectionsMax = isOfBrokers ? quota.brokerConnectionsMax : quota.connectionsMax
     if (this.#openCount() >= connectionsMax) return `max.connections (${connectionsMax}) are open`

@@ -9,6 +9,7 @@ import { brokerApis } from '../../api/table.ts'
 import { CleanerPool } from '../../cleaner/cleaner-pool.ts'
 import type { Settings } from '../../config/settings.ts'
 import { DiskError, type Env } from '../../lib/env.ts'
+import { followCleanerSettings } from '../../metadata/cleaner-settings.ts'
 import type { ImageCopy, MetadataBatch } from '../../metadata/image.ts'
 import type { RequestFaults } from '../../net/requests.ts'
 import type { Log } from '../../observe/log.ts'
@@ -103,7 +104,7 @@ export class BrokerShards {
 
   constructor(options: BrokerShardsOptions) {
     this.#options = options
-    this.#cleaners = new CleanerPool(options.settings, options.where === 'here', options.log)
+    this.#cleaners = new CleanerPool(options.shared.shards, options.where === 'here', options.log)
   }
 
   /** Starts the workers early, so that they load their program while the control thread prepares the start. */
@@ -119,6 +120,7 @@ export class BrokerShards {
     const { shared, log } = this.#options
     const { plane, directories } = run
     const { topics } = plane.image
+    followCleanerSettings(plane.image, this.#options.settings, (settings) => this.#cleaners.configure(settings))
     await directories.openOffsets((topic) => topics.byName(topic)?.topicId)
     this.#beginsTogether = this.#mayMove && !(await hasSpreadNote(this.#options.env.disk, directories.firstPath))
     await this.#startThreads(run)

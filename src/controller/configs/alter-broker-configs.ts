@@ -2,8 +2,7 @@
 // stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
 // only be deleted. Pure.
 import { validateBalanceScope } from '../../config/balance-definitions.ts'
-import { changeableDefaults } from '../../config/changeable-defaults.ts'
-import { parseValue } from '../../config/values.ts'
+import { changeableDefaults, problemOfDynamicValue } from '../../config/changeable-defaults.ts'
 import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { MetadataRecord } from '../../wire/generated/metadata-records.ts'
@@ -47,11 +46,10 @@ function alter(
 
 /** The caller has already rejected values for all other settings. */
 function validateValue(name: string, value: string | null): ApiError | null {
-  const facts = changeableDefaults.get(name)
-  if (value === null || facts === undefined) return null
-  const parsed = parseValue(value, facts)
-  if (!('problem' in parsed)) return null
-  const message = `Invalid value ${value} for configuration ${name}: it ${parsed.problem}`
+  if (value === null || !changeableDefaults.has(name)) return null
+  const problem = problemOfDynamicValue(name, value)
+  if (problem === null) return null
+  const message = `Invalid value ${value} for configuration ${name}: it ${problem}`
   return { code: ErrorCode.InvalidConfig, message }
 }
 

@@ -1,5 +1,7 @@
 // Assembles a shard's parts for tiered storage, and is all that the rest of the shard sees of them. The first tiered log builds them.
+
 import { AbortedSearch } from '../../log/read/aborted-search.ts'
+import { cleanerSettings } from '../../metadata/cleaner-settings.ts'
 import { type TierReport, totalOf } from '../../tier/contract.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
@@ -36,7 +38,7 @@ export function assembleTier(core: ShardCore, logs: TieredLogs, thread: ShardOpt
     aborted: new AbortedSearch(disk, logs.storage.indexes),
     intervalMs: settings['remote.log.manager.task.interval.ms'],
     rollMs: settings['millrace.tier.roll.ms'],
-    compacts: settings['log.cleaner.enable'] && settings['log.cleaner.threads'] > 0,
+    cleaner: () => cleanerSettings(core.image.configs, settings),
     wake: wakeAgain,
   })
   const reads = new TierReads({

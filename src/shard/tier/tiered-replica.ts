@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { runsWithin } from '../../log/tier-state.ts'
+import type { CleanerSettings } from '../../metadata/cleaner-settings.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Log } from '../../observe/log.ts'
 import type { LogManager } from '../../storage/log-manager.ts'
@@ -46,7 +47,7 @@ export interface TieredReplicaOptions extends ComparisonOptions, UploadsOptions 
   /** The names of the runs that are marked as damaged in the store. */
   marks: ReadonlySet<string>
   rollMs: number
-  compacts: boolean
+  cleaner: () => CleanerSettings
   trustedMs: () => number
   areAllInSync: (log: PartitionLog) => boolean
   log: Log
@@ -222,7 +223,7 @@ export class TieredReplica {
   #compact(job: Compaction): void {
     this.#isCompacting = true
     this.#options
-      .call('compact', this.#place, this.#leader, job)
+      .call('compact', this.#place, this.#leader, job, this.#options.cleaner())
       .then(
         () => null,
         ({ message }: Error) => message,
@@ -365,8 +366,9 @@ export class TieredReplica {
   }
 
   get #compaction() {
-    const { compacts, trustedMs, areAllInSync } = this.#options
-    return compacts ? compactionOf(this.log, this.#manifest!, trustedMs(), areAllInSync(this.log)) : null
+    const { cleaner, trustedMs, areAllInSync } = this.#options
+    const job = compactionOf(this.log, this.#manifest!, trustedMs(), areAllInSync(this.log))
+    return job !== null && cleaner().isEnabled ? job : null
   }
 
   get #range(): LocalRange {

@@ -57,9 +57,9 @@ export async function tools({ directory, isSmall, check }: Scenario): Promise<vo
     for (const id of someIds) {
       const broker = ['--entity-type', 'brokers', '--entity-name', `${id}`]
       await expect('configs', ['--describe', ...broker, '--all'], new RegExp(`node.id=${id} `), by(1))
-      const set = ['--alter', ...broker, '--add-config', 'log.cleaner.threads=2']
+      const set = ['--alter', ...broker, '--add-config', 'num.io.threads=2']
       await expect('configs', set, /Cannot update these configs dynamically/, { code: 1, ...by(1) })
-      await expect('configs', ['--alter', ...broker, '--delete-config', 'log.cleaner.threads'], /Completed/, by(1))
+      await expect('configs', ['--alter', ...broker, '--delete-config', 'num.io.threads'], /Completed/, by(1))
     }
     await expect(
       'configs',
