@@ -259,7 +259,7 @@ export class PartitionCopy {
     return this.isHeldByLoss ? null : { kind: 'restart', offset }
   }
 
-  /** The source starts after this log's end. That is no loss if it did so when the mirror began, or `fromMs` is later. */
+  /** A source that starts after this log's end has lost nothing if it always did, or if `fromMs` is later still. */
   get #hasMissedRecords(): boolean {
     if (this.#log.endOffset > 0) return true
     const firstStart = this.hasSeenZeroStart ? 0 : this.#rules().keptStart

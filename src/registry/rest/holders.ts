@@ -22,7 +22,7 @@ export async function schemaOf(call: Call): Promise<Version> {
   return best!
 }
 
-/** Another node may have just registered the schema, so a search that finds nothing is repeated on all of `_schemas`. */
+/** Another node may have just registered the schema, so a fruitless search is repeated on all of `_schemas`. */
 async function found(call: Call, search: () => Promise<readonly Version[]>): Promise<readonly Version[]> {
   const { request, store } = call
   const known = store.isLoaded ? await search() : []

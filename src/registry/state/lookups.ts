@@ -37,7 +37,7 @@ export function subjectToRead(state: State, given: string): string {
   return other === undefined ? only : subject
 }
 
-/** Returns the context in which a subject means this id. A subject without one is in the context in which it has that id. */
+/** Returns the context of a subject's id. A subject that names none is in the context in which it has that id. */
 export function contextOfId(state: State, id: number, given: string): string {
   const subject = unaliased(state, given)
   const elsewhere = state.byPlainSubject.of(subject).filter((each) => each.id === id)

@@ -66,7 +66,7 @@ export function checkPromotedSequence(append: Append, arena: ArenaView, crc32c: 
     return verdict === SEQUENCE_DUPLICATE ? ErrorCode.UnknownProducerId : verdict
   }
 
-  // A gap shows no second producer, because the batch before it may have been refused. A first batch has none before it.
+  // A gap shows no second producer, because the batch before it may have been refused. Sequence 0 follows no batch.
   const isGap = verdict === ErrorCode.OutOfOrderSequenceNumber && baseSequence > 0
   if (!isGap) producers.markShared(producerId)
   return producers.isShared(producerId) ? SEQUENCE_OK : verdict
