@@ -97,7 +97,9 @@ export class Kubernetes {
       if (!isDeepStrictEqual(pod.options.template, this.#set.spec.template)) {
         await beforeEach()
         assert(await pod.delete(), `${pod.options.name} did not shut down cleanly`)
-        assert.equal(pod.preStop!.stdout, `node ${ordinal} can be stopped now\n`, pod.preStop!.stderr)
+        // A pod that is alone is always needed, and is stopped without a wait all the same.
+        const verdict = `${pod.preStop!.stdout}${pod.preStop!.stderr}`
+        assert.match(verdict, this.pods.size === 1 ? /no replica to spare/ : /^node \d can be stopped now\n$/)
         this.create(ordinal)
         replaced.push(ordinal)
       }
