@@ -34,7 +34,7 @@ const SLOW = [
   'docs/{authentication,command,programs,sessions}',
   'engine/{hosts,processes}',
   'full-memory',
-  'mirror/!(copying|settings)',
+  'mirror/!(copying|decisions|settings)',
   'native/{bench,corrupt-streams,deadlines,decompressed-batches,handshaker,load,names,reactor-threads}',
   'net/half-close',
   'node-api/!(engine)',

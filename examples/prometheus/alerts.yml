@@ -186,6 +186,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Topics, configs, offsets or ACLs of {{ $labels.source }} are not copied: millrace mirror status shows why.'
+      - alert: MillraceMirrorHasGaps
+        expr: millrace_mirror_gaps > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A failover from {{ $labels.source }} would leave offsets, holds or schemas behind: millrace mirror status names them.'
       - alert: MillraceCertificateExpiresSoon
         expr: millrace_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

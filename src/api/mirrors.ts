@@ -4,7 +4,15 @@ import type { ApiError } from '../controller/commands.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { type MirrorChanges, type MirrorState, NEVER_MIRRORED, NEW_LINK, NO_QUERY, PHASES } from '../model/mirror.ts'
+import {
+  type MirrorChanges,
+  type MirrorState,
+  NEVER_MIRRORED,
+  NEW_LINK,
+  NO_QUERY,
+  PHASES,
+  QUERY_TYPES,
+} from '../model/mirror.ts'
 import type { ControlContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
@@ -19,17 +27,23 @@ const STATE: MirrorState = {
 }
 
 const CHANGES: MirrorChanges = {
-  links: [{ ...NEW_LINK, acls: [''] }],
+  links: [{ ...NEW_LINK, acls: [''], ignoresSchemas: true }],
+  removedLinks: [{ name: '', version: 0 }],
+  forgottenTopics: [{ source: '', name: '' }],
   topics: [
     { name: '', topicId: '', partitionCount: 0, state: STATE, configs: [{ name: '', value: '' }], leaderEpochs: [0] },
   ],
 }
 
+/** These members of the examples may be missing. */
+const OPTIONAL_MEMBERS = ['ignoresSchemas', 'removedLinks', 'forgottenTopics']
+
 /** The result is JSON, with either `result` or `error`. */
 export async function serveMirrorQuery(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
   const result = async () => {
     const query = parsedLike(bytes, { ...NO_QUERY, names: [''] })
-    if (query === null || context.mirrors === undefined) throw new Error('this node serves no such query')
+    if (query === null || !QUERY_TYPES.includes(query.type) || context.mirrors === undefined)
+      throw new Error('this node serves no such query')
     // The broker reads a source with its own credentials.
     if (query.type !== 'stored' && query.type !== 'broker' && !isClusterAllowed(context, Operation.Alter))
       throw new Error('this needs Alter on the cluster')
@@ -54,9 +68,7 @@ export async function serveMirrorChanges(bytes: Uint8Array, validateOnly: boolea
   // This comes first, so that no broker learns of a mirror before it has learnt to give up its old block of ids.
   await context.submit('ensure-site-range', { seed: context.newUuid() })
   const topics = changes!.topics.map((each) => ({ ...each, newId: context.newUuid() }))
-  return (await context.submit('alter-mirrors', { links: changes!.links, topics })).map(({ name, error }) =>
-    row(name, error),
-  )
+  return (await context.submit('alter-mirrors', { ...changes!, topics })).map(({ name, error }) => row(name, error))
 }
 
 /** Returns null unless the JSON has the members and types of the example. Every shard will read what is stored. */
@@ -73,7 +85,9 @@ function isLike(value: unknown, example: unknown): boolean {
   if (Array.isArray(example)) return Array.isArray(value) && value.every((item) => isLike(item, example[0]))
   if (typeof example === 'number') return Number.isInteger(value)
   if (typeof example !== 'object') return typeof value === typeof example
-  const members = Object.entries(example!)
+  const members = Object.entries(example!).filter(
+    ([key]) => !OPTIONAL_MEMBERS.includes(key) || Object.hasOwn(value ?? {}, key),
+  )
   return (
     Object.keys(value ?? {}).length === members.length &&
     members.every(([key, each]) => isLike(Reflect.get(value!, key), each))

@@ -1,7 +1,7 @@
 // Saves and restores the records of `_schemas`, which are all that a schema registry knows.
 
 import { topicsOf } from '../client/admin/topics.ts'
-import { RefusedError, throwIfError } from '../client/client.ts'
+import { type Client, RefusedError, throwIfError } from '../client/client.ts'
 import { batchOf, fetchOnce, produceBatch } from '../client/records.ts'
 import { compressedBatch } from '../compression/record-batches.ts'
 import { Codec } from '../model/codec.ts'
@@ -23,19 +23,37 @@ export async function readSchemas(session: Session, known: SavedSchemas | null =
   const { topicId, errorCode } = (await topicsOf(session.client, [TOPIC]))[0]!
   if (errorCode === ErrorCode.UnknownTopicOrPartition) return null
   const [start, end] = [await offsetOf(session, EARLIEST), await offsetOf(session, LATEST)]
-  const from = known?.topicId === topicId && known.endOffset <= end ? known : { endOffset: start, records: [] }
-  const latest = new Map(from.records.map((record) => [record.key, record]))
   const leader = await leaderOf(session)
+  return readSchemasAt((send) => send(leader), { topicId, start, end }, known)
+}
+
+/** Reads a range of the topic at its leader. Resolves to `known` itself if nothing was appended since. */
+export async function readSchemasAt(
+  atLeader: <Response>(send: (leader: Client) => Promise<Response>) => Promise<Response>,
+  { topicId, start, end }: { readonly topicId: string; readonly start: number; readonly end: number },
+  known: SavedSchemas | null,
+  charactersMax = Number.POSITIVE_INFINITY,
+): Promise<SavedSchemas> {
+  if (known?.topicId === topicId && known.endOffset === end) return known
+  const from = known?.topicId === topicId && known.endOffset <= end ? known : { endOffset: start, records: [] }
+  const latest = new Map<string, StoredRecord>(from.records.map((record) => [record.key, record]))
+  const lengthOf = (record?: StoredRecord) => (record?.key.length ?? 0) + (record?.value?.length ?? 0)
+  let characters = [...latest.values()].reduce((sum, record) => sum + lengthOf(record), 0)
+
   let { endOffset } = from
   while (endOffset < end) {
-    const { records, nextOffset } = await fetchOnce(leader, TOPIC, 0, endOffset, FETCH)
+    const { records, nextOffset } = await atLeader((leader) => fetchOnce(leader, TOPIC, 0, endOffset, FETCH))
     if (nextOffset <= endOffset)
       throw new RefusedError(ErrorCode.OffsetNotAvailable, `${TOPIC} gives no records at offset ${endOffset}`)
     for (const record of records) {
       const key = `${Buffer.from(record.key ?? [])}`
+      const stored = { key, value: record.value && `${Buffer.from(record.value)}` }
+      characters += lengthOf(stored) - lengthOf(latest.get(key))
       latest.delete(key)
-      latest.set(key, { key, value: record.value && `${Buffer.from(record.value)}` })
+      latest.set(key, stored)
     }
+    if (characters > charactersMax)
+      throw new RefusedError(ErrorCode.MessageTooLarge, `${TOPIC} has more than ${charactersMax} characters`)
     endOffset = nextOffset
   }
   return { topicId, endOffset, records: [...latest.values()] }

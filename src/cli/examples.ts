@@ -164,6 +164,8 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'mirror resume': ['millrace mirror resume east', 'millrace mirror resume east --topics orders --discard'],
   'mirror promote': ['millrace mirror promote east --dry-run', "millrace mirror promote east --topics 'orders.*'"],
   'mirror failover': ['millrace mirror failover east'],
+  'mirror reload': ['millrace mirror reload east'],
+  'mirror remove': ['millrace mirror remove east'],
   'mirror reverse': ['millrace mirror reverse west', 'millrace mirror reverse west --discard'],
   tier: ['millrace tier list server.properties', 'millrace tier restore server.properties --all'],
   'tier list': [

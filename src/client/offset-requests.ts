@@ -32,9 +32,11 @@ export async function fetchOffsets(coordinator: Client, groupIds: readonly strin
   return response.groups.map(({ groupId, errorCode, topics }) => ({
     ...{ groupId, errorCode },
     offsets: topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map(({ partitionIndex: partition, committedOffset: offset, metadata, errorCode }) => {
-        return { topic, partition, offset, metadata, errorCode }
-      }),
+      partitions.map(
+        ({ partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: epoch, metadata, errorCode }) => {
+          return { topic, partition, offset, epoch, metadata, errorCode }
+        },
+      ),
     ),
   }))
 }

@@ -1,17 +1,52 @@
 // Resolves `millrace.mirror.source.<name>.<key>`: each source's address, and a client's security settings.
 
+import { resolve } from 'node:path'
 import { groupBy } from '../lib/group-by.ts'
 import { listOf } from './config-value.ts'
-import type { Environment } from './environment.ts'
+import { addEnvironment, type Environment } from './environment.ts'
 import { type Given, MIRROR_SETTING, quote } from './given.ts'
 import { type Endpoint, parseEndpoint } from './listeners.ts'
 import { connectionSecurityOf } from './security/client-properties.ts'
+import { resolveVariables } from './security/config-providers.ts'
 import type { ConnectionSecurity } from './security/security-settings.ts'
+import { readSettingsFile } from './settings-file.ts'
 
 export interface MirrorSource {
   readonly name: string
   readonly bootstrap: readonly Pick<Endpoint, 'host' | 'port'>[]
   readonly security: ConnectionSecurity
+}
+
+/** Where a node's sources come from, so that it can read them again while it runs. */
+export interface MirrorOrigin {
+  readonly file: string | null
+  /** The overrides of sources and of config providers. Their variables are not resolved. */
+  readonly overrides: readonly Given[]
+  readonly hasEnvironment: boolean
+}
+
+export function mirrorOriginOf(file: string | undefined, overrides: readonly Given[], hasEnvironment: boolean) {
+  return {
+    file: file === undefined ? null : resolve(file),
+    overrides: overrides.filter(({ key }) => MIRROR_SETTING.test(key) || key.startsWith('config.providers')),
+    hasEnvironment,
+  } satisfies MirrorOrigin
+}
+
+/** Reads a source's settings as a start would now. Returns null if there are none, and throws if they are invalid. */
+export function readMirrorSource({ file, overrides, hasEnvironment }: MirrorOrigin, name: string): MirrorSource | null {
+  const problems: string[] = []
+  const environment = hasEnvironment ? process.env : {}
+  const entries = [...(file === null ? [] : readSettingsFile(file, problems, [])), ...overrides]
+  const given = new Map(entries.map((entry) => [entry.key, entry]))
+  addEnvironment(given, environment, [], [])
+  resolveVariables(given, process.env)
+
+  // A mistake in another source's settings is no reason to refuse this one.
+  const own = new Map([...given].filter(([key]) => MIRROR_SETTING.exec(key)?.[1] === name))
+  const [source = null] = takeMirrorSources(own, environment, problems, [])
+  if (problems.length > 0) throw new Error(problems[0])
+  return source
 }
 
 /** Removes their entries from `given`, so that no secret of theirs is ever described. */

@@ -10,7 +10,7 @@ import { addEnvironment, type Environment } from './environment.ts'
 import { factsOf, type Given, KNOWN_NAMES, PROVIDER_SETTING, quote, withoutUrlPassword } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
-import { type MirrorSource, takeMirrorSources } from './mirror-sources.ts'
+import { type MirrorOrigin, type MirrorSource, mirrorOriginOf, takeMirrorSources } from './mirror-sources.ts'
 import { validateIgnoredSetting } from './protective-settings.ts'
 import type { Report } from './report.ts'
 import type { ResolvedValues } from './resolve.ts'
@@ -30,6 +30,7 @@ export type Settings = ResolvedValues & {
   readonly given: Readonly<Record<string, string>>
   readonly security: SecuritySettings
   readonly mirrorSources: readonly MirrorSource[]
+  readonly mirrorOrigin: MirrorOrigin
 }
 
 export interface SettingsSources {
@@ -70,7 +71,8 @@ export function loadSettings(
   const notes: string[] = []
   const given = new Map<string, Given>()
   const fromFile = sources.file === undefined ? [] : readSettingsFile(sources.file, problems, warnings)
-  for (const entry of [...fromFile, ...readOverrides(sources.overrides, problems)]) {
+  const overrides = readOverrides(sources.overrides, problems)
+  for (const entry of [...fromFile, ...overrides]) {
     const earlier = given.get(entry.key)
     if (earlier && entry.source !== '-o') warnings.push(`${quote(earlier)} is overruled at ${entry.source}`)
     given.set(entry.key, entry)
@@ -109,7 +111,8 @@ export function loadSettings(
   const security = resolveSecurity(resolved, scope, report)
   const unused = ignored.filter((key) => !scope.used.has(key))
   if (unused.length > 0) warnings.push(`settings of Kafka that have no effect here: ${unused.join(', ')}`)
-  const settings: Settings = { ...resolved, security, mirrorSources, given: textsOf(given.values()) }
+  const mirrorOrigin = mirrorOriginOf(sources.file, overrides, sources.environment !== undefined)
+  const settings: Settings = { ...resolved, security, mirrorSources, mirrorOrigin, given: textsOf(given.values()) }
   problems.push(...scope.problems)
   warnings.push(...scope.warnings)
   problems.push(...assertLimits(settings))

@@ -3,7 +3,7 @@
 import type { Goal, MoveNote } from '../metadata/move-notes.ts'
 import type { Acl, AclFilter } from '../model/acl.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
-import type { MirrorLink, TopicChange } from '../model/mirror.ts'
+import type { MirrorChanges, TopicChange } from '../model/mirror.ts'
 import type { QuotaEntity } from '../model/quota.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AlterClientQuotasRequest } from '../wire/generated/49-alter-client-quotas.ts'
@@ -266,8 +266,7 @@ export interface Commands {
     result: readonly boolean[]
   }
   'alter-mirrors': {
-    command: {
-      readonly links: readonly MirrorLink[]
+    command: Omit<MirrorChanges, 'topics'> & {
       readonly topics: readonly (TopicChange & { readonly newId: Uuid })[]
     }
     result: readonly { readonly name: string; readonly error: ApiError | null }[]

@@ -1,10 +1,10 @@
 // Decides DeleteTopics. Pure.
 
-import { mirrorStateRecords } from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
+import { mirrorDeletionRecords } from './mirrors.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 /** A topic that the request names twice, by name or by id, is not deleted: its author may have meant another one. */
@@ -32,7 +32,7 @@ export function deleteTopics(
     if (references.get(topic)! > 1) {
       return { name, topicId, error: invalid('The provided topic name maps to an ID that was already supplied.') }
     }
-    records.push({ type: 'RemoveTopicRecord', topicId }, ...mirrorStateRecords(state.image, topicId, null))
+    records.push({ type: 'RemoveTopicRecord', topicId }, ...mirrorDeletionRecords(state.image, topic))
     return { name, topicId, error: null }
   })
   return { records, result }

@@ -5,11 +5,23 @@
 
 import { validateTopicConfigs } from '../config/topic-configs.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
-import { linkOf, linkRecords, mirrorStateOf, mirrorStateRecords } from '../metadata/mirrors.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import {
+  allMirrors,
+  deletedTopicRecord,
+  forgettingRecords,
+  isDeletedTopic,
+  linkOf,
+  linkRecords,
+  linkRemovalRecords,
+  mirrorStateOf,
+  mirrorStateRecords,
+} from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import {
   isCopying,
+  isReadOnly,
   keptStartsWith,
   type MirrorLink,
   type MirrorState,
@@ -17,6 +29,7 @@ import {
   type Phase,
   type TopicChange,
 } from '../model/mirror.ts'
+import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { configRecords } from './configs/config-changes.ts'
@@ -30,9 +43,12 @@ type Decided = readonly AnyMetadataRecord[] | ApiError
 
 const STALE: ApiError = { code: ErrorCode.InvalidUpdateVersion, message: 'The mirror has changed meanwhile.' }
 
+/** A topic in one of these phases belongs to this cluster, or is about to. */
+const OWNED: readonly Phase[] = ['stopping', 'aborting', 'writable', 'fenced']
+
 export function alterMirrors(
   state: ControllerState,
-  { links, topics }: CommandOf<'alter-mirrors'>,
+  { links, topics, removedLinks = [], forgottenTopics = [] }: CommandOf<'alter-mirrors'>,
 ): Outcome<ResultOf<'alter-mirrors'>> {
   const result: { name: string; error: ApiError | null }[] = []
   function* take({ name }: { readonly name: string }, decided: Decided) {
@@ -42,6 +58,8 @@ export function alterMirrors(
   function* parts(): Parts {
     const seen = new Set<string>()
     for (const link of links) yield* [...take(link, alterLink(state, link)), PAUSE]
+    for (const link of removedLinks) yield* [...take(link, removeLink(state, link)), PAUSE]
+    for (const topic of forgottenTopics) yield* [...take(topic, forgettingRecords(state.image, topic)), PAUSE]
     for (const change of topics) {
       const grows = change.partitionCount !== state.image.topics.byId(change.topicId)?.partitions.length
       yield* take(change, seen.has(change.name) ? STALE : (change.topicId === '' ? create : alterTopic)(state, change))
@@ -53,6 +71,23 @@ export function alterMirrors(
   return { records: parts(), result }
 }
 
+/** Returns the records that go with a topic's deletion. A promoted topic leaves its name, so that it stays deleted. */
+export function mirrorDeletionRecords(image: MetadataImage, { name, topicId }: TopicImage): MetadataRecord[] {
+  const state = mirrorStateOf(image, name)
+  const records = mirrorStateRecords(image, topicId, null)
+  if (state !== null && OWNED.includes(state.phase) && linkOf(image, state.source) !== null)
+    records.push(deletedTopicRecord({ source: state.source, name }))
+  return records
+}
+
+/** Promoted topics keep their states, which say where this cluster's own producers begin. */
+function removeLink({ image }: ControllerState, { name, version }: Pick<MirrorLink, 'name' | 'version'>): Decided {
+  if (linkOf(image, name)?.version !== version) return STALE
+  const mirror = allMirrors(image).topics.find(({ state }) => state.source === name && isReadOnly(state))
+  if (mirror === undefined) return linkRemovalRecords(image, name)
+  return { code: ErrorCode.PolicyViolation, message: `The topic ${mirror.name} still mirrors it.` }
+}
+
 function alterLink({ image }: ControllerState, link: MirrorLink): Decided {
   return link.version === (linkOf(image, link.name)?.version ?? 0) + 1 ? linkRecords(image, link) : STALE
 }
@@ -60,6 +95,7 @@ function alterLink({ image }: ControllerState, link: MirrorLink): Decided {
 function create(state: ControllerState, change: TopicChange & { readonly newId: string }): Decided {
   const link = linkOf(state.image, change.state.source)
   if (!link?.isFollowing || isInternalTopic(change.name)) return STALE
+  if (isDeletedTopic(state.image, { source: link.name, name: change.name })) return STALE
   const topic = { ...change, topicId: change.newId, replicationFactor: link.replicationFactor, assignments: [] }
   const { records, result } = createTopics(state, { topics: [topic], validateOnly: false })
   const created = (records as Parts).next().value
@@ -73,6 +109,10 @@ function alterTopic(state: ControllerState, change: TopicChange): Decided {
   if (partitionCount < topic.partitions.length) return STALE
   if (leaderEpochs.length > 0 && topic.partitions.some(({ leaderEpoch }, i) => leaderEpoch !== leaderEpochs[i]))
     return STALE
+  // A new topic with a deleted one's name is this cluster's. Only a reversal, which fences it first, may take it.
+  const deleted = { source: change.state.source, name }
+  if (before.version === 0 && change.state.phase === 'mirroring' && isDeletedTopic(image, deleted))
+    return { code: ErrorCode.PolicyViolation, message: 'A promoted topic of this name was deleted here.' }
   const configs = new Map(change.configs.map((each) => [each.name, each.value]))
   const message = validateTopicConfigs(configs)
   if (message !== null) return { code: ErrorCode.InvalidConfig, message }
@@ -80,6 +120,7 @@ function alterTopic(state: ControllerState, change: TopicChange): Decided {
   if ('code' in added) return added
   return [
     ...mirrorStateRecords(image, topicId, withAddedPartitions(before, change, topic.partitions.length)),
+    ...forgettingRecords(image, deleted),
     ...configRecords(RESOURCE_TOPIC, name, new Map(), configs),
     ...(needsEpoch(before.phase, change.state.phase) ? newEpochs(topic) : []),
     ...added,

@@ -3,7 +3,7 @@
 // Each link and each topic is JSON in configs of the hidden broker, so every release and Apache Kafka can replay it. The JSON is cut
 // into pieces, whose names end in .0, .1 and so on.
 
-import type { MirrorLink, MirrorState, MirrorTopic } from '../model/mirror.ts'
+import type { DeletedTopic, MirrorLink, MirrorState, MirrorTopic } from '../model/mirror.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
 import type { MetadataImage } from './image.ts'
@@ -11,6 +11,8 @@ import type { TopicImage } from './topics.ts'
 
 export const LINK_PREFIX = 'millrace.mirror.link.'
 export const TOPIC_PREFIX = 'millrace.mirror.topic.'
+/** The source's name and the topic's follow, with a dot between them. A source's name has no dot. */
+export const DELETED_PREFIX = 'millrace.mirror.deleted.'
 /** A value holds 32,767 bytes, and a character takes up to four. */
 const PIECE = /.{1,8000}/gsu
 
@@ -55,6 +57,36 @@ export function allMirrors(image: MetadataImage): { links: MirrorLink[]; topics:
 
 export function linkRecords(image: MetadataImage, link: MirrorLink): MetadataRecord[] {
   return recordsOf(image, LINK_PREFIX + link.name, link)
+}
+
+/** Returns the records that remove a link, and the names of its deleted topics. */
+export function linkRemovalRecords(image: MetadataImage, name: string): MetadataRecord[] {
+  const deleted = deletedTopics(image).filter(({ source }) => source === name)
+  return [...recordsOf(image, LINK_PREFIX + name, null), ...deleted.flatMap((topic) => forgettingRecords(image, topic))]
+}
+
+export function deletedTopics(image: MetadataImage): DeletedTopic[] {
+  const keys = [...hiddenConfigs(image).keys()].filter((key) => key.startsWith(DELETED_PREFIX))
+  return keys.map((key) => {
+    const dotAt = key.indexOf('.', DELETED_PREFIX.length)
+    return { source: key.slice(DELETED_PREFIX.length, dotAt), name: key.slice(dotAt + 1) }
+  })
+}
+
+export function isDeletedTopic(image: MetadataImage, topic: DeletedTopic): boolean {
+  return hiddenConfigs(image).has(deletedKey(topic))
+}
+
+export function deletedTopicRecord(topic: DeletedTopic): MetadataRecord {
+  return hiddenRecord(deletedKey(topic), 'true')
+}
+
+export function forgettingRecords(image: MetadataImage, topic: DeletedTopic): MetadataRecord[] {
+  return isDeletedTopic(image, topic) ? [hiddenRecord(deletedKey(topic), null)] : []
+}
+
+function deletedKey({ source, name }: DeletedTopic): string {
+  return `${DELETED_PREFIX}${source}.${name}`
 }
 
 /** Null removes the state. */

@@ -1,79 +1,80 @@
-// Copies a source's ACLs on mirrored topics, on groups and on transactional ids. Those on the cluster stay each site's own.
+// Copies a source's ACLs on mirrored topics, on groups and on transactional ids. Those on the cluster stay each site's
+// own. acl-plan.ts decides what follows.
 //
-// Invariants: an ACL is noted in the link before it is created, so its deletion in the source is never missed. No step leaves more
-// allowed than the source does, before or after its change.
+// Invariants: an ACL is noted in the link before it is created, so its deletion in the source is never missed. No step
+// leaves more allowed than this cluster did before the pass, or does after it.
 
-import { createHash } from 'node:crypto'
 import { PER_REQUEST } from '../backup/session.ts'
 import { allAcls, exactFilter } from '../client/admin/acls.ts'
 import { changeMirrors } from '../client/admin/mirrors.ts'
 import { createAcls, deleteAcls } from '../client/apis.ts'
 import { type Client, throwIfError } from '../client/client.ts'
 import { chunksOf } from '../lib/chunks.ts'
-import { type Acl, formatAcl, PatternType, Permission, ResourceType, WILDCARD } from '../model/acl.ts'
-import { isReadOnly, type MirrorLink } from '../model/mirror.ts'
-import type { Local } from './local.ts'
-import { firstLineOf, matchingTopics, type Source, type SourceMetadata } from './source.ts'
+import { isSameValue } from '../lib/same-value.ts'
+import { type Acl, formatAcl, Operation, ResourceType } from '../model/acl.ts'
+import { deletedTopicsOf, isReadOnly } from '../model/mirror.ts'
+import { type AclFacts, applies, isDeny, planAcls } from './acl-plan.ts'
+import { localGroups } from './groups/local-groups.ts'
+import { namesOf, type PassContext } from './local.ts'
+import { ALL_TOPICS } from './remarks.ts'
+import { firstLineOf } from './source.ts'
 
-export async function copyAcls(
-  source: Source,
-  metadata: SourceMetadata,
-  link: MirrorLink,
-  { client, cluster, view }: Local,
-): Promise<void> {
-  const theirs = await source.atAny(allAcls).catch(failedIn('the source'))
-  const ours = await allAcls(client).catch(failedIn('this cluster'))
-  const own = view.topics.filter(({ state }) => state.source === link.name)
-  const promoted = new Set(own.flatMap(({ name, state }) => (isReadOnly(state) ? [] : name)))
-  const topics = [
-    ...own.map(({ name }) => name),
-    ...matchingTopics(metadata, link.topics).map(({ name }) => name!),
-  ].filter((name) => !promoted.has(name))
-  const [atSource, here, noted] = [new Set(theirs.map(digestOf)), new Set(ours.map(digestOf)), new Set(link.acls)]
-  const wanted = theirs.filter((acl) => applies(acl, topics))
-  const missing = wanted.filter((acl) => !here.has(digestOf(acl)))
-  // Whoever clears up the source after a promotion must not take the rights to a topic that lives here now.
-  const dropped = ours.filter((acl) => noted.has(digestOf(acl)) && !atSource.has(digestOf(acl)) && applies(acl, topics))
-  const acls = [...new Set([...link.acls.filter((digest) => here.has(digest)), ...wanted.map(digestOf)])].sort()
-  if (`${acls}` !== `${link.acls}`) {
-    const { isStale, errors } = await changeMirrors(cluster, { links: [{ ...link, version: link.version + 1, acls }] })
+/** `upcoming` has the topics that are about to be mirrored. Resolves to those of them that must wait. */
+export async function copyAcls(context: PassContext, upcoming: readonly string[]): Promise<readonly string[]> {
+  const { link, local, remarks } = context
+  const facts = await factsOf(context, upcoming)
+  const { missing, dropped, noted, withheld, exposed } = planAcls(facts)
+
+  for (const acl of withheld) {
+    const topics = facts.mirrored.filter((name) => applies(acl, [name]))
+    const text = isDeny(acl)
+      ? `this new ACL of the source is not copied, so that it locks no application out here: ${formatAcl(acl)}`
+      : `the source has dropped this ACL, and it stays here for the application's move: ${formatAcl(acl)}`
+    remarks.add('notice', acl.resourceType === ResourceType.Topic ? topics : ALL_TOPICS, text)
+  }
+  for (const name of exposed)
+    remarks.add('problem', [name], `${name} is not mirrored, because a Deny on it is not copied: add one here`)
+  if (context.isTrial) return exposed
+
+  if (!isSameValue(noted, link.acls)) {
+    const links = [{ ...link, version: link.version + 1, acls: noted }]
+    const { isStale, errors } = await changeMirrors(local.cluster, { links })
     if (isStale || errors.length > 0) throw new Error(errors[0] ?? 'the mirror has changed meanwhile')
   }
-  const isDeny = (acl: Acl) => acl.permissionType !== Permission.Allow
-  await remove(
-    client,
-    dropped.filter((acl) => !isDeny(acl)),
-  )
-  await create(client, missing.filter(isDeny))
-  await create(
-    client,
-    missing.filter((acl) => !isDeny(acl)),
-  )
-  await remove(client, dropped.filter(isDeny))
+
+  // A Write that stands in for a dropped All comes first, or a failure in between would lose it.
+  const standIns = missing.filter((acl) => acl.operation === Operation.Write && withheld.includes(acl))
+  const allows = (acls: readonly Acl[]) => acls.filter((acl) => !isDeny(acl) && !standIns.includes(acl))
+  await create(local.client, standIns)
+  await remove(local.client, allows(dropped))
+  await create(local.client, missing.filter(isDeny))
+  await create(local.client, allows(missing))
+  await remove(local.client, dropped.filter(isDeny))
+  return exposed
 }
 
-function failedIn(side: string): (cause: unknown) => never {
-  return (cause) => {
-    throw new Error(
-      `${side}: ${firstLineOf(cause)}. New topics wait for their ACLs, or for \`mirror start --no-acls\``,
-      { cause },
-    )
+async function factsOf({ source, link, local }: PassContext, upcoming: readonly string[]): Promise<AclFacts> {
+  const theirs = await source.atAny(allAcls).catch(failedIn('the source'))
+  const ours = await allAcls(local.client).catch(failedIn('this cluster'))
+  const groups = await localGroups(local.cluster)
+  const own = local.view.topics.filter(({ state }) => state.source === link.name)
+  return {
+    theirs,
+    ours,
+    noted: link.acls,
+    mirrored: namesOf(own.filter(({ state }) => isReadOnly(state))),
+    upcoming,
+    promoted: [...namesOf(own.filter(({ state }) => !isReadOnly(state))), ...deletedTopicsOf(local.view, link.name)],
+    activeGroups: [...groups].flatMap(([groupId, { hasMembers }]) => (hasMembers ? groupId : [])),
   }
 }
 
-function applies({ resourceType, resourceName, patternType }: Acl, topics: readonly string[]): boolean {
-  if (resourceType !== ResourceType.Topic)
-    return resourceType === ResourceType.Group || resourceType === ResourceType.TransactionalId
-  if (patternType === PatternType.Prefixed) return topics.some((name) => name.startsWith(resourceName))
-  // A pattern of an unknown type may apply, and its creation fails in words.
-  return patternType !== PatternType.Literal || resourceName === WILDCARD || topics.includes(resourceName)
-}
-
-function digestOf(acl: Acl): string {
-  return createHash('sha256')
-    .update(JSON.stringify(exactFilter(acl)))
-    .digest('base64url')
-    .slice(0, 16)
+/** The error keeps its class and its code, which say whether it may pass. */
+function failedIn(side: string): (error: Error) => never {
+  return (error) => {
+    const advice = 'New topics wait for their ACLs, or for `mirror start --no-acls`'
+    throw Object.assign(error, { message: `${side}: ${firstLineOf(error)}. ${advice}` })
+  }
 }
 
 async function create(client: Client, acls: readonly Acl[]): Promise<void> {

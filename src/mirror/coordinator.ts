@@ -3,57 +3,78 @@
 //
 // Thread: the mirror's, on the first unfenced broker. Two may run for a moment: the controller accepts only one change of each version.
 
-import { Cluster } from '../client/admin/cluster.ts'
 import { findingLines } from '../client/admin/health/mirrors.ts'
-import { changeMirrors, queryMirrors, viewMirrors } from '../client/admin/mirrors.ts'
-import { NodeLink } from '../client/routing/node-link.ts'
+import { changeMirrors } from '../client/admin/mirrors.ts'
 import type { Settings } from '../config/settings.ts'
 import { Alarm } from '../lib/alarm.ts'
 import { realClock } from '../lib/real-env.ts'
 import type { Calls } from '../lib/thread-calls.ts'
+import type { Rehearsal } from '../model/mirror.ts'
 import type { MirrorThreadHost } from './contract.ts'
-import type { Local } from './local.ts'
+import { LOCAL_TIMEOUT_MS, OwnCluster } from './local.ts'
 import { nextChange } from './phases.ts'
 import { firstLineOf, sourceNamed } from './source.ts'
 import { SourceFollower } from './source-follower.ts'
 
-const LOCAL_TIMEOUT_MS = 10_000
-const [BUSY_MS, RETRY_MS, IDLE_MS] = [100, 500, 5000]
+const BUSY_MS = 100
+const RETRY_MS = 500
+const IDLE_MS = 5000
 /** A large cluster is polled so seldom that this takes at most a fifth of the time. */
 const PAUSE_FACTOR = 4
 
+/** A source's loop waits on its alarm. */
+interface Following {
+  readonly follower: SourceFollower
+  readonly alarm: Alarm
+}
+
 export class MirrorCoordinator {
-  readonly #settings: Settings
+  readonly #settings: () => Settings
   readonly #host: Calls<MirrorThreadHost>
+  readonly #own: OwnCluster
   readonly #alarm = new Alarm()
-  /** Each source's loop waits on its alarm. */
-  readonly #following = new Map<string, Alarm>()
-  #link: NodeLink | null = null
+  readonly #following = new Map<string, Following>()
   #isClosed = false
 
-  constructor(settings: Settings, host: Calls<MirrorThreadHost>) {
+  constructor(settings: () => Settings, host: Calls<MirrorThreadHost>) {
     this.#settings = settings
     this.#host = host
+    this.#own = new OwnCluster(host.route)
     this.#repeat(this.#alarm, 'mirrors cannot advance', () => this.#advance())
   }
 
   wake(): void {
-    for (const alarm of [this.#alarm, ...this.#following.values()]) alarm.ring()
+    this.#alarm.ring()
+    for (const { alarm } of this.#following.values()) alarm.ring()
+  }
+
+  /** The source's settings have changed. */
+  reconnect(name: string): void {
+    this.#following.get(name)?.follower.disconnect()
+    this.wake()
+  }
+
+  async rehearse(name: string, topics: readonly string[]): Promise<Rehearsal> {
+    const following = this.#following.get(name)
+    if (following === undefined) throw new Error(`the mirror ${name} is not being followed yet`)
+    return following.follower.rehearse(topics)
   }
 
   close(): void {
     this.#isClosed = true
-    this.#link?.close()
+    this.#own.close()
     this.wake()
   }
 
-  /** `pass` resolves to the time until the next one. An error is logged once, and only if it repeats. */
-  async #repeat(alarm: Alarm, failure: string, pass: () => Promise<number>): Promise<void> {
+  /** `pass` resolves to the time until the next one, or to null for none. An error is logged once, if it repeats. */
+  async #repeat(alarm: Alarm, failure: string, pass: () => Promise<number | null>): Promise<void> {
     for (let failures = 0; !this.#isClosed; ) {
       const beganMs = realClock.nowMs()
       let waitMs = RETRY_MS
       try {
-        waitMs = Math.max(await pass(), Math.min(LOCAL_TIMEOUT_MS, PAUSE_FACTOR * (realClock.nowMs() - beganMs)))
+        const intervalMs = await pass()
+        if (intervalMs === null) return
+        waitMs = Math.max(intervalMs, Math.min(LOCAL_TIMEOUT_MS, PAUSE_FACTOR * (realClock.nowMs() - beganMs)))
         failures = 0
       } catch (error) {
         if (++failures === 3) this.#host.log('error', `${failure}: ${firstLineOf(error)}`)
@@ -62,16 +83,8 @@ export class MirrorCoordinator {
     }
   }
 
-  #local = async (): Promise<Local> => {
-    const route = await this.#host.route()
-    if (route === null || this.#isClosed) throw new Error('this node cannot log in to its own cluster')
-    this.#link = this.#link?.renewed(route) ?? new NodeLink(route, { clientId: 'millrace-mirror' })
-    const { client, cluster } = await Cluster.through(this.#link, LOCAL_TIMEOUT_MS)
-    return { client, cluster, view: await viewMirrors(cluster, await queryMirrors(client, 'stored')) }
-  }
-
   async #advance(): Promise<number> {
-    const { cluster, view } = await this.#local()
+    const { cluster, view } = await this.#own.look()
     for (const { name } of view.links) if (!this.#following.has(name)) this.#follow(name)
     const changes = view.topics.flatMap((topic) => {
       const change = nextChange(topic)
@@ -90,18 +103,28 @@ export class MirrorCoordinator {
   }
 
   async #follow(name: string): Promise<void> {
-    const [alarm, intervalMs] = [new Alarm(), this.#settings['millrace.mirror.interval.ms']]
-    const follower = new SourceFollower(name, () => sourceNamed(this.#settings, name), this.#local)
+    const alarm = new Alarm()
+    const connect = () => sourceNamed(this.#settings(), name)
+    const follower = new SourceFollower(name, connect, () => this.#own.look())
+    this.#following.set(name, { follower, alarm })
+
     let logged = new Set<string>()
-    this.#following.set(name, alarm)
     await this.#repeat(alarm, `${name} cannot be followed`, async () => {
-      const { pass, isPromoting } = await follower.pass()
-      if (this.#isClosed) return 0
+      const outcome = await follower.pass()
+      if (outcome === null || this.#isClosed) return null
+      const { pass, isPromoting } = outcome
       this.#host.onPass(pass)
-      for (const line of pass.problems.filter((each) => !logged.has(each))) this.#host.log('warn', `${name}: ${line}`)
-      logged = new Set(pass.problems)
-      return isPromoting ? BUSY_MS : intervalMs
+
+      const gaps = pass.lastKnown?.filter(({ kind }) => kind === 'gap').map(({ text }) => text) ?? []
+      const lines = [...pass.problems, ...gaps]
+      for (const line of lines.filter((each) => !logged.has(each))) this.#host.log('warn', `${name}: ${line}`)
+      logged = new Set(lines)
+      return isPromoting ? BUSY_MS : this.#settings()['millrace.mirror.interval.ms']
     })
-    follower.close()
+
+    follower.disconnect()
+    this.#following.delete(name)
+    // A mirror of the same name may have been started meanwhile.
+    this.#alarm.ring()
   }
 }

@@ -1,99 +1,180 @@
-// Copies all but records from one source, in passes: topics, partitions, configs, ACLs and committed offsets. It ends promotions.
+// Copies all but records from one source, in passes: topics, partitions, configs, ACLs and the state of groups. It ends
+// promotions, and rehearses them.
 //
-// Invariant: a promotion goes on to `stopping` only after a pass that began with all records copied, copied the rest without a problem,
-// and then found the source's topic unchanged and its groups without members.
+// Invariant: a promotion goes on to `stopping` only after a pass that began with all records copied, copied the rest
+// for its topics, and then found them unchanged in the source and their groups without members.
 
 import { changeMirrors, type ViewedTopic } from '../client/admin/mirrors.ts'
-import { changeOf, isCopying, type MirrorLink, type Pass } from '../model/mirror.ts'
+import { partitionsOf } from '../client/routing/metadata.ts'
+import { Limited } from '../lib/limited.ts'
+import { isSameValue } from '../lib/same-value.ts'
+import { changeOf, isCopying, isReadOnly, type MirrorLink, type Pass, type Rehearsal } from '../model/mirror.ts'
 import { copyAcls } from './acls.ts'
 import { CopiedCommits } from './commits.ts'
-import { copyingTopics, type Local, type Remarks } from './local.ts'
+import { localGroups } from './groups/local-groups.ts'
+import { copyShareConfigs } from './groups/share-configs.ts'
+import { sourceGroups } from './groups/source-groups.ts'
+import { checkGroupsAreVisible } from './groups/visibility.ts'
+import { copyingTopics, isAtSource, type Local, namesOf, type PassContext } from './local.ts'
 import { hasReachedTargets } from './phases.ts'
-import { firstLineOf, type Source, type SourceMetadata } from './source.ts'
-import { activeGroupsOf, type SourceGroup, sourceGroups } from './source-groups.ts'
-import { createMirrors, updateMirrors } from './topics.ts'
-
-const LINES_MAX = 100
+import { type FollowedGroups, NO_GROUPS, strandedDeadLetters, verdictOn } from './promotion.ts'
+import { ALL_TOPICS, LastKnown, Remarks } from './remarks.ts'
+import { areSchemasMirrored, checkSchemas, Registries } from './schemas.ts'
+import { firstLineOf, type Source } from './source.ts'
+import { createMirrors, upcomingTopics, updateMirrors } from './topics.ts'
 
 export class SourceFollower {
   readonly #name: string
   readonly #connect: () => Source
-  readonly #local: () => Promise<Local>
+  readonly #look: () => Promise<Local>
   readonly #commits = new CopiedCommits()
+  readonly #registries = new Registries()
+  readonly #lastKnown = new LastKnown()
+  /** Passes and rehearsals take turns, because both rely on what was copied before. */
+  readonly #turns = new Limited(1)
   #source: Source | null = null
 
-  constructor(name: string, connect: () => Source, local: () => Promise<Local>) {
+  constructor(name: string, connect: () => Source, look: () => Promise<Local>) {
     this.#name = name
     this.#connect = connect
-    this.#local = local
+    this.#look = look
   }
 
-  close(): void {
+  /** Closes the connections to the source. The next pass opens new ones, with the settings of that time. */
+  disconnect(): void {
     this.#source?.router.close()
     this.#source = null
   }
 
-  async pass(): Promise<{ pass: Pass; isPromoting: boolean }> {
-    const local = await this.#local()
-    const link = local.view.links.find(({ name }) => name === this.#name)!
-    const copying = local.view.topics.filter(({ state }) => state.source === link.name && isCopying(state))
-    const remarks: Remarks = { problems: [], notices: [] }
-    const isPromoting = copying.some(({ state }) => state.phase === 'promoting')
-    if (!link.isFollowing && copying.length === 0) this.close()
-    else await this.#copy(local, link, isPromoting, remarks).catch((error) => remarks.problems.push(firstLineOf(error)))
-    const [problems, notices] = [limited(remarks.problems), limited(remarks.notices)]
-    return { pass: { source: link.name, linkVersion: link.version, problems, notices }, isPromoting }
+  /** Resolves to null if the mirror has been removed. */
+  pass(): Promise<{ pass: Pass; isPromoting: boolean } | null> {
+    return this.#turns.run(async () => {
+      const local = await this.#look()
+      const link = local.view.links.find(({ name }) => name === this.#name)
+      if (link === undefined) return null
+
+      const readOnly = local.view.topics.filter(({ state }) => state.source === link.name && isReadOnly(state))
+      const copying = readOnly.filter(({ state }) => isCopying(state))
+      const promoting = copying.filter(({ state }) => state.phase === 'promoting')
+      const remarks = new Remarks()
+      if (!link.isFollowing && copying.length === 0) this.disconnect()
+      else await this.#copyAndPromote(local, link, remarks, promoting)
+      this.#lastKnown.update(remarks, namesOf(copying), namesOf(readOnly))
+
+      const pass = {
+        source: link.name,
+        linkVersion: link.version,
+        problems: remarks.lines(['failure', 'problem']),
+        notices: remarks.lines(['gap', 'notice']),
+        lastKnown: this.#lastKnown.remarks,
+        checkedTopics: namesOf(readOnly).filter((name) => this.#lastKnown.isChecked(name)),
+      }
+      return { pass, isPromoting: promoting.length > 0 }
+    })
   }
 
-  async #copy(local: Local, link: MirrorLink, isPromoting: boolean, remarks: Remarks): Promise<void> {
+  /**
+   * Runs the pass that would end a promotion of these topics, and resolves to its verdict. It copies what the next pass
+   * would copy anyway, so it meets the same errors. If a topic is paused, it changes nothing.
+   */
+  rehearse(names: readonly string[]): Promise<Rehearsal> {
+    return this.#turns.run(async () => {
+      const local = await this.#look()
+      const link = local.view.links.find(({ name }) => name === this.#name)
+      if (link === undefined) throw new Error(`there is no mirror ${this.#name}`)
+
+      const wanted = new Set(names)
+      const topics = local.view.topics.filter(({ name, state }) => state.source === link.name && wanted.has(name))
+      const isTrial = topics.some(({ state }) => state.phase !== 'mirroring')
+      const context = await this.#contextOf(local, link, new Remarks(), true, isTrial)
+      const found = topics.filter((topic) => isAtSource(topic, context.metadata))
+      const followed = await this.#copy(context, found, [])
+
+      for (const { name } of found.filter(({ state }) => state.phase === 'paused'))
+        if (!(await context.source.mayRead(context.metadata.topics.get(name)!)))
+          context.remarks.add('problem', [name], `${name}: the source denies Read on the topic`)
+      return verdictOn(topics, context, followed)
+    })
+  }
+
+  async #contextOf(local: Local, link: MirrorLink, remarks: Remarks, isFinal: boolean, isTrial: boolean) {
     this.#source ??= this.#connect()
     const source = this.#source
     const metadata = await source.metadata(null, link.clusterId)
-    const step = <Result>(what: string, work: Promise<Result>) =>
-      work.catch((error) => void remarks.problems.push(`${what} are not copied: ${firstLineOf(error)}`))
-    // A Deny must hold before its topic has records here.
-    const hasAcls =
-      !link.hasAcls ||
-      (await step(
-        'ACLs',
-        copyAcls(source, metadata, link, local).then(() => true),
-      ))
-    const ofOthers: string[] = []
-    if (link.isFollowing && hasAcls) await step('new topics', createMirrors(source, metadata, link, local, ofOthers))
-    const topics = copyingTopics(local.view, link.name, metadata)
-    await step('configs', updateMirrors(source, metadata, topics, local, remarks))
-    const groups = await step('committed offsets', this.#copyCommits(source, metadata, link, isPromoting, remarks))
-    if (isPromoting) await step('the last records', promote(source, metadata, groups ?? [], topics, local, remarks))
-    remarks.problems.push(...ofOthers)
+    return { link, source, metadata, local, remarks, isFinal, isTrial } satisfies PassContext
   }
 
-  async #copyCommits(source: Source, metadata: SourceMetadata, link: MirrorLink, isFinal: boolean, remarks: Remarks) {
-    const groups = link.groups === '' ? [] : await sourceGroups(source, metadata, link.groups, isFinal, remarks)
+  async #copyAndPromote(local: Local, link: MirrorLink, remarks: Remarks, promoting: readonly ViewedTopic[]) {
+    try {
+      const context = await this.#contextOf(local, link, remarks, promoting.length > 0, false)
+      const topics = copyingTopics(local.view, link.name, context.metadata)
+      const followed = await this.#copy(context, topics, link.isFollowing ? upcomingTopics(context) : [])
+
+      // A failover of all topics must name a dead-letter topic that has no mirror.
+      const names = namesOf(topics)
+      for (const line of strandedDeadLetters(names, context, followed)) remarks.add('notice', names, line)
+      if (promoting.length > 0) await finishPromotion(promoting, context, followed)
+    } catch (error) {
+      remarks.add('failure', ALL_TOPICS, firstLineOf(error))
+    }
+  }
+
+  /** An error of one step becomes a remark, and the other steps go on. */
+  async #copy(context: PassContext, topics: readonly ViewedTopic[], upcoming: readonly string[]) {
+    const { link, remarks } = context
+    const step = <Result>(failure: string, work: Promise<Result>, concerned: readonly string[] | null = ALL_TOPICS) =>
+      work.catch((error) => void remarks.addError(concerned, failure, error))
+
+    // A topic is created only when its Denys hold here, and its schema ids are known to mean nothing else.
+    const exposed = link.hasAcls ? await step('ACLs are not copied', copyAcls(context, upcoming)) : []
+    const needsComparison = !link.ignoresSchemas && !areSchemasMirrored(context, namesOf(topics))
+    const differences = needsComparison
+      ? await step('schemas are not compared', this.#registries.compare(context))
+      : null
+    if (exposed !== undefined && differences !== undefined) {
+      const allowed = upcoming.filter((name) => !exposed.includes(name))
+      await step('new topics are not copied', createMirrors(context, allowed, differences), allowed)
+    }
+
+    const validating = await step('configs are not copied', updateMirrors(context, topics))
+    checkSchemas(context, differences ?? null, topics, validating ?? [])
+    if (link.groups === '') return NO_GROUPS
+    return (await step('committed offsets are not copied', this.#copyGroups(context, topics))) ?? NO_GROUPS
+  }
+
+  async #copyGroups(earlier: PassContext, examined: readonly ViewedTopic[]): Promise<FollowedGroups> {
+    await checkGroupsAreVisible(earlier)
+    const atSource = await sourceGroups(earlier, earlier.link.groups)
+
     // The source may have taken long, and a topic may be writable by now.
-    const { cluster, view } = await this.#local()
-    await this.#commits.copy(groups, copyingTopics(view, link.name, metadata), cluster, remarks)
-    return groups
+    const context = { ...earlier, local: await this.#look() }
+    const ids = new Set(examined.map(({ topicId }) => topicId))
+    const topics = context.local.view.topics.filter(
+      ({ topicId, state }) => ids.has(topicId) && (context.isTrial || isCopying(state)),
+    )
+    const here = await localGroups(context.local.cluster)
+
+    // The configs go first, so that a share group has them before it has a start offset.
+    const { beginEarliest, deadLetters } = await copyShareConfigs(context, atSource, here, namesOf(topics))
+    await this.#commits.copy(context, { atSource, here, beginEarliest }, topics)
+    const targets = deadLetters.map(({ target }) => target)
+    const existing = targets.length === 0 ? [] : (await partitionsOf(context.local.client, targets)).keys()
+    return { groups: atSource, deadLetters, existingTargets: new Set(existing) }
   }
 }
 
-async function promote(
-  source: Source,
-  metadata: SourceMetadata,
-  groups: readonly SourceGroup[],
-  all: readonly ViewedTopic[],
-  { cluster }: Local,
-  { problems }: Remarks,
-): Promise<void> {
-  const topics = all.filter(({ state }) => state.phase === 'promoting')
-  const surveyed = await source.survey(topics.map(({ name }) => metadata.topics.get(name)!))
-  const hasGrown = topics.some(({ state }, i) => `${state.targets}` !== `${surveyed[i]!.ends}`)
-  // Topics go together, because an application may move only when all of its topics have.
-  const isRefused = hasGrown || activeGroupsOf(groups, topics).length > 0
-  if (!isRefused && (problems.length > 0 || !topics.every(hasReachedTargets))) return
-  const changes = topics.map((topic) => changeOf(topic, { phase: isRefused ? 'mirroring' : 'stopping' }))
-  problems.push(...(await changeMirrors(cluster, { topics: changes })).errors)
-}
+/** The topics go on or back together, because an application may move only when all of its topics have. */
+async function finishPromotion(topics: readonly ViewedTopic[], context: PassContext, followed: FollowedGroups) {
+  const { source, metadata, local, remarks } = context
+  const { refusals, failures } = verdictOn(topics, context, followed)
+  let isRefused = refusals.length > 0
+  if (!isRefused) {
+    const surveyed = await source.survey(topics.map(({ name }) => metadata.topics.get(name)!))
+    isRefused = topics.some(({ state }, i) => !isSameValue(state.targets, surveyed[i]!.ends))
+  }
+  if (!isRefused && (failures.length > 0 || !topics.every(hasReachedTargets))) return
 
-function limited(lines: readonly string[]): string[] {
-  return [...lines.slice(0, LINES_MAX), ...(lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more`] : [])]
+  const changes = topics.map((topic) => changeOf(topic, { phase: isRefused ? 'mirroring' : 'stopping' }))
+  const { errors } = await changeMirrors(local.cluster, { topics: changes })
+  for (const line of errors) remarks.add('failure', namesOf(topics), line)
 }

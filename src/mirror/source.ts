@@ -4,11 +4,13 @@ import { describeConfigs } from '../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client/client.ts'
 import { offsetsAt } from '../client/offset-requests.ts'
 import { nameOf, type TopicPartition } from '../client/partitions.ts'
+import { fetchRequest } from '../client/record-requests.ts'
 import { connectTo } from '../client/routing/connect.ts'
 import type { Dial } from '../client/routing/connections.ts'
 import { metadataOf } from '../client/routing/metadata.ts'
 import { Router } from '../client/routing/router.ts'
 import { type ClientSecurity, clientSecurityOf } from '../client/security.ts'
+import { fetchWithinQuota } from '../client/within-quota.ts'
 import type { MirrorSource } from '../config/mirror-sources.ts'
 import type { Settings } from '../config/settings.ts'
 import { groupBy } from '../lib/group-by.ts'
@@ -94,6 +96,13 @@ export class Source {
         hasOpenTransaction: `${stables[i]}` !== `${ends[i]}`,
       }
     })
+  }
+
+  /** Fetches beyond the topic's end, because a source checks the right before the offset. */
+  async mayRead({ name, partitions }: MetadataResponseTopic): Promise<boolean> {
+    const request = fetchRequest(name!, [[0, Number.MAX_SAFE_INTEGER]], { maxWaitMs: 0 })
+    const { data } = await this.at(partitions[0]!.leaderId, (leader) => fetchWithinQuota(leader, request))
+    return data.errorCode !== ErrorCode.TopicAuthorizationFailed
   }
 
   async #offsets(topics: readonly MetadataResponseTopic[], timestamp: number, isolationLevel = 0): Promise<number[][]> {

@@ -5,27 +5,34 @@
 import { PER_REQUEST } from '../backup/session.ts'
 import { someOf } from '../backup/state.ts'
 import { TOPIC } from '../client/admin/configs.ts'
-import { errorLines } from '../client/admin/errors.ts'
 import { changeMirrors, type ViewedTopic } from '../client/admin/mirrors.ts'
 import { type ClientApi, describeConfigs } from '../client/apis.ts'
-import type { Client } from '../client/client.ts'
+import { type Client, RefusedError } from '../client/client.ts'
 import { partitionsOf } from '../client/routing/metadata.ts'
+import { TIER_PAUSED, TIERED } from '../config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../config/topic-configs.ts'
 import { canonicalText } from '../config/values.ts'
 import { chunksOf } from '../lib/chunks.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { changeOf, isLocalConfig, type MirrorLink, type TopicChange } from '../model/mirror.ts'
+import { changeOf, deletedTopicsOf, isLocalConfig, type TopicChange } from '../model/mirror.ts'
 import type { DescribeConfigsRequest, DescribeConfigsResourceResult } from '../wire/generated/32-describe-configs.ts'
-import type { Local, Remarks } from './local.ts'
+import { type DescribedConfig, missingHolds, surplusHolds } from './holds.ts'
+import { type Local, namesOf, type PassContext } from './local.ts'
 import { newState } from './phases.ts'
-import { matchingTopics, type Source, type SourceMetadata } from './source.ts'
+import type { Remarks } from './remarks.ts'
+import type { RegistryDifferences } from './schemas.ts'
+import { matchingTopics } from './source.ts'
 
+type Configs = readonly DescribedConfig[]
 type SourceConfigs = readonly Pick<DescribeConfigsResourceResult, 'name' | 'value' | 'configSource'>[]
 type Described = { readonly results: readonly { errorCode: number; resourceName: string; configs: SourceConfigs }[] }
 
-const [FROM_TOPIC, FROM_DEFAULT] = [1, 5]
+/** Kafka's numbers for the source of a config's value. */
+const FROM_TOPIC = 1
+const FROM_DEFAULT = 5
 /** These decide what is deleted, so a topic has them from its first moment, and is not promoted without them. */
 const VITAL = ['cleanup.policy', 'retention.ms', 'retention.bytes']
+const VALIDATIONS = ['confluent.key.schema.validation', 'confluent.value.schema.validation']
 
 /** Before 1.1, Apache Kafka has only version 0, which the generated codecs lack. */
 const describeAnyConfigs: ClientApi<DescribeConfigsRequest, Described> = {
@@ -58,108 +65,158 @@ const describeAnyConfigs: ClientApi<DescribeConfigsRequest, Described> = {
   },
 }
 
+/** Returns the topics that the link takes and that have no mirror yet. A promoted one that was deleted stays so. */
+export function upcomingTopics({ link, metadata, local: { view } }: PassContext): string[] {
+  const known = new Set(namesOf(view.topics.filter(({ state }) => state.source === link.name)))
+  const deleted = deletedTopicsOf(view, link.name)
+  return matchingTopics(metadata, link.topics)
+    .map(({ name }) => name!)
+    .filter((name) => !known.has(name) && !deleted.has(name))
+}
+
 export async function createMirrors(
-  source: Source,
-  metadata: SourceMetadata,
-  link: MirrorLink,
-  { client, cluster, view }: Local,
-  problems: string[],
+  { source, metadata, link, local, remarks }: PassContext,
+  names: readonly string[],
+  registries: RegistryDifferences | null,
 ): Promise<void> {
-  const known = new Set(view.topics.flatMap(({ name, state }) => (state.source === link.name ? name : [])))
-  const names = matchingTopics(metadata, link.topics).flatMap(({ name }) => (known.has(name!) ? [] : name!))
   if (names.length === 0) return
-  const taken = await partitionsOf(client, names)
-  if (taken.size > 0)
-    problems.push(
-      `not mirrored, because they exist here: ${someOf([...taken.keys()])}. Delete them or narrow --topics; \`mirror start\` takes empty ones over`,
+  const taken = [...(await partitionsOf(local.client, names)).keys()]
+  if (taken.length > 0)
+    remarks.add(
+      'problem',
+      taken,
+      `not mirrored, because they exist here: ${someOf(taken)}. Delete them or narrow --topics; \`mirror start\` takes empty ones over`,
     )
-  const described = await configsIn(
-    (send) => source.atAny(send),
-    names.filter((name) => !taken.has(name)),
-    problems,
-  )
+
+  const refused = new Set(taken)
+  for (const name of names) {
+    const conflict = registries?.conflictIn(name) ?? null
+    if (conflict === null) continue
+    refused.add(name)
+    remarks.add('problem', [name], `not mirrored: ${conflict}`)
+  }
+
+  const wanted = names.filter((name) => !refused.has(name))
+  const described = await configsIn((send) => source.atAny(send), wanted, remarks)
   const topics = Array.from(described, ([name, all]): TopicChange => {
     const { topicId, partitions } = metadata.topics.get(name)!
-    const configs = copiedConfigs(all).filter((each) => each.configSource === FROM_TOPIC || VITAL.includes(each.name))
+    const configs = copiedConfigs(all).filter((each) => each.isOwn || VITAL.includes(each.name))
+    // Compaction runs from the start, so the holds are there from the start too. Later passes report invalid ones.
+    const holds = missingHolds(all, []).filter(({ name, value }) => value !== topicConfigs.get(name)!.default)
     return {
       name,
       topicId: '',
       partitionCount: partitions.length,
       state: newState(link, name, topicId),
-      configs: configs.map(plain),
+      configs: [...configs.map(plain), ...holds.filter(isValid)],
       leaderEpochs: [],
     }
   })
-  problems.push(...(await changeMirrors(cluster, { topics })).errors)
+  await submit(local, topics, remarks)
 }
 
-export async function updateMirrors(
-  source: Source,
-  metadata: SourceMetadata,
-  topics: readonly ViewedTopic[],
-  { client, cluster }: Local,
-  { problems, notices }: Remarks,
-): Promise<void> {
-  const names = topics.map(({ name }) => name)
-  const [theirs, ours] = [
-    await configsIn((send) => source.atAny(send), names, problems),
-    await configsIn((send) => send(client), names, problems),
-  ]
+/** Resolves to the topics that validate schemas. */
+export async function updateMirrors(context: PassContext, topics: readonly ViewedTopic[]): Promise<string[]> {
+  const { source, metadata, local, remarks } = context
+  const theirs = await configsIn((send) => source.atAny(send), namesOf(topics), remarks)
+  const ours = await configsIn((send) => send(local.client), namesOf(topics), remarks)
+
   const changes = topics.flatMap((topic) => {
-    const [all = [], own] = [theirs.get(topic.name), ours.get(topic.name)]
-    const copied = copiedConfigs(all)
-    const left = all.filter(
-      (each) =>
-        (each.configSource === FROM_TOPIC || topicConfigs.has(each.name)) &&
-        !isLocalConfig(each.name) &&
-        !copied.includes(each),
-    )
-    const lines = left.some(({ name }) => VITAL.includes(name)) ? problems : notices
-    if (left.length > 0)
-      lines.push(
-        `${topic.name}: these configs are unknown or invalid here, and not copied: ${left.map(({ name, value }) => `${name}=${value}`).join(', ')}`,
-      )
-    const differs = ({ name, value, configSource }: SourceConfigs[number]) => {
-      const [here, { type }] = [own?.find((each) => each.name === name), topicConfigs.get(name)!]
-      return (
-        here !== undefined &&
-        (canonicalText(value!, type) !== here.value ||
-          (configSource === FROM_TOPIC && here.configSource !== FROM_TOPIC))
-      )
-    }
-    const configs = copied.filter(differs).map(plain)
+    const all = theirs.get(topic.name)
+    const own = ours.get(topic.name)
+    const configs = all === undefined || own === undefined ? [] : changedConfigs(topic.name, all, own, remarks)
     const partitionCount = Math.max(topic.partitionCount, metadata.topics.get(topic.name)!.partitions.length)
-    return configs.length > 0 || partitionCount > topic.partitionCount
-      ? changeOf(topic, {}, { configs, partitionCount })
-      : []
+    const hasChanged = configs.length > 0 || partitionCount > topic.partitionCount
+    return hasChanged ? changeOf(topic, {}, { configs, partitionCount }) : []
   })
-  problems.push(...(await changeMirrors(cluster, { topics: changes })).errors)
+  if (!context.isTrial) await submit(local, changes, remarks)
+
+  const validates = (all: Configs) => VALIDATIONS.some((name) => isOn(all, name))
+  return [...theirs].flatMap(([name, all]) => (validates(all) ? name : []))
 }
 
-function copiedConfigs(all: SourceConfigs): SourceConfigs {
-  return all.filter(
-    ({ name, value }) => !isLocalConfig(name) && validateTopicConfigs(new Map([[name, value]])) === null,
+/** Returns the configs to set here, and adds a remark for those that cannot follow. */
+function changedConfigs(topic: string, theirs: Configs, ours: Configs, remarks: Remarks) {
+  const copied = copiedConfigs(theirs)
+  const left = theirs.filter(
+    (each) => (each.isOwn || topicConfigs.has(each.name)) && !isLocalConfig(each.name) && !copied.includes(each),
   )
+  if (left.length > 0)
+    remarks.add(
+      left.some(({ name }) => VITAL.includes(name)) ? 'problem' : 'notice',
+      [topic],
+      `${topic}: these configs are unknown or invalid here, and not copied: ${left.map(({ name, value }) => `${name}=${value}`).join(', ')}`,
+    )
+
+  const holds = missingHolds(theirs, ours)
+  const surplus = surplusHolds(theirs, ours)
+  const holdError = validateTopicConfigs(new Map(holds.map(({ name, value }) => [name, value])))
+  if (holdError !== null) remarks.add('gap', [topic], `${topic}: the retention hold cannot follow: ${holdError}`)
+  if (surplus.length > 0)
+    remarks.add('notice', [topic], `${topic}: only this cluster holds retention for ${someOf(surplus)}`)
+
+  const isPaused = (configs: Configs) => isOn(configs, TIERED) && isOn(configs, TIER_PAUSED)
+  if (isPaused(theirs) && !isPaused(ours))
+    remarks.add(
+      'gap',
+      [topic],
+      `${topic}: its retention is paused in the source, and would not be here: check its retention, and run \`millrace tier resume\` there`,
+    )
+
+  const differing = copied.filter(({ name, value, isOwn }) => {
+    const here = ours.find((each) => each.name === name)
+    if (here === undefined) return false
+    return canonicalText(value!, topicConfigs.get(name)!.type) !== here.value || (isOwn && !here.isOwn)
+  })
+  return [...differing.map(plain), ...holds.filter(isValid)]
 }
 
-function plain({ name, value }: SourceConfigs[number]) {
+/** The controller's errors begin with their topic, so each holds up only that one. */
+async function submit({ cluster }: Local, topics: readonly TopicChange[], remarks: Remarks): Promise<void> {
+  const { errors, isStale } = await changeMirrors(cluster, { topics })
+  for (const line of errors) remarks.add('problem', [line.slice(0, line.indexOf(':'))], line)
+  // A failover or a promotion must not take a config for copied that the next pass has yet to copy.
+  const existing = topics.filter(({ topicId }) => topicId !== '')
+  if (isStale && existing.length > 0)
+    remarks.add('failure', namesOf(existing), 'configs are not copied: the mirror has changed meanwhile')
+}
+
+function copiedConfigs(all: Configs): Configs {
+  return all.filter((config) => !isLocalConfig(config.name) && isValid(config))
+}
+
+function isValid({ name, value }: Omit<DescribedConfig, 'isOwn'>): boolean {
+  return validateTopicConfigs(new Map([[name, value]])) === null
+}
+
+function isOn(configs: Configs, name: string): boolean {
+  return configs.some((each) => each.name === name && each.value?.trim().toLowerCase() === 'true')
+}
+
+function plain({ name, value }: DescribedConfig) {
   return { name, value: value! }
 }
 
 async function configsIn(
   at: (send: (broker: Client) => Promise<Described>) => Promise<Described>,
   names: readonly string[],
-  problems: string[],
-) {
-  const found = new Map<string, SourceConfigs>()
+  remarks: Remarks,
+): Promise<Map<string, Configs>> {
+  const found = new Map<string, Configs>()
   for (const some of chunksOf(names, PER_REQUEST)) {
     const resources = some.map((resourceName) => ({ resourceType: TOPIC, resourceName, configurationKeys: null }))
     const { results } = await at((broker) =>
       broker.request(describeAnyConfigs, { resources, includeSynonyms: false, includeDocumentation: false }),
     )
+
     for (const { resourceName, errorCode, configs } of results) {
-      if (errorCode === ErrorCode.None) found.set(resourceName, configs)
-      else problems.push(...errorLines(resourceName, errorCode, 'DescribeConfigs has failed'))
+      const described = configs.map(({ name, value, configSource }) => ({
+        name,
+        value,
+        isOwn: configSource === FROM_TOPIC,
+      }))
+      if (errorCode === ErrorCode.None) found.set(resourceName, described)
+      else remarks.addError([resourceName], resourceName, new RefusedError(errorCode, 'DescribeConfigs has failed'))
     }
   }
   return found

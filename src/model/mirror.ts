@@ -32,6 +32,14 @@ export interface MirrorLink {
   readonly isFollowing: boolean
   /** The digests of the ACLs that the source had. Only those are deleted when it drops them. */
   readonly acls: readonly string[]
+  /** The source's schema ids are not compared with this cluster's. It is absent by default: see `MirrorChanges`. */
+  readonly ignoresSchemas?: true
+}
+
+/** A topic that was promoted, and then deleted here. Its name is not mirrored from that source again. */
+export interface DeletedTopic {
+  readonly source: string
+  readonly name: string
 }
 
 export interface OpenTransaction {
@@ -90,9 +98,14 @@ export interface TopicChange extends MirrorTopic {
   readonly leaderEpochs: readonly number[]
 }
 
+/** An earlier controller rejects members that it does not know, so optional ones are sent only when they are used. */
 export interface MirrorChanges {
   readonly links: readonly MirrorLink[]
   readonly topics: readonly TopicChange[]
+  /** Each has the version that the link has now. */
+  readonly removedLinks?: readonly Pick<MirrorLink, 'name' | 'version'>[]
+  /** These names may be mirrored again. */
+  readonly forgottenTopics?: readonly DeletedTopic[]
 }
 
 export interface PartitionReport {
@@ -118,11 +131,36 @@ export interface PartitionReport {
   readonly problem: string | null
 }
 
-/** The outcome of the coordinator's last pass over a source. */
+/** Something that a pass over a source has to say. */
+export interface Remark {
+  /**
+   * A `failure` may pass by itself, so a promotion waits for it. A `problem` is an error that needs an operator, and a
+   * `gap` is a protection that does not follow: both refuse a promotion. A `notice` only informs.
+   */
+  readonly kind: 'failure' | 'problem' | 'gap' | 'notice'
+  /** The topics that it concerns. Null stands for all. */
+  readonly topics: readonly string[] | null
+  readonly text: string
+}
+
+/** The outcome of the coordinator's last pass over a source. An earlier release lacks the optional members. */
 export interface Pass {
   readonly source: string
   readonly linkVersion: number
   readonly problems: readonly string[]
+  readonly notices: readonly string[]
+  /** What the last passes that reached the source have found. It outlasts an outage, so that a failover can name it. */
+  readonly lastKnown?: readonly Remark[]
+  /** The read-only topics that a pass of this coordinator has compared with the source. */
+  readonly checkedTopics?: readonly string[]
+}
+
+/** What a promotion of some topics would meet, apart from their records. */
+export interface Rehearsal {
+  /** The promotion would be called off for these. */
+  readonly refusals: readonly string[]
+  /** It would wait for these to pass. */
+  readonly failures: readonly string[]
   readonly notices: readonly string[]
 }
 
@@ -130,6 +168,8 @@ export interface StoredMirrors {
   readonly clusterId: string
   readonly links: readonly MirrorLink[]
   readonly topics: readonly MirrorTopic[]
+  /** An earlier release lacks it. */
+  readonly deletedTopics?: readonly DeletedTopic[]
 }
 
 export interface BrokerMirrors {
@@ -137,6 +177,9 @@ export interface BrokerMirrors {
   readonly sources: readonly string[]
   readonly partitions: readonly PartitionReport[]
   readonly passes: readonly Pass[]
+  /** The types of queries that the broker serves. An earlier release lacks this member and the next. */
+  readonly queries?: readonly string[]
+  readonly hasRegistry?: boolean
 }
 
 export interface SurveyedTopic {
@@ -154,7 +197,7 @@ export interface SourceSurvey {
   readonly activeGroups: readonly string[]
 }
 
-/** `survey` covers the topics in `names`, and those that match `topics`. */
+/** `survey` covers the topics in `names`, and those that match `topics`. The other types take only `names`. */
 export interface MirrorQuery {
   readonly type: keyof MirrorResults
   readonly source: string
@@ -168,7 +211,23 @@ export interface MirrorResults {
   readonly broker: BrokerMirrors
   readonly survey: SourceSurvey
   readonly storedAtSource: StoredMirrors
+  /** Only the broker that coordinates mirrors serves it. */
+  readonly rehearsal: Rehearsal
+  /** It has a line for each topic whose schema ids stand for other schemas here. */
+  readonly schemaConflicts: readonly string[]
+  /** The broker reads the source's settings again, and uses them if they work. */
+  readonly reload: 'changed' | 'unchanged' | 'removed'
 }
+
+export const QUERY_TYPES: readonly (keyof MirrorResults)[] = [
+  'stored',
+  'broker',
+  'survey',
+  'storedAtSource',
+  'rehearsal',
+  'schemaConflicts',
+  'reload',
+]
 
 export const NEW_LINK: MirrorLink = {
   ...{ name: '', version: 0, clusterId: '', topics: '', groups: '.*', hasAcls: false, fromMs: -1, bytesPerSecond: -1 },
@@ -190,6 +249,10 @@ export function isReadOnly(state: MirrorState | null): state is MirrorState {
 
 export function isCopying({ phase }: MirrorState): boolean {
   return phase === 'mirroring' || phase === 'promoting'
+}
+
+export function deletedTopicsOf({ deletedTopics = [] }: StoredMirrors, source: string): Set<string> {
+  return new Set(deletedTopics.filter((topic) => topic.source === source).map(({ name }) => name))
 }
 
 export function readOnlyMessage(topic: string, { source }: MirrorState): string {
@@ -222,7 +285,10 @@ export function changeOf(topic: MirrorTopic, state: Partial<MirrorState>, rest?:
 const LOCAL_CONFIG =
   /^(min\.insync\.replicas|unclean\.leader\.election\.enable|preallocate)$|\.throttled\.replicas$|^(remote|local|flush|millrace)\./
 
-/** Replication, durability and tiering are each site's own. All other configs of a mirror topic follow the source. */
+/**
+ * Replication, durability and tiering are each site's own. So are retention holds, to which the source's are added.
+ * All other configs of a mirror topic follow the source.
+ */
 export function isLocalConfig(name: string): boolean {
   return LOCAL_CONFIG.test(name)
 }

@@ -12,7 +12,7 @@ import { DEFAULT_MODE, SLOW_BROKER } from '../../src/metadata/balance-state.ts'
 import { GROUP_COPY_PREFIX, TOPIC_COPY_PREFIX } from '../../src/metadata/config-copies.ts'
 import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
 import { LEASE_PREFIX } from '../../src/metadata/leader-leases.ts'
-import { LINK_PREFIX, TOPIC_PREFIX } from '../../src/metadata/mirrors.ts'
+import { DELETED_PREFIX, LINK_PREFIX, TOPIC_PREFIX } from '../../src/metadata/mirrors.ts'
 import { MOVE_PREFIX } from '../../src/metadata/move-notes.ts'
 import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
@@ -75,7 +75,7 @@ test('npm scripts, settings and metrics in the prose exist', () => {
         !topicConfigs.has(setting) &&
         ![TOPIC_COPY_PREFIX, GROUP_COPY_PREFIX].includes(setting) &&
         !isSetterConfig(setting) &&
-        ![LINK_PREFIX, TOPIC_PREFIX].includes(setting) &&
+        ![LINK_PREFIX, TOPIC_PREFIX, DELETED_PREFIX].includes(setting) &&
         ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER].includes(setting) &&
         ![MOVE_PREFIX, LEASE_PREFIX, REMOVED_PREFIX].includes(setting) &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))

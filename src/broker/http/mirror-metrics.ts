@@ -52,6 +52,14 @@ export function mirrorMetrics({ topics, partitions, passes, fetchedBytes }: Mirr
       'Errors in copying topics, configs, committed offsets and ACLs. One broker has it.',
       passes.map(({ source, problems }) => ({ labels: { source }, value: problems.length })),
     ),
+    gauge(
+      'mirror_gaps',
+      'Protections that do not follow from the source, such as hidden groups or missing schemas. One broker has it.',
+      passes.map(({ source, lastKnown = [] }) => ({
+        labels: { source },
+        value: lastKnown.filter(({ kind }) => kind === 'gap').length,
+      })),
+    ),
     counter(
       'mirror_fetched_bytes_total',
       'Bytes of records fetched from the source.',

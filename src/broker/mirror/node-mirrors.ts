@@ -2,17 +2,23 @@
 //
 // Thread: control. The mirror's thread starts with the first query about a source, or when there is something to coordinate.
 
+import { isDeepStrictEqual } from 'node:util'
 import { clientSecurityOf } from '../../client/security.ts'
+import type { MirrorSource } from '../../config/mirror-sources.ts'
+import { Limited } from '../../lib/limited.ts'
 import { realClock } from '../../lib/real-env.ts'
-import { allMirrors, isMirrorConfig } from '../../metadata/mirrors.ts'
+import { allMirrors, deletedTopics, isMirrorConfig } from '../../metadata/mirrors.ts'
 import type { MirrorThreadApi, MirrorThreadHost } from '../../mirror/contract.ts'
 import {
   type BrokerMirrors,
   isReadOnly,
   type MirrorLink,
   type MirrorQuery,
+  type MirrorResults,
   type MirrorTopic,
   type Pass,
+  QUERY_TYPES,
+  type SourceSurvey,
   type StoredMirrors,
 } from '../../model/mirror.ts'
 import type { ChargeMirror } from '../../shard/mirror/mirror-leader.ts'
@@ -40,16 +46,20 @@ export class NodeMirrors implements Service {
   readonly #passes = new Map<string, Pass>()
   /** By source: the time until which its rate is used up. */
   readonly #spent = new Map<string, { readonly rate: number; readonly untilMs: number }>()
+  /** Reloads take turns, so that older settings never overtake newer ones. */
+  readonly #reloads = new Limited(1)
+  #sources: readonly MirrorSource[]
   #node: ServingNode | null = null
   #stored: Omit<StoredMirrors, 'clusterId'> = { links: [], topics: [] }
   #isCoordinating = false
 
   constructor(options: Options) {
     this.#options = options
+    this.#sources = options.settings.mirrorSources
     this.#thread = new ServiceThread<MirrorThreadApi, MirrorThreadHost>({
       name: 'the mirror',
       program: mirrorWorker,
-      workerData: () => options.settings,
+      workerData: () => ({ ...options.settings, mirrorSources: this.#sources }),
       host: {
         route: () => this.#node?.ownRoute?.() ?? null,
         onPass: (pass) => void this.#passes.set(pass.source, pass),
@@ -105,14 +115,25 @@ export class NodeMirrors implements Service {
 
   async query(query: MirrorQuery): Promise<unknown> {
     if (this.#node === null) throw new Error('the broker is starting or stopping')
+    const { plane, directories, ownRoute } = this.#node
+    const { image } = plane
     if (query.type === 'stored')
-      return { ...allMirrors(this.#node.plane.image), clusterId: this.#node.directories.metadata.clusterId }
+      return { ...allMirrors(image), deletedTopics: deletedTopics(image), clusterId: directories.metadata.clusterId }
     if (query.type === 'broker') {
       const { sources, partitions, passes } = await this.facts()
-      return { sources, partitions, passes }
+      const hasRegistry = this.#options.settings['millrace.schema.registry.listener'] !== null
+      return { sources, partitions, passes, queries: QUERY_TYPES, hasRegistry } satisfies BrokerMirrors
     }
-    if (!this.#node.ownRoute?.()) throw new Error(NO_ROUTE)
-    return this.#thread.use().call.querySource(query)
+    if (query.type === 'reload') return this.#reloads.run(() => this.#reload(query.source))
+    if (!ownRoute?.()) throw new Error(NO_ROUTE)
+
+    const result = await this.#thread.use().call.querySource(query)
+    if (query.type !== 'survey') return result
+    // A pattern does not match a promoted topic that was deleted, so no command waits for it or takes it over.
+    const survey = result as SourceSurvey
+    const hidden = new Set(deletedTopics(image).flatMap(({ source, name }) => (source === query.source ? name : [])))
+    for (const name of query.names) hidden.delete(name)
+    return { ...survey, topics: survey.topics.filter(({ name }) => !hidden.has(name)) }
   }
 
   /** A scrape leaves out the shards that hang. */
@@ -123,7 +144,7 @@ export class NodeMirrors implements Service {
     const passOf = ({ name: source, version: linkVersion }: MirrorLink) =>
       isLoginMissing ? { source, linkVersion, problems: [NO_ROUTE], notices: [] } : (this.#passes.get(source) ?? [])
     return {
-      sources: this.#options.settings.mirrorSources.map(({ name }) => name),
+      sources: this.#sources.map(({ name }) => name),
       topics: this.#stored.topics,
       partitions: reports.flatMap(({ partitions }) => partitions),
       fetchedBytes: reports.map(({ fetchedBytes }) => fetchedBytes),
@@ -144,6 +165,27 @@ export class NodeMirrors implements Service {
     return untilMs - nowMs
   }
 
+  /** Secrets come only from this node's own files, and never pass through the metadata log or a request. */
+  async #reload(name: string): Promise<MirrorResults['reload']> {
+    const thread = this.#thread.use()
+    const isInUse = this.#stored.topics.some(({ state }) => state.source === name && isReadOnly(state))
+    const link = this.#stored.links.find((each) => each.name === name)
+    const before = this.#sources.find((each) => each.name === name) ?? null
+    const after = await thread.call.readSource(name, isInUse ? (link?.clusterId ?? null) : null)
+    if (after === null && (before === null || link !== undefined))
+      throw new Error(`its settings have no millrace.mirror.source.${name}.bootstrap.servers`)
+
+    // The connections are opened anew even for the same settings, because a store that they name may have changed.
+    this.#sources = [...this.#sources.filter((each) => each !== before), ...(after === null ? [] : [after])]
+    const shards = this.#node?.shards ?? []
+    await Promise.all([
+      thread.call.useSources(this.#sources, name),
+      ...shards.map(({ call }) => call.useMirrorSources(this.#sources, name)),
+    ])
+    if (after === null) return 'removed'
+    return isDeepStrictEqual(before, after) ? 'unchanged' : 'changed'
+  }
+
   #review(hasChanged: boolean): void {
     if (this.#node === null) return
     const { image } = this.#node.plane
@@ -154,6 +196,10 @@ export class NodeMirrors implements Service {
     const [was, is] = [this.#isCoordinating, this.isActive && isFirst()]
     this.#isCoordinating = is
     if (is !== was) this.#passes.clear()
+    // A new mirror with the name of a removed one must not show that one's last pass.
+    if (hasChanged)
+      for (const source of this.#passes.keys())
+        if (!this.#stored.links.some(({ name }) => name === source)) this.#passes.delete(source)
     if (is !== was || (is && hasChanged)) this.#thread.use().notify.coordinate(is)
   }
 }

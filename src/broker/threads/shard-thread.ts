@@ -217,6 +217,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
         if (native.kind !== 'addon') tlsAccepts.configure(listeners)
         if (toBrokers !== null) outboundTls?.renew(toBrokers)
       },
+      useMirrorSources: (sources, changed) => shard.mirrors.useSources(sources, changed),
       loseDirectory: () => shard.loseDirectory(),
 
       state: () => loop.state(),

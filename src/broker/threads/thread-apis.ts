@@ -9,6 +9,7 @@ import type { ConnectionList } from '../../api/connection-list.ts'
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
 import type { CleaningReport } from '../../cleaner/clean-log.ts'
 import type { CleaningJob } from '../../cleaner/cleaning-job.ts'
+import type { MirrorSource } from '../../config/mirror-sources.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { DiskError } from '../../lib/env.ts'
 import type { ImageCopy } from '../../metadata/image.ts'
@@ -79,6 +80,8 @@ export interface ShardApi {
   onIsrAltered(responses: readonly IsrChangeResponse[]): void
   /** The node has new certificates, for the connections that open from now on. */
   renewCertificates(tls: NodeTls): void
+  /** The settings of the source `changed` have been read again. */
+  useMirrorSources(sources: readonly MirrorSource[], changed: string): void
   /** Another thread found that the shard's log directory has failed. */
   loseDirectory(): void
 

@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
+import { REQUEST_MS } from '../../client/routing/router.ts'
 import { matcherOf } from '../../mirror/source.ts'
 import { integerParser, parseDatetime } from '../arguments.ts'
 import {
@@ -16,12 +17,17 @@ import {
   usingCluster,
 } from '../remote.ts'
 import type { Terminal } from '../terminal.ts'
+import { failOver } from './failover.ts'
 import { MirrorOperation, type MirrorOptions } from './operation.ts'
-import { failOver, promoteMirror } from './promote.ts'
+import { promoteMirror } from './promote.ts'
+import { reloadSource } from './reload.ts'
+import { removeMirror } from './remove.ts'
 import { pauseMirror, resumeMirror } from './resume.ts'
 import { reverseMirror } from './reverse.ts'
 import { startMirror } from './start.ts'
 import { mirrorStatus } from './status.ts'
+
+const SOURCE_HELP = "the source's name in millrace.mirror.source.<name>.*"
 
 export function addMirrorCommands(parent: Command, terminal: Terminal): void {
   const mirror = parent
@@ -31,11 +37,11 @@ export function addMirrorCommands(parent: Command, terminal: Terminal): void {
     name: string,
     description: string,
     run: (operation: MirrorOperation) => Promise<Result>,
-    topics = 'only the topics that match this regular expression',
-  ) =>
-    changing(mirror.command(name).description(description))
-      .argument('<source>', "the source's name in millrace.mirror.source.<name>.*")
-      .option('--topics <regex>', topics, parsePattern)
+    topics: string | null = 'only the topics that match this regular expression',
+  ) => {
+    const command = changing(mirror.command(name).description(description)).argument('<source>', SOURCE_HELP)
+    if (topics !== null) command.option('--topics <regex>', topics, parsePattern)
+    return command
       .option('--timeout <seconds>', 'how long to wait for the effect', integerParser(1, 1_000_000), 300)
       .action((source: string, options: MirrorOptions) =>
         reportingErrors(terminal, async () => {
@@ -43,6 +49,7 @@ export function addMirrorCommands(parent: Command, terminal: Terminal): void {
           printResult(options.dryRun ? asDryRun(result) : result, options.json === true, terminal)
         }),
       )
+  }
 
   add(
     'start',
@@ -54,6 +61,9 @@ export function addMirrorCommands(parent: Command, terminal: Terminal): void {
     .option('--acls', 'copy the ACLs of those topics, of groups and of transactional ids')
     .option('--no-acls', 'copy no more ACLs')
     .option('--schemas', 'also mirror the schema registry, which is read-only meanwhile')
+    .option('--ignore-schemas', "do not compare the source's schema ids: the clients keep another registry")
+    .option('--no-ignore-schemas', 'compare them, as by default')
+    .option('--again', 'also mirror the topics that were promoted and then deleted here')
     .option('--from <datetime>', 'begin new mirror topics at this time, not at their first record', parseDatetime)
     .option(
       '--bytes-per-second <bytes>',
@@ -85,6 +95,14 @@ export function addMirrorCommands(parent: Command, terminal: Terminal): void {
     '--discard',
     'drop the records that the promoted site lacks',
   )
+  remote(mirror.command('reload').description("Have every broker read a source's address and credentials again."))
+    .argument('<source>', SOURCE_HELP)
+    .action((source: string, options: RemoteOptions) =>
+      runRemote(options, terminal, (client) =>
+        usingCluster(client, REQUEST_MS, (cluster) => reloadSource(client, cluster, source)),
+      ),
+    )
+  add('remove', 'Forget a mirror whose topics are all promoted or deleted.', removeMirror, null)
 }
 
 function parsePattern(text: string): string {

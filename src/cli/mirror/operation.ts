@@ -17,6 +17,7 @@ import { NOTICE_MS, pause } from '../../client/routing/retries.ts'
 import type { Local } from '../../mirror/local.ts'
 import { matcherOf } from '../../mirror/source.ts'
 import {
+  type BrokerMirrors,
   isCopying,
   type MirrorChanges,
   type MirrorLink,
@@ -32,6 +33,8 @@ import { InputError, type Terminal } from '../terminal.ts'
 
 const POLL_MS = 100
 const BROKER_TIMEOUT_MS = 10_000
+/** An error that lasts this long is no election. */
+export const PATIENCE_MS = 5000
 
 export interface MirrorOptions extends RemoteOptions {
   readonly topics?: string
@@ -144,7 +147,7 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
       if ('unknown' in each) return `broker ${id}: ${each.unknown}`
       return each.sources.includes(this.name)
         ? []
-        : `broker ${id} has no millrace.mirror.source.${this.name}.bootstrap.servers`
+        : `broker ${id} has no millrace.mirror.source.${this.name}.bootstrap.servers: add it, and run \`millrace mirror reload ${this.name}\``
     })
     if (lines.length > 0) throw refusal(lines)
   }
@@ -175,6 +178,7 @@ export function refusal(lines: readonly string[]): InputError {
   return new InputError(shown.map(shownText).join('\nmillrace: '))
 }
 
-export function namesOf(topics: readonly { readonly name: string }[]): string[] {
-  return topics.map(({ name }) => name)
+/** A broker of an earlier release serves only the queries that it has always had. */
+export function servesQuery({ queries = [] }: BrokerMirrors, type: MirrorQuery['type']): boolean {
+  return queries.includes(type)
 }

@@ -1,12 +1,13 @@
 // `millrace mirror pause` and `resume`. A resume also calls off a promotion or a fence, and has stopped partitions compared again.
 
 import { findingsOf, type ViewedTopic } from '../../client/admin/mirrors.ts'
+import { namesOf } from '../../mirror/local.ts'
 import { isSameTopic } from '../../mirror/phases.ts'
 import { changeOf, type MirrorState } from '../../model/mirror.ts'
 import type { Result } from '../remote.ts'
 import { InputError } from '../terminal.ts'
 import { rewindGroups } from './losses.ts'
-import { type MirrorOperation, namesOf } from './operation.ts'
+import type { MirrorOperation } from './operation.ts'
 import { requireSameSource, untilFlowing } from './start.ts'
 
 export async function pauseMirror(operation: MirrorOperation): Promise<Result> {

@@ -7,7 +7,7 @@ import { problemLines } from '../../client/admin/health/mirrors.ts'
 import type { MirrorView } from '../../client/admin/mirrors.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
 import { throwIfError } from '../../client/client.ts'
-import type { Local } from '../../mirror/local.ts'
+import { type Local, namesOf } from '../../mirror/local.ts'
 import { forkOffsets, settledReports } from '../../mirror/phases.ts'
 import { matcherOf } from '../../mirror/source.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -26,7 +26,7 @@ import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import type { Result } from '../remote.ts'
 import { InputError } from '../terminal.ts'
 import { type Loss, lossLine, lossOf, rewindGroups } from './losses.ts'
-import { type MirrorOperation, namesOf } from './operation.ts'
+import type { MirrorOperation } from './operation.ts'
 import { requireSameSource, untilFlowing } from './start.ts'
 
 interface Reversal {
@@ -47,6 +47,9 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   const resultOf = ({ losses }: typeof first) => ({
     json: { source: name, topics: names, losses },
     text: names.map((topic) => `${topic} mirrors ${name}`).join('\n'),
+    warnings: other.links.some((link) => link.name === reversals[0]!.theirs.state.source)
+      ? []
+      : [`${name} has removed its mirror, whose options are gone: give --topics and --acls to \`mirror start\``],
   })
   const lossLines = ({ losses }: typeof first) => losses.map((loss) => `discarding ${lossLine(loss)}`)
   const refused = ({ losses }: typeof first) => ({
@@ -182,15 +185,19 @@ function reversedLink(
   other: StoredMirrors,
   sample: MirrorTopic,
 ): MirrorLink {
-  const [own, theirs] = [
-    view.links.find((link) => link.name === name) ?? NEW_LINK,
-    other.links.find((link) => link.name === sample.state.source)!,
-  ]
+  const own = view.links.find((link) => link.name === name) ?? NEW_LINK
+  const reversed = { ...own, name, version: own.version + 1, clusterId: other.clusterId, fromMs: -1, isFollowing: true }
+  const theirs = other.links.find((link) => link.name === sample.state.source)
+  // The other site has removed its mirror, and with it the options.
+  if (theirs === undefined) return { ...reversed, topics: options.topics ?? own.topics }
+
   const isWhole =
     !theirs.isFollowing && !other.topics.some(({ state }) => state.source === theirs.name && isReadOnly(state))
   return {
-    ...{ ...own, name, version: own.version + 1, clusterId: other.clusterId, fromMs: -1, isFollowing: true },
-    ...{ topics: isWhole ? (options.topics ?? theirs.topics) : own.topics, groups: theirs.groups },
+    ...reversed,
+    topics: isWhole ? (options.topics ?? theirs.topics) : own.topics,
+    groups: theirs.groups,
     ...(isWhole && { hasAcls: theirs.hasAcls, acls: theirs.acls }),
+    ...(theirs.ignoresSchemas && { ignoresSchemas: true }),
   }
 }

@@ -2,12 +2,21 @@
 
 import { someOf } from '../../backup/state.ts'
 import { findingLines, problemLines } from '../../client/admin/health/mirrors.ts'
-import { findingsOf, type MirrorView } from '../../client/admin/mirrors.ts'
+import {
+  EARLIER_CONTROLLER,
+  findingsOf,
+  type MirrorView,
+  queryMirrors,
+  type ViewedTopic,
+} from '../../client/admin/mirrors.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
-import type { Local } from '../../mirror/local.ts'
+import { groupBy } from '../../lib/group-by.ts'
+import { type Local, namesOf } from '../../mirror/local.ts'
 import { newState } from '../../mirror/phases.ts'
+import { matcherOf } from '../../mirror/source.ts'
 import {
   changeOf,
+  deletedTopicsOf,
   isCopying,
   isReadOnly,
   type MirrorLink,
@@ -15,21 +24,23 @@ import {
   NEW_LINK,
   type PartitionReport,
   type Pass,
+  type Phase,
   type SurveyedTopic,
 } from '../../model/mirror.ts'
 import { LATEST } from '../../model/offset-marks.ts'
 import type { Result } from '../remote.ts'
 import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
-import { type MirrorOperation, type MirrorOptions, namesOf, refusal } from './operation.ts'
+import { type MirrorOperation, type MirrorOptions, PATIENCE_MS, refusal, servesQuery } from './operation.ts'
 
-/** An error that lasts this long is no election. */
-const PATIENCE_MS = 5000
+const SCHEMAS_TOPIC = '_schemas'
 
 export interface StartOptions extends MirrorOptions {
   readonly groups?: string
   readonly acls?: boolean
   readonly schemas?: boolean
+  readonly ignoreSchemas?: boolean
+  readonly again?: boolean
   readonly from?: number
   readonly bytesPerSecond?: number
   readonly replicationFactor?: number
@@ -37,30 +48,53 @@ export interface StartOptions extends MirrorOptions {
 }
 
 export async function startMirror(operation: MirrorOperation<StartOptions>): Promise<Result> {
-  const [{ name, options }, view] = [operation, await operation.view()]
+  const { name, options } = operation
+  const view = await operation.view()
   await operation.requireSourceEverywhere(view)
-  const { topics: pattern } = linkFrom(view, operation)
-  if (pattern === '') throw new InputError("a new mirror needs --topics, such as --topics '.*' for all")
-  const { clusterId, topics } = await operation.atSource('survey', { topics: pattern })
+  const wanted = linkFrom(view, operation)
+  if (wanted.topics === '') throw new InputError("a new mirror needs --topics, such as --topics '.*' for all")
+
+  const deleted = [...deletedTopicsOf(view, name)].filter(matcherOf(wanted.topics))
+  const revived = options.again || (await isAfterTrial(operation, view, deleted)) ? deleted : []
+  const { clusterId, topics } = await operation.atSource('survey', { topics: wanted.topics, names: revived })
   requireSameSource(view, name, clusterId)
-  const own = new Map(view.topics.flatMap((topic) => (topic.state.source === name ? [[topic.name, topic.state]] : [])))
-  const promoted = namesOf(topics).filter((topic) => own.get(topic)?.phase === 'writable')
-  const empty = await operation.use((local) =>
-    emptyTopics(
-      local,
-      topics.filter((topic) => !own.has(topic.name)),
-    ),
+
+  const phases = new Map(
+    view.topics.flatMap((each) => (each.state.source === name ? [[each.name, each.state.phase]] : [])),
   )
-  const mirrored = topics.filter((topic) => !promoted.includes(topic.name))
+  const added = topics.filter((topic) => !phases.has(topic.name))
+  const empty = await operation.use((local) => emptyTopics(local, added))
+  if (!wanted.ignoresSchemas) await requireSameSchemas(operation, namesOf(added))
+
+  const resumed = namesOf(topicsToResume(view, name))
+  for (const topic of resumed) phases.delete(topic)
+  const byPhase = groupBy(namesOf(topics).sort(), (topic) => phases.get(topic) ?? 'mirroring')
+  const mirrored = namesOf(topics)
+    .filter((topic) => phases.get(topic) !== 'writable')
+    .sort()
+  const flowing = byPhase.get('mirroring') ?? []
   const result = {
-    json: { source: name, clusterId, topics: namesOf(mirrored).sort() },
-    text: `mirroring ${mirrored.length} topics of ${name}${mirrored.length > 0 ? `: ${someOf(namesOf(mirrored).sort())}` : ''}`,
+    json: { source: name, clusterId, topics: mirrored },
+    text: [
+      ...listed('resumed, after a pause', resumed),
+      `mirroring ${flowing.length} topics of ${name}${flowing.length > 0 ? `: ${someOf(flowing)}` : ''}`,
+    ].join('\n'),
     warnings: [
-      ...(topics.length === 0 ? [`no topic that ${name} shows matches '${pattern}' yet`] : []),
-      ...(promoted.length > 0 ? [`these were promoted, and stay writable: ${someOf(promoted)}`] : []),
+      ...(topics.length === 0 ? [`no topic that ${name} shows matches '${wanted.topics}' yet`] : []),
+      ...[...byPhase].flatMap(([phase, names]) => phaseWarning(phase, names)),
+      ...listed(
+        `these were promoted and deleted here, and are mirrored ${revived.length > 0 ? 'again' : 'only with --again'}`,
+        deleted,
+      ),
     ],
   }
   if (options.dryRun) return result
+
+  // The topics come first, so that a command that is repeated after a failure still finds the mirror paused.
+  await operation.change((now) => ({
+    forgottenTopics: revived.map((topic) => ({ source: name, name: topic })),
+    topics: topicsToResume(now, name).map((topic) => changeOf(topic, { phase: 'mirroring' })),
+  }))
   await operation.change((now) => {
     const link = { ...linkFrom(now, operation), clusterId }
     const left = empty.filter(({ topicId }) => !now.topics.some((each) => each.topicId === topicId))
@@ -69,39 +103,70 @@ export async function startMirror(operation: MirrorOperation<StartOptions>): Pro
       topics: left.map((topic) => changeOf(topic, newState(link, topic.name, topic.sourceTopicId))),
     }
   })
-  const { notices } = await untilFlowing(operation, namesOf(mirrored))
-  return {
-    ...result,
-    warnings: [
-      ...result.warnings,
-      ...notices.map(shownText),
-      ...(await operation.use((local) => singleCopies(local, namesOf(mirrored)))),
-    ],
-  }
+  const { notices } = await untilFlowing(operation, mirrored)
+  if (options.ignoreSchemas && !operation.linkIn(await operation.view()).ignoresSchemas)
+    throw refusal(['the mirror runs without --ignore-schemas', EARLIER_CONTROLLER])
+  const single = await operation.use((local) => singleCopies(local, mirrored))
+  return { ...result, warnings: [...result.warnings, ...notices.map(shownText), ...single] }
+}
+
+function phaseWarning(phase: Phase, names: readonly string[]): string[] {
+  if (phase === 'mirroring') return []
+  if (phase === 'writable') return listed('these were promoted, and stay writable', names)
+  return listed(phase === 'paused' ? 'these stay paused until `mirror resume`' : `these are ${phase}`, names)
+}
+
+function listed(text: string, names: readonly string[]): string[] {
+  return names.length > 0 ? [`${text}: ${someOf(names)}`] : []
+}
+
+/** Whoever has deleted every topic of a mirror, and names them again with `--topics`, begins a new migration. */
+async function isAfterTrial(
+  operation: MirrorOperation,
+  view: MirrorView,
+  deleted: readonly string[],
+): Promise<boolean> {
+  if (deleted.length === 0 || operation.options.topics === undefined) return false
+  if (view.topics.some(({ state }) => state.source === operation.name)) return false
+  return (await operation.use(({ cluster }) => cluster.partitionsOf(deleted))).size === 0
+}
+
+/** A start ends a pause of the whole mirror. A topic that was paused by itself, with `--topics`, stays so. */
+function topicsToResume({ links, topics }: MirrorView, source: string): ViewedTopic[] {
+  const isPaused = links.some(({ name, isFollowing }) => name === source && !isFollowing)
+  return isPaused ? topics.filter(({ state }) => state.source === source && state.phase === 'paused') : []
 }
 
 /** Options that are left out keep their values. */
 function linkFrom({ links }: MirrorView, { name, options }: MirrorOperation<StartOptions>): MirrorLink {
-  const old = links.find((link) => link.name === name) ?? NEW_LINK
-  const [, stored, hadSchemas] = /^(.*?)(\|_schemas)?$/s.exec(old.topics)!
-  const { topics = stored, groups = old.groups, acls = old.hasAcls, from = old.fromMs, schemas = hadSchemas } = options
-  const {
-    bytesPerSecond = old.bytesPerSecond,
-    replicationFactor = old.replicationFactor,
-    skipDeleted = old.skipsDeleted,
-  } = options
+  const { ignoresSchemas, ...old } = links.find((link) => link.name === name) ?? NEW_LINK
+  const [, storedTopics, hadSchemas] = /^(.*?)(\|_schemas)?$/s.exec(old.topics)!
   return {
-    ...{
-      ...old,
-      name,
-      version: old.version + 1,
-      topics: `${topics}${schemas ? '|_schemas' : ''}`,
-      groups,
-      hasAcls: acls,
-      fromMs: from,
-    },
-    ...{ bytesPerSecond: bytesPerSecond || -1, replicationFactor, skipsDeleted: skipDeleted, isFollowing: true },
+    ...old,
+    name,
+    version: old.version + 1,
+    topics: `${options.topics ?? storedTopics}${(options.schemas ?? hadSchemas) ? '|_schemas' : ''}`,
+    groups: options.groups ?? old.groups,
+    hasAcls: options.acls ?? old.hasAcls,
+    fromMs: options.from ?? old.fromMs,
+    bytesPerSecond: (options.bytesPerSecond ?? old.bytesPerSecond) || -1,
+    replicationFactor: options.replicationFactor ?? old.replicationFactor,
+    skipsDeleted: options.skipDeleted ?? old.skipsDeleted,
+    isFollowing: true,
+    ...((options.ignoreSchemas ?? ignoresSchemas) && { ignoresSchemas: true }),
   }
+}
+
+/** Throws if records of these topics would be decoded under other schemas here. */
+async function requireSameSchemas(operation: MirrorOperation, names: readonly string[]): Promise<void> {
+  // A mirror of the registry replaces only an empty one.
+  if (names.length === 0 || names.includes(SCHEMAS_TOPIC)) return
+  const conflicts = await operation.use(async ({ client }) =>
+    servesQuery(await queryMirrors(client, 'broker'), 'schemaConflicts')
+      ? queryMirrors(client, 'schemaConflicts', { source: operation.name, names })
+      : [],
+  )
+  if (conflicts.length > 0) throw refusal(['nothing was changed', ...conflicts])
 }
 
 export function requireSameSource({ clusterId: own, topics }: MirrorView, name: string, clusterId: string): void {
@@ -164,8 +229,11 @@ export async function untilFlowing(operation: MirrorOperation, names: readonly s
     const waiting = topics.filter(
       ({ state, reports }) => !reports.every((each) => each?.version === state.version && hasBegun(each)),
     )
+    // A coordinator of an earlier release does not tell.
+    const checked = new Set(pass?.checkedTopics ?? names)
     return [
       ...problems,
+      ...namesOf(topics).flatMap((name) => (checked.has(name) ? [] : `${name} has not been compared with its source`)),
       ...(pass?.linkVersion === operation.linkIn(view).version
         ? []
         : ['the first broker has not finished a pass over the source']),

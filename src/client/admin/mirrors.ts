@@ -26,6 +26,8 @@ import { errorLines } from './errors.ts'
 /** A request has the changes of this many topics. */
 const TOPICS_PER_REQUEST = 50
 
+export const EARLIER_CONTROLLER = 'the active controller runs an earlier release, which lacks this: upgrade it first'
+
 /** All that a cluster's brokers know of its mirrors. */
 export interface MirrorView extends StoredMirrors {
   readonly topics: readonly ViewedTopic[]
@@ -76,22 +78,43 @@ export async function viewMirrors(cluster: Cluster, stored: StoredMirrors): Prom
 }
 
 /** Each change stands or falls by itself. `isStale` says that one was decided on an older state, and must be decided again. */
-export async function changeMirrors(cluster: Cluster, { links = [], topics = [] }: Partial<MirrorChanges>) {
+export async function changeMirrors(cluster: Cluster, changes: Partial<MirrorChanges>) {
+  const { links = [], topics = [], removedLinks = [], forgottenTopics = [] } = changes
   const outcome = { isStale: false, errors: [] as string[] }
-  const parts = [
+  const parts: MirrorChanges[] = [
+    ...Array.from(chunksOf(forgottenTopics, TOPICS_PER_REQUEST), (some) => ({
+      links: [],
+      topics: [],
+      forgottenTopics: some,
+    })),
+    ...removedLinks.map((link) => ({ links: [], topics: [], removedLinks: [link] })),
     ...links.map((link) => ({ links: [link], topics: [] })),
     ...Array.from(chunksOf(topics, TOPICS_PER_REQUEST), (some) => ({ links: [], topics: some })),
   ]
   for (const part of parts) {
-    const request = { resources: [], validateOnly: false, mirrorChanges: Buffer.from(JSON.stringify(part)) }
-    const { responses } = await cluster.callController((broker) => broker.request(incrementalAlterConfigs, request))
-    if (responses.length === 0) throw unsupported('the active controller')
+    let responses = await sendChanges(cluster, part)
+    // An earlier controller takes no link with this option, and must still let a failover through.
+    if (responses[0]!.errorCode === ErrorCode.InvalidRequest && part.links.some((link) => link.ignoresSchemas))
+      responses = await sendChanges(cluster, {
+        ...part,
+        links: part.links.map(({ ignoresSchemas: _, ...link }) => link),
+      })
+
     for (const { resourceName, errorCode, errorMessage } of responses) {
       if (errorCode === ErrorCode.InvalidUpdateVersion) outcome.isStale = true
+      else if (errorCode === ErrorCode.InvalidRequest && (part.removedLinks ?? part.forgottenTopics) !== undefined)
+        outcome.errors.push(EARLIER_CONTROLLER)
       else outcome.errors.push(...errorLines(resourceName, errorCode, errorMessage))
     }
   }
   return outcome
+}
+
+async function sendChanges(cluster: Cluster, changes: MirrorChanges) {
+  const request = { resources: [], validateOnly: false, mirrorChanges: Buffer.from(JSON.stringify(changes)) }
+  const { responses } = await cluster.callController((broker) => broker.request(incrementalAlterConfigs, request))
+  if (responses.length === 0) throw unsupported('the active controller')
+  return responses
 }
 
 /** The stored findings come first. A leader's own count only if it knows of the last `resume`. */

@@ -36,7 +36,7 @@ function highestIdIn(records: readonly StoredRecord[]): number {
   return records.reduce((highest, { value }) => Math.max(highest, Number(parsed(value)?.id) || 0), 0)
 }
 
-function versionsIn(records: readonly StoredRecord[]): Version[] {
+export function versionsIn(records: readonly StoredRecord[]): Version[] {
   return records.flatMap(({ key, value }) => {
     const version = parsed(key)?.keytype === 'SCHEMA' ? parsed(value) : null
     return version === null

@@ -3,6 +3,7 @@
 // Owner: the shard. This file and the client are loaded with the first mirror topic: see shard-mirrors.ts.
 
 import { pause } from '../../client/routing/retries.ts'
+import type { MirrorSource } from '../../config/mirror-sources.ts'
 import { Alarm } from '../../lib/alarm.ts'
 import { groupBy } from '../../lib/group-by.ts'
 import { Limited } from '../../lib/limited.ts'
@@ -33,6 +34,7 @@ export interface ShardMirrorReport {
 export class MirrorLeader {
   readonly #host: MirrorHost
   readonly #charge: ChargeMirror
+  readonly #sources: () => readonly MirrorSource[]
   readonly #alarm = new Alarm()
   readonly #led = new Map<PartitionLog, MirroredLog>()
   readonly #fetchers = new Map<string, SourceFetcher>()
@@ -42,7 +44,7 @@ export class MirrorLeader {
   #isScanning = false
   #isClosed = false
 
-  constructor(core: ShardCore, logs: LocalLogs, charge: ChargeMirror) {
+  constructor(core: ShardCore, logs: LocalLogs, charge: ChargeMirror, sources: () => readonly MirrorSource[]) {
     const changes = new FollowerChanges({ ...core, ...logs.followed })
     const links = (source: string) => this.#mirrors.links.find(({ name }) => name === source) ?? NEW_LINK
     this.#host = {
@@ -54,12 +56,20 @@ export class MirrorLeader {
       linkOf: links,
     }
     this.#charge = charge
+    this.#sources = sources
   }
 
   onMetadata(hasMirrorChanged: boolean): void {
     if (hasMirrorChanged) this.#stored = null
     this.#alarm.ring()
     if (hasMirrorChanged && !this.#isScanning) this.#keepScanning()
+  }
+
+  /** The next scan starts a new fetcher for the source, with its present settings. */
+  reconnect(source: string): void {
+    this.#fetchers.get(source)?.close()
+    this.#fetchers.delete(source)
+    this.#alarm.ring()
   }
 
   /** Resolves when no change of the log is in flight. */
@@ -134,11 +144,9 @@ export class MirrorLeader {
       this.#fetchedBytes.set(name, (this.#fetchedBytes.get(name) ?? 0) + bytes)
       return link().bytesPerSecond > 0 && bytes > 0 ? this.#charge(name, bytes) : 0
     }
+    const settings = { 'node.id': this.#host.core.nodeId, mirrorSources: this.#sources() }
     try {
-      this.#fetchers.set(
-        name,
-        new SourceFetcher({ source: sourceNamed(this.#host.core.settings, name), link, onFetched }, logs),
-      )
+      this.#fetchers.set(name, new SourceFetcher({ source: sourceNamed(settings, name), link, onFetched }, logs))
     } catch (error) {
       for (const each of logs) each.problem = firstLineOf(error)
     }

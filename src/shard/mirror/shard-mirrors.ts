@@ -2,6 +2,7 @@
 //
 // Owner: the shard.
 
+import type { MirrorSource } from '../../config/mirror-sources.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
 import { allMirrors, isMirrorConfig } from '../../metadata/mirrors.ts'
 import { isReadOnly } from '../../model/mirror.ts'
@@ -16,6 +17,8 @@ export class ShardMirrors implements ShardPart, ImageListener {
   readonly #core: ShardCore
   readonly #logs: LocalLogs
   readonly #charge: ChargeMirror
+  /** It is null while the sources are those of the node's start. */
+  #reloaded: readonly MirrorSource[] | null = null
   #isOpen = false
   #hasChanged = true
 
@@ -43,6 +46,11 @@ export class ShardMirrors implements ShardPart, ImageListener {
     this.#hasChanged = false
   }
 
+  useSources(sources: readonly MirrorSource[], changed: string): void {
+    this.#reloaded = sources
+    this.leader?.reconnect(changed)
+  }
+
   beginClose(): void {
     this.close()
   }
@@ -55,7 +63,8 @@ export class ShardMirrors implements ShardPart, ImageListener {
   async #load(): Promise<void> {
     const { MirrorLeader } = await import('./mirror-leader.ts')
     if (!this.#isOpen) return
-    this.leader ??= new MirrorLeader(this.#core, this.#logs, this.#charge)
+    const sources = () => this.#reloaded ?? this.#core.settings.mirrorSources
+    this.leader ??= new MirrorLeader(this.#core, this.#logs, this.#charge, sources)
     this.leader.onMetadata(true)
   }
 }
