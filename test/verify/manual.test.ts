@@ -9,9 +9,10 @@ import { typescriptCommand } from './lib/verify.ts'
 const TIMEOUT_SECONDS = 900
 const HOSTS_PARTS = ['failures', 'migration', 'tiering', 'backup', 'ranApart', 'growth', 'tryOut', 'docker', 'nat']
 const PLAYS = [
+  'mirror-sites --part drill',
   'secure-rolling',
   'kubernetes',
-  'mirror-sites',
+  'mirror-sites --part migration',
   ...HOSTS_PARTS.map((part) => `hosts --small --part ${part}`),
   'secure-hosts',
   'clone --small',

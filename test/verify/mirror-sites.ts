@@ -1,45 +1,98 @@
-// Do the commands of docs/mirroring.md, word for word, carry two secured clusters through the loss of a site and back? Each host is a
-// network namespace with its own name, the same ports and three shards. A round trip between the sites takes 50 ms.
+// Do the commands of docs/mirroring.md, word for word, migrate a secured Apache Kafka, and carry two clusters through
+// the loss of a site and back? Default Java clients with a queue and Avro records run throughout, without a restart.
 //
-//   npm run verify -- mirror-sites [--keep]     needs root, iproute2 and Python 3
-import { execFileSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+//   npm run verify -- mirror-sites [--part migration|drill] [--keep]
+//
+// It needs root, iproute2, nftables, Python 3, a JDK, and Maven once.
 import { groupBy } from '../../src/lib/group-by.ts'
+import { schemaKey } from '../../src/registry/state/records.ts'
 import { Page } from '../docs/manual.ts'
-import { NodeProcess } from '../kit/node-process.ts'
 import { retry, until } from '../kit/until.ts'
-import { Host } from './hosts/host.ts'
+import type { Host } from './hosts/host.ts'
 import { secondsSince } from './lib/parts.ts'
 import { currentNetwork, inNetwork } from './lib/test-network.ts'
-import type { Report } from './lib/verify.ts'
-import { requirePrograms, requireRoot, verify } from './lib/verify.ts'
+import { type Report, requirePrograms, requireRoot, verify } from './lib/verify.ts'
+import { PAYMENT_SCHEMA, Shop, shopClasses } from './mirror/shop.ts'
+import { APPLICATION, IDS, SERVICE_NAME, Sites, TIMEOUT_MS } from './mirror/sites.ts'
 
 const page = new Page('docs/mirroring.md')
-const IDS = { east: [1, 2, 3], west: [4, 5, 6] }
-/** Each site has a host for its operator and its clients. */
-const DESKS = { east: 7, west: 8 }
-const CLUSTER_IDS = { east: '5L6g3nShT-eMCtK--X86sw', west: 'MkU3OEVBNTcwNTJENDM2Qg' }
-const TIMEOUT_MS = 120_000
+const CONNECTING = { grants: page.lines('Connect to the source'), settings: page.lines('Connect to the source', 1) }
+const PARTS: Record<string, (report: Report) => Promise<void>> = { migration, drill }
 const AS_ALICE = '--command-config alice.properties'
-type Name = keyof typeof IDS
 
+// Each part gets a network of its own.
 if (currentNetwork() === null) {
   requireRoot('it creates network namespaces')
-  requirePrograms('ip', 'python3')
-  process.exit(await inNetwork(DESKS.west, process.argv.slice(1)))
+  requirePrograms('ip', 'python3', 'javac', 'mvn')
+  shopClasses()
+  const given = process.argv.slice(1)
+  const runs = given.includes('--part') ? [given] : Object.keys(PARTS).map((part) => [...given, '--part', part])
+  let exitCode = 0
+  for (const words of runs) exitCode = Math.max(exitCode, await inNetwork(APPLICATION, words))
+  process.exit(exitCode)
 }
-const ip = (line: string) => execFileSync('ip', line.split(' '))
 
-await verify('mirror-sites', {}, async (_, report) => {
+await verify('mirror-sites', { part: { type: 'string', default: '' } }, async ({ part }, report) => {
+  if (!Object.hasOwn(PARTS, part)) throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`)
+  await PARTS[part]!(report)
+})
+
+async function migration(report: Report): Promise<void> {
   const { check, say } = report
-  const hosts = await openSites(report)
-  const [east, west] = [hosts[DESKS.east]!, hosts[DESKS.west]!]
-  const type = async (lines: readonly string[]) => {
-    let output = ''
-    for (const line of lines) output = await (line.endsWith('--profile east') ? east : west).type(line)
-    return output.trim()
-  }
+  const sites = await Sites.open(report.directory, CONNECTING, true)
+  const { east, west } = sites
+  const shop = new Shop(sites, report)
+  await shop.prepare('')
+
+  // This is the record that Confluent's registry would have stored in Kafka.
+  const version = { subject: 'payments-value', version: 1, id: 41, schema: PAYMENT_SCHEMA, deleted: false }
+  await east.type('millrace topic create _schemas --partitions 1 --config cleanup.policy=compact --profile east')
+  const input = `${JSON.stringify({ key: schemaKey(version), value: JSON.stringify(version) })}\n`
+  await east.shell('millrace produce _schemas --json --profile east', { input })
+
+  say(await sites.type(page.lines('Migrate')))
+  await shop.start(`node-${IDS.west[0]}`)
+  await changePassword(sites, report)
+  const early = await west.attempt(page.lines('Migrate', 1)[0]!)
+  check(
+    early.code === 1 && ['billing', 'workers'].every((group) => early.stderr.includes(`${group} has members in east`)),
+    'the dry run refuses while the application runs in Kafka',
+  )
+
+  await shop.interruptWithBacklog(() => sites.closeToClients('east'))
+  await east.type(
+    'millrace acl remove --principal User:shop --operation Write --topic payments --topic jobs --profile east',
+  )
+  const startedMs = performance.now()
+  const [dryRun, promote] = page.lines('Migrate', 1)
+  await retry(() => sites.type([dryRun!]), TIMEOUT_MS)
+  say(`${await sites.type([promote!])}, after ${secondsSince(startedMs)}`)
+  const backlog = JSON.parse(await west.shell('millrace group describe workers --json --profile west'))
+  const lag = [backlog].flat()[0].offsets.reduce((sum: number, each: { lag: number }) => sum + each.lag, 0)
+  check(lag > 0, `the queue arrives with a backlog of ${lag} jobs`)
+  await shop.moveTo('west')
+
+  say(await sites.type(page.lines('Remove a mirror')))
+  await shop.checkRecords('west')
+  const configs = await west.shell('millrace config describe --group workers --profile west')
+  check(/share\.delivery\.count\.limit +7/.test(configs), 'the queue has the configs that it had in Kafka')
+}
+
+async function changePassword(sites: Sites, { check }: Report): Promise<void> {
+  await sites.east.type('echo changed > mirror.password', ...page.lines('Change the credentials'))
+  for (const id of IDS.west) await sites.hosts[id]!.shell('sed -i s/change-me/changed/ /etc/millrace/server.properties')
+  const output = await retry(() => sites.type(page.lines('Change the credentials', 1)), TIMEOUT_MS)
+  await retry(() => sites.west.shell('millrace mirror status east --profile west'), TIMEOUT_MS)
+  check(
+    output.split('\n').length === IDS.west.length,
+    `the mirror goes on with a new password: ${output.split('\n')[0]}`,
+  )
+}
+
+async function drill(report: Report): Promise<void> {
+  const { check, say } = report
+  const sites = await Sites.open(report.directory, CONNECTING, false)
+  const { east, west, hosts } = sites
   const produce = (desk: Host, word: string, count: number) =>
     desk.shell(`seq -f '${word}-%g' ${count} | sed 's/.*/&:&/' | millrace produce orders --key-separator : ${AS_ALICE}`)
   const records = async (desk: Host, flags = '') =>
@@ -47,6 +100,11 @@ await verify('mirror-sites', {}, async (_, report) => {
       .split('\n')
       .slice(0, -1)
   const untilEqual = () => until(async () => `${await records(east)}` === `${await records(west)}`, TIMEOUT_MS)
+  const aboutOrders = (output: string) =>
+    output
+      .split('\n')
+      .filter((line) => /\borders\b/.test(line))
+      .join('\n')
 
   const roundTrip = await west.shell(
     `python3 -c "import socket,timeit; print(min(timeit.repeat(lambda: socket.create_connection(('node-1', 9092)), number=1)) * 1000)"`,
@@ -56,10 +114,16 @@ await verify('mirror-sites', {}, async (_, report) => {
     'millrace topic create orders --partitions 6 --profile east',
     'millrace acl add --principal User:alice --producer --consumer --topic orders --group readers --profile east',
   )
+  const shop = new Shop(sites, report)
+  await shop.prepare('--config confluent.value.schema.validation=true --config millrace.retention.hold.groups=billing')
+  east.write('payment.avsc', PAYMENT_SCHEMA)
+  await east.type(
+    `millrace schema register payments-value payment.avsc --registry https://node-1:8081 ${await shop.login('east')}`,
+  )
   await produce(east, 'early', 20_000)
   await records(east, '--group readers')
-  say(await type(page.lines('Migrate')))
-  await type(page.lines('Control the traffic'))
+  say(await sites.type(page.lines('Migrate')))
+  await sites.type(page.lines('Control the traffic'))
   await untilEqual()
   await until(
     async () => /orders +0 +[1-9]/.test((await west.attempt('millrace group describe readers --profile west')).stdout),
@@ -68,25 +132,36 @@ await verify('mirror-sites', {}, async (_, report) => {
   await west.type('millrace mirror start east --profile west')
   const refusal = await produce(west, 'refused', 1).catch(({ message }) => message)
   check(/read-only mirror of east/.test(refusal), 'alice reads in west by her copied ACLs, and cannot write')
+  await shop.start(SERVICE_NAME)
 
   const load = east.shell(
-    `for i in $(seq 60); do seq -f "load-$i-%g" 100 | sed 's/.*/&:&/'; sleep 0.1; done | millrace produce orders --key-separator : ${AS_ALICE}`,
+    `for i in $(seq 150); do seq -f "load-$i-%g" 40 | sed 's/.*/&:&/'; sleep 0.1; done | millrace produce orders --key-separator : ${AS_ALICE}`,
   )
   await until(async () => (await records(west, '--from -1')).some((line) => line.includes('load')), TIMEOUT_MS)
-  ip('link set far down')
+  const lastSafe = await shop.interruptWithBacklog(() => sites.setLink('down'))
   await load
   await produce(east, 'cut-off', 500)
   const startedMs = performance.now()
-  say(`${await type(page.lines('Failover drill'))}, after ${secondsSince(startedMs)}`)
+  say(`${await sites.type(page.lines('Failover drill'))}, after ${secondsSince(startedMs)}`)
+  sites.closeToClients('east')
+  await shop.moveTo('west')
+  const inEast = { payments: await shop.storedIn('east', 'payments'), jobs: await shop.storedIn('east', 'jobs') }
+  const inWest = { payments: await shop.storedIn('west', 'payments'), jobs: await shop.storedIn('west', 'jobs') }
+  // Only records that east has, from its last seconds before the cut, may be missing.
+  const lagOf = (topic: keyof typeof inEast) =>
+    new Set([...inEast[topic]].filter((each) => each > lastSafe && !inWest[topic].has(each)))
+  await shop.checkRecords('west', lagOf)
+
   await produce(west, 'west', 5000)
-  const [ofEast, ofWest] = [await records(east), await records(west)]
+  const ofEast = await records(east)
+  const ofWest = await records(west)
   check(
     `${await records(west, '--group readers')}` === `${ofWest.filter((line) => !line.includes('early'))}`,
     'the group resumes in west where it stopped',
   )
   check(ofWest.filter((line) => line.includes('west')).length === 5000, 'west takes writes while east is cut off')
 
-  ip('link set far up')
+  sites.setLink('up')
   // This node misses the truncation, and must catch up on it.
   await hosts[1]!.node.kill()
   const kept = new Set(ofWest)
@@ -102,14 +177,16 @@ await verify('mirror-sites', {}, async (_, report) => {
     async () => (await east.attempt('millrace status --json --profile east')).stdout.includes('"isFenced": true'),
     TIMEOUT_MS,
   )
+  // The application's members in east end with their sessions.
+  await retry(() => sites.type(page.lines('Failover drill', 1).slice(0, 1)), TIMEOUT_MS)
   const refused = await east.attempt('millrace mirror reverse west --profile east')
   check(
-    refused.code === 1 && refused.stdout.trim() === expected.join('\n'),
+    refused.code === 1 && aboutOrders(refused.stdout) === expected.join('\n'),
     `reverse names exactly what east would lose, and refuses: ${refused.stderr.trim()}`,
   )
-  const [reversed] = await Promise.all([type(page.lines('Failover drill', 1)), produce(west, 'meanwhile', 5000)])
+  const [reversed] = await Promise.all([sites.type(page.lines('Failover drill', 1)), produce(west, 'meanwhile', 5000)])
   check(
-    reversed === [...expected.map((line) => `discarding ${line}`), 'orders mirrors west'].join('\n'),
+    aboutOrders(reversed) === [...expected.map((line) => `discarding ${line}`), 'orders mirrors west'].join('\n'),
     'with --discard it names the same, and east follows',
   )
   await hosts[1]!.type('millrace start /etc/millrace/server.properties')
@@ -119,73 +196,18 @@ await verify('mirror-sites', {}, async (_, report) => {
   await hosts[2]!.type('millrace start /etc/millrace/server.properties')
   await retry(() => east.shell('millrace status --profile east'), TIMEOUT_MS)
 
-  await type(page.lines('Failover drill', 2))
+  await shop.interruptWithBacklog(() => sites.closeToClients('west'))
+  const [promoteBack, reverseBack] = page.lines('Failover drill', 2)
+  await retry(() => sites.type([promoteBack!]), TIMEOUT_MS)
+  await sites.type([reverseBack!])
+  await shop.moveTo('east')
+  await shop.checkRecords('east', lagOf)
+
   await produce(east, 'back', 100)
-  await type(page.lines('Migrate', 1))
-  const [first, second] = [await records(east), await records(west)]
-  const final = new Set(first)
+  await untilEqual()
+  const final = new Set(await records(east))
   check(
-    `${first}` === `${second}` && ofWest.every((line) => final.has(line)) && first.length === ofWest.length + 5100,
-    `after a failback and a migration, both sites have the same ${first.length} records, and all that west acknowledged`,
-  )
-})
-
-/** Resolves to the hosts by their ids, with both clusters running. */
-async function openSites({ directory }: Report): Promise<Record<number, Host>> {
-  const [network, ids] = [currentNetwork()!, [...IDS.east, ...IDS.west, DESKS.east, DESKS.west]]
-  await new NodeProcess(['python3', join(import.meta.dirname, 'mirror/distance.py'), '0.025'], {
-    stderrPath: join(directory, 'distance.stderr'),
-  }).waitForOutput(/ready/)
-  for (const line of [
-    'add west up type bridge',
-    'set near master hub up',
-    'set far master west up',
-    ...[...IDS.west, DESKS.west].map((id) => `set port${id} master west`),
-  ])
-    ip(`link ${line}`)
-  const shared = mkdirSync(join(directory, 'hosts'), { recursive: true })!
-  writeFileSync(join(shared, 'resolv.conf'), 'nameserver 127.0.0.1\n')
-  writeFileSync(
-    join(shared, 'hosts'),
-    ['127.0.0.1 localhost', ...ids.map((id) => `${network.hostOf(id)} node-${id}`)].join('\n'),
-  )
-  const hosts = Object.fromEntries(ids.map((id) => [id, new Host(id, shared, network.launch(id).tracer)]))
-  for (const name of ['east', 'west'] as const)
-    await hosts[DESKS[name]]!.type(
-      `millrace tls init ${IDS[name].map((id) => `node-${id}`).join(' ')}`,
-      ...IDS[name].map((id, i) => `rsync -a secure/node-${i + 1}/ node-${id}:/etc/millrace/`),
-    )
-  await Promise.all([startSite(hosts, 'east', 'west'), startSite(hosts, 'west', 'east')])
-  return hosts
-}
-
-async function startSite(hosts: Record<number, Host>, name: Name, other: Name): Promise<void> {
-  const towards = (site: Name, lines: readonly string[]) =>
-    lines.map((line) => line.replaceAll('east', site).replace(/(?<=node-)\d/g, (n) => `${IDS[site][Number(n) - 1]}`))
-  const started = IDS[name].map((id, i) => {
-    const host = hosts[id]!
-    host.write(`config/${other}-ca.pem`, hosts[DESKS[other]]!.read('secure/ca.pem'))
-    host.write(
-      'config/server.properties',
-      [host.read('config/server.properties'), ...towards(other, page.lines('Connect to the source', 1))].join('\n'),
-    )
-    const format = `millrace format --cluster-id ${CLUSTER_IDS[name]} --config /etc/millrace/server.properties ${i === 0 ? '--standalone' : '--no-initial-controllers'}`
-    return host.type(format, 'millrace start /etc/millrace/server.properties')
-  })
-  await Promise.all(started)
-  const desk = hosts[DESKS[name]]!
-  await desk.type(
-    `millrace profile add ${name} --from secure/admin.properties`,
-    'echo change-me > mirror.password',
-    'cp secure/client.properties alice.properties',
-  )
-  await desk.type(
-    ...towards(name, page.lines('Connect to the source')),
-    `millrace user add alice --save-to alice.properties --profile ${name}`,
-  )
-  await until(
-    async () =>
-      JSON.parse((await desk.attempt(`millrace status --json --profile ${name}`)).stdout).quorum?.voters.length === 3,
-    TIMEOUT_MS,
+    ofWest.every((line) => final.has(line)) && final.size === ofWest.length + 5100,
+    `after the failback, both sites have the same ${final.size} records, and all that west acknowledged`,
   )
 }

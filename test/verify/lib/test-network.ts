@@ -82,6 +82,16 @@ export class TestNetwork {
     this.#nft(id, [...chains, ...rules])
   }
 
+  /** Resets the host's TCP connections to the others, as a firewall that rejects does. `heal` ends it. */
+  reject(id: number, others: readonly number[]): void {
+    const addresses = others.map(this.hostOf).join(', ')
+    this.#nft(id, [
+      'add table ip faults',
+      'add chain ip faults sent { type filter hook output priority 0; }',
+      `add rule ip faults sent ip daddr { ${addresses} } meta l4proto tcp reject with tcp reset`,
+    ])
+  }
+
   heal(id: number): void {
     this.#nft(id, ['add table ip faults', 'delete table ip faults'])
   }
