@@ -10,12 +10,14 @@ import { isAtSource, namesOf, type PassContext } from './local.ts'
 
 /** What a pass has found of the source's groups. */
 export interface FollowedGroups extends Pick<ShareConfigs, 'deadLetters'> {
+  /** The topics whose groups were examined. */
+  readonly topics: readonly string[]
   readonly groups: readonly SourceGroup[]
   /** The dead-letter topics that exist in this cluster. */
   readonly existingTargets: ReadonlySet<string>
 }
 
-export const NO_GROUPS: FollowedGroups = { groups: [], deadLetters: [], existingTargets: new Set() }
+export const NO_GROUPS: FollowedGroups = { topics: [], groups: [], deadLetters: [], existingTargets: new Set() }
 
 /** The pass must be final. Remarks about other topics do not count. */
 export function verdictOn(topics: readonly ViewedTopic[], context: PassContext, followed: FollowedGroups): Rehearsal {

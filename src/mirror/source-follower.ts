@@ -57,9 +57,10 @@ export class SourceFollower {
       const copying = readOnly.filter(({ state }) => isCopying(state))
       const promoting = copying.filter(({ state }) => state.phase === 'promoting')
       const remarks = new Remarks()
+      let examined: readonly string[] = []
       if (!link.isFollowing && copying.length === 0) this.disconnect()
-      else await this.#copyAndPromote(local, link, remarks, promoting)
-      this.#lastKnown.update(remarks, namesOf(copying), namesOf(readOnly))
+      else examined = await this.#copyAndPromote(local, link, remarks, promoting)
+      this.#lastKnown.update(remarks, examined, namesOf(readOnly))
 
       const pass = {
         source: link.name,
@@ -104,6 +105,7 @@ export class SourceFollower {
     return { link, source, metadata, local, remarks, isFinal, isTrial } satisfies PassContext
   }
 
+  /** Resolves to the topics that went through every step. One that was paused meanwhile is not among them. */
   async #copyAndPromote(local: Local, link: MirrorLink, remarks: Remarks, promoting: readonly ViewedTopic[]) {
     try {
       const context = await this.#contextOf(local, link, remarks, promoting.length > 0, false)
@@ -114,8 +116,10 @@ export class SourceFollower {
       const names = namesOf(topics)
       for (const line of strandedDeadLetters(names, context, followed)) remarks.add('notice', names, line)
       if (promoting.length > 0) await finishPromotion(promoting, context, followed)
+      return followed.topics
     } catch (error) {
       remarks.add('failure', ALL_TOPICS, firstLineOf(error))
+      return []
     }
   }
 
@@ -138,8 +142,9 @@ export class SourceFollower {
 
     const validating = await step('configs are not copied', updateMirrors(context, topics))
     checkSchemas(context, differences ?? null, topics, validating ?? [])
-    if (link.groups === '') return NO_GROUPS
-    return (await step('committed offsets are not copied', this.#copyGroups(context, topics))) ?? NO_GROUPS
+    const withoutGroups = { ...NO_GROUPS, topics: namesOf(topics) }
+    if (link.groups === '') return withoutGroups
+    return (await step('committed offsets are not copied', this.#copyGroups(context, topics))) ?? withoutGroups
   }
 
   async #copyGroups(earlier: PassContext, examined: readonly ViewedTopic[]): Promise<FollowedGroups> {
@@ -159,7 +164,7 @@ export class SourceFollower {
     await this.#commits.copy(context, { atSource, here, beginEarliest }, topics)
     const targets = deadLetters.map(({ target }) => target)
     const existing = targets.length === 0 ? [] : (await partitionsOf(context.local.client, targets)).keys()
-    return { groups: atSource, deadLetters, existingTargets: new Set(existing) }
+    return { topics: namesOf(topics), groups: atSource, deadLetters, existingTargets: new Set(existing) }
   }
 }
 

@@ -191,6 +191,6 @@ test("a retention hold follows, is added to this cluster's own, and keeps its re
   await east.broker.stop()
   await west.ok('mirror failover east --topics orders')
   await west.ok('mirror failover east')
-  await west.untilRange('unheld', 10, 10)
+  await expect.poll(() => west.ok('consume unheld --until-end')).toEqual([])
   expect(await west.ok('consume orders --group billing --until-end')).toEqual(TEN.slice(2))
 })
