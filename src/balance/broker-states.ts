@@ -16,12 +16,14 @@ const SILENT_MS = 30_000
 
 export type Heartbeat = Pick<BrokerHeartbeatRequest, 'brokerId' | 'slowBroker' | 'loads' | 'leaseClaims'>
 
+type Unfitness = 'unreachable' | 'unconfigured'
+
 /** The open brokers that cannot take their full share yet. */
 export interface Judgement {
   /** These have not been in all their ISRs since they started. */
   readonly recovering: readonly number[]
-  /** The peers of these have failed to reach them. */
-  readonly unreached: readonly number[]
+  /** These would fail as leaders: their peers cannot reach them, or their settings lack a mirror's source. */
+  readonly unfit: ReadonlyMap<number, Unfitness>
   /** The peers of these have not tried yet. */
   readonly untried: readonly number[]
 }
@@ -81,7 +83,7 @@ export class BrokerStates {
     }
 
     const recovering: number[] = []
-    const unreached: number[] = []
+    const unfit = new Map<number, Unfitness>()
     const untried: number[] = []
     for (const broker of plan.open) {
       const { id } = broker
@@ -89,14 +91,16 @@ export class BrokerStates {
       if (!isRecovered) recovering.push(id)
 
       const reach = this.#reachOf(plan, broker)
-      if (reach === 'unreached') unreached.push(id)
       if (reach === 'unknown') untried.push(id)
+      if (reach === 'unreached') unfit.set(id, 'unreachable')
+      else if (this.#lacksSource(plan, id)) unfit.set(id, 'unconfigured')
+      const isFit = reach === 'reached' && !unfit.has(id)
 
       // A broker that is being filled would get too many leaders for the replicas that are still to come.
-      broker.takesLeaders = isRecovered && reach === 'reached' && this.#durations.held(`filled ${id}`) < 0
-      broker.takesReplicas &&= reach === 'reached' && (plan.settings.mode === 'off' || this.isKnown(id))
+      broker.takesLeaders = isRecovered && isFit && this.#durations.held(`filled ${id}`) < 0
+      broker.takesReplicas &&= isFit && (plan.settings.mode === 'off' || this.isKnown(id))
     }
-    return { recovering, unreached, untried }
+    return { recovering, unfit, untried }
   }
 
   #isRecovered(id: number): boolean {
@@ -116,6 +120,20 @@ export class BrokerStates {
       )
     }
     return reach.state
+  }
+
+  /** A source that every broker lacks counts against none, because no other leader would copy from it either. */
+  #lacksSource(plan: Plan, id: number): boolean {
+    const { reports } = this.#survey
+    const isElsewhere = (source: string) =>
+      [...reports.values()].some(({ missingSources }) => !missingSources?.includes(source))
+    const source = reports.get(id)?.missingSources?.find(isElsewhere)
+    if (source === undefined) return false
+
+    plan.block(
+      `broker ${id} gets no replicas, because it has no millrace.mirror.source.${source}.bootstrap.servers: add it, and run \`millrace mirror reload ${source}\``,
+    )
+    return true
   }
 
   /** Such a broker neither reports nor throttles. Apache Kafka supports older metadata than any millrace. */

@@ -162,7 +162,7 @@ export class Planner {
   }
 
   /** Takes the leaderships from the avoided brokers, and returns them to the preferred ones. */
-  *#placeLeaders(plan: Plan, { recovering, unreached, untried }: Judgement, restraint: string | null): Steps {
+  *#placeLeaders(plan: Plan, { recovering, unfit, untried }: Judgement, restraint: string | null): Steps {
     const { image, settings } = plan
     for (const id of this.#away) if (image.brokers.get(id) === undefined) this.#away.delete(id)
     for (const { id } of plan.brokers) if (avoidanceOf(image, id) !== null) this.#away.add(id)
@@ -172,7 +172,7 @@ export class Planner {
       settings.movesLeaders &&
       restraint === null &&
       this.#durations.holds(`recovered ${id}`) >= Math.min(settings.imbalanceMs, RETURN_MS)
-    const unready = new Set([...recovering, ...unreached, ...untried])
+    const unready = new Set([...recovering, ...unfit.keys(), ...untried])
     const returning = new Set(plan.open.filter(({ id }) => !unready.has(id) && (this.#away.has(id) || isDue(id))))
 
     yield* moveAvoidedLeaders(plan, returning)
@@ -253,7 +253,7 @@ function hintsOf(plan: Plan, judgement: Judgement, restraint: string | null, rec
   return {
     recovering: isActive ? judgement.recovering : [],
     full: isActive ? full : [],
-    unreached: judgement.unreached,
+    unfit: [...judgement.unfit.keys()],
     recalled: [...recalled],
     returnsLeaders: isActive,
   }

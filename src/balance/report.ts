@@ -52,19 +52,17 @@ export function* brokerRows(plan: Plan, survey: Survey, judgement: Judgement): S
   return [...rows.values()]
 }
 
-function stateOf({ image }: Plan, { id, isServing }: Broker, { recovering, unreached }: Judgement): string {
+function stateOf({ image }: Plan, { id, isServing }: Broker, { recovering, unfit }: Judgement): string {
   const avoidance = avoidanceOf(image, id)
   if (avoidance !== null) return avoidance
   if (!isServing) return 'fenced'
-  if (unreached.includes(id)) return 'unreachable'
-  return recovering.includes(id) ? 'recovering' : 'serves'
+  return unfit.get(id) ?? (recovering.includes(id) ? 'recovering' : 'serves')
 }
 
 /** Returns why a command should give the broker no new replica, or null. */
-function refusalOf({ image, settings }: Plan, broker: Broker, { unreached }: Judgement): string | null {
-  const avoidance = avoidanceOf(image, broker.id)
-  if (avoidance !== null) return avoidance
-  if (unreached.includes(broker.id)) return 'unreachable'
+function refusalOf({ image, settings }: Plan, broker: Broker, { unfit }: Judgement): string | null {
+  const state = avoidanceOf(image, broker.id) ?? unfit.get(broker.id)
+  if (state !== undefined) return state
   if (broker.isCordoned) return 'cordoned'
   return broker.hasRoom(0, settings.diskShare) ? null : 'full'
 }

@@ -235,6 +235,7 @@ class LocalBroker implements EngineBroker {
             connect,
             registration,
             ledTraffic: () => this.#shards.ledTraffic(),
+            missingSources: () => this.#services.mirrors.missingSources(),
             reach: (brokerId) => this.#shards.reach(brokerId, this.#directories!.metadata.clusterId),
             isAllReplicated: () => this.#shards.isAllReplicated(),
             leaseMemory: new LeaseMemory(this.shared.lease),

@@ -40,8 +40,8 @@ export interface BalanceHints {
   recovering: readonly number[]
   /** These get a new partition only if the others are too few. */
   full: readonly number[]
-  /** Their peers cannot reach these. They count as full, and are elected only if no other replica can lead. */
-  unreached: readonly number[]
+  /** These would fail as leaders. They count as full, and are elected only if no other replica can lead. */
+  unfit: readonly number[]
   /** These are to give their lease back, because a leadership of theirs waits to be moved. */
   recalled: readonly number[]
   /** The balancer returns leaderships to the preferred replicas, so the periodic election need not risk a loss. */

@@ -97,7 +97,7 @@ export class Controller implements ControllerState {
   readonly image = new MetadataImage()
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
-  readonly hints: BalanceHints = { recovering: [], full: [], unreached: [], recalled: [], returnsLeaders: false }
+  readonly hints: BalanceHints = { recovering: [], full: [], unfit: [], recalled: [], returnsLeaders: false }
   readonly #epoch: number
   readonly #collisionKeys = new Map<string, string>()
   #nextOffset: number

@@ -95,7 +95,7 @@ export function isActiveBroker({ image }: ControllerState, brokerId: number): bo
 
 /** An avoided broker leads only if no other replica can. */
 export function isAvoided({ image, hints }: ControllerState, brokerId: number): boolean {
-  return avoidanceOf(image, brokerId) !== null || hints.unreached.includes(brokerId)
+  return avoidanceOf(image, brokerId) !== null || hints.unfit.includes(brokerId)
 }
 
 export function circumstancesOf(

@@ -1,10 +1,13 @@
-// A mirror with three replicas: every one of them has the source's log, and forgets its producers.
+// A mirror in a cluster: every replica has the source's log and forgets its producers, and every leader can copy.
 import { afterAll, expect, test } from 'vitest'
 import { produceBatch } from '../../src/client/records.ts'
 import { millrace } from '../cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import { deleteRecords, deleteTopic, produce } from '../kit/client.ts'
+import { Cluster } from '../kit/cluster.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { SmallCluster } from '../kit/small-cluster.ts'
+import { partitionsBy } from '../verify/lib/cluster-admin.ts'
 import { startSites, stopSites } from './sites.ts'
 
 afterAll(stopSites)
@@ -62,4 +65,43 @@ test('followers begin at the start, follow a copy made anew, and take a mirrored
     'west-1',
     'west-2',
   ])
+})
+
+test('the balancer gives a new broker nothing until its file has the source', async ({ onTestFinished }) => {
+  const { east } = await startSites({ east: {} })
+  const withSource = new Set([1])
+  class West extends Cluster {
+    override settingsOf(id: number) {
+      const source = { 'millrace.mirror.source.east.bootstrap.servers': `127.0.0.1:${east.broker.port}` }
+      return { ...super.settingsOf(id), ...(withSource.has(id) && source) }
+    }
+  }
+  const west = new West(temporaryDirectory('west'), {
+    ids: [1, 2],
+    rolesOf: (id) => (id === 1 ? 'broker,controller' : 'broker'),
+    settings: { 'broker.heartbeat.interval.ms': 500, 'millrace.balance.imbalance.ms': 1000 },
+  })
+  onTestFinished(() => west.close().then(() => removeDirectory(west.directory)))
+  const run = async (line: string) => (await millrace(line, west.addressOf(1))).join('\n')
+  const leaders = async () => (await partitionsBy(west, 1, 'orders')).map(({ leaderId }) => leaderId).sort()
+
+  await west.assignPorts()
+  await Promise.all(west.ids.map((id) => west.format(id)))
+  await west.start(1)
+  await east.ok('topic create orders --partitions 2')
+  expect(await run('mirror start east --topics orders')).toContain('exit 0')
+
+  await west.start(2)
+  await expect
+    .poll(() => run('cluster balance'), { timeout: 20_000 })
+    .toContain('it has no millrace.mirror.source.east')
+  expect(await run('cluster spread -r 2')).toMatch(/^exit 1.*broker 2 is unconfigured/s)
+  expect(await leaders()).toEqual([1, 1])
+
+  await west.stop(2)
+  withSource.add(2)
+  await west.start(2)
+  await expect.poll(leaders, { timeout: 30_000 }).toEqual([1, 2])
+  for (const partition of [0, 1]) await produce(east.client, 'orders', partition, batchOf(['a']))
+  await expect.poll(() => run('consume orders --until-end')).toBe('exit 0\na\na')
 })

@@ -42,6 +42,7 @@ export interface ClusterMembershipOptions {
   /** The registration, which is complete once the listeners are bound. */
   readonly registration: () => Registration
   readonly ledTraffic: LoadReporterOptions['ledTraffic']
+  readonly missingSources: LoadReporterOptions['missingSources']
   readonly reach: PeerReachOptions['reach']
   readonly isAllReplicated: LeaseDriverOptions['isAllReplicated']
   readonly leaseMemory: LeaseMemory

@@ -34,6 +34,8 @@ export interface LoadReporterOptions {
   readonly log: Log
   /** Resolves to a report for each shard. */
   readonly ledTraffic: () => Promise<LedTraffic[]>
+  /** Returns the sources of mirror topics that this broker's settings lack. */
+  readonly missingSources: () => string[]
 }
 
 export class LoadReporter {
@@ -84,7 +86,7 @@ export class LoadReporter {
   }
 
   async #measure(offset: number): Promise<void> {
-    const { clock, image, settings, peers, ledTraffic } = this.#options
+    const { clock, image, settings, peers, ledTraffic, missingSources } = this.#options
     const before = this.#last
     const atMs = clock.nowMs()
     this.#last = { atMs, offset }
@@ -106,6 +108,7 @@ export class LoadReporter {
       toOffset: offset,
       ...meansOf(rest, Math.max(1, restCount)),
       ...reach,
+      missingSources: missingSources(),
       copies,
       partitions: listed.map((each) => ({ topicId: each.topicId, partition: each.partition, ...meansOf(each, 1) })),
       disks: await this.#disks(shards, atMs),

@@ -113,6 +113,12 @@ export class NodeMirrors implements Service {
     return this.#thread.close()
   }
 
+  /** Returns the sources that mirror topics copy from, and that this node's settings lack. */
+  missingSources(): string[] {
+    const needed = new Set(this.#stored.topics.flatMap(({ state }) => (isReadOnly(state) ? state.source : [])))
+    return [...needed].filter((source) => !this.#sources.some(({ name }) => name === source))
+  }
+
   async query(query: MirrorQuery): Promise<unknown> {
     if (this.#node === null) throw new Error('the broker is starting or stopping')
     const { plane, directories, ownRoute } = this.#node

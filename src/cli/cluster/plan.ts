@@ -17,8 +17,10 @@ export interface PlannedBroker {
   readonly refusal?: string | null
 }
 
+/** A broker in these states has no share of the load. */
+const ABSENT_STATES: readonly unknown[] = ['leaving', 'unreachable', 'unconfigured']
 /** A broker that is drained, slow or full gets a replica if no other can take it. One in these states never does. */
-const CLOSED_STATES: readonly unknown[] = ['leaving', 'unreachable', 'cordoned']
+const CLOSED_STATES: readonly unknown[] = [...ABSENT_STATES, 'cordoned']
 
 export function isClosed({ refusal }: PlannedBroker): boolean {
   return CLOSED_STATES.includes(refusal)
@@ -76,7 +78,7 @@ export function planReassignments(
 }
 
 function brokerOf({ id, rack, isServing, refusal = null }: PlannedBroker, { leaving }: Goal): Broker {
-  const isOpen = isServing && id !== leaving && refusal !== 'leaving' && refusal !== 'unreachable'
+  const isOpen = isServing && id !== leaving && !ABSENT_STATES.includes(refusal)
   const broker = new Broker(id, rack, isServing, isOpen)
   broker.takesReplicas &&= refusal !== 'cordoned'
   broker.takesLeaders &&= refusal !== 'drained' && refusal !== 'slow'

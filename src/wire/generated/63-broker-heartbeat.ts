@@ -64,7 +64,7 @@ export function readBrokerHeartbeatRequest(reader: Reader, version: number): Bro
     } else if (tag === 10000) {
       into.slowBroker = reader.readInt32()
     } else if (tag === 10001) {
-      into.loads = readItems(reader, version, reader.readArrayCount(true, 43, 384), readLoadReport)
+      into.loads = readItems(reader, version, reader.readArrayCount(true, 43, 424), readLoadReport)
     } else if (tag === 10002) {
       into.leaseClaims = readItems(reader, version, reader.readArrayCount(true, 11, 80), readLeaseClaim)
     } else reader.position = tagEnd
@@ -131,6 +131,7 @@ export interface LoadReport {
   copies?: ReportedCopy[]
   reachedBrokers?: number[]
   unreachedBrokers?: number[]
+  missingSources?: string[]
 }
 
 function readLoadReport(reader: Reader, version: number): LoadReport {
@@ -164,6 +165,8 @@ function readLoadReport(reader: Reader, version: number): LoadReport {
       into.reachedBrokers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
     } else if (tag === 10003) {
       into.unreachedBrokers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+    } else if (tag === 10004) {
+      into.missingSources = reader.readStrings(reader.readArrayCount(true, 1, 16), true)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -208,6 +211,13 @@ function writeLoadReport(writer: Writer, version: number, value: LoadReport): vo
     const mark = writer.beginTag(10003)
     writer.writeArrayCount(value.unreachedBrokers.length, true)
     writer.writeInt32s(value.unreachedBrokers)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.missingSources !== undefined) {
+    const mark = writer.beginTag(10004)
+    writer.writeArrayCount(value.missingSources.length, true)
+    writer.writeStrings(value.missingSources, true)
     writer.endTag(mark)
     tags++
   }
