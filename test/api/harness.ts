@@ -92,7 +92,7 @@ export function shardContext(image: MetadataImage, change: Partial<ShardContext>
 export function controlOf(
   image: MetadataImage,
   change: Partial<ControllerSettings> = {},
-): Pick<ControlContext, 'submit'> {
+): Pick<ControlContext, 'submit' | 'balancer'> {
   const settings = {
     partitionCountDefault: 1,
     replicationFactorDefault: 1,
@@ -102,6 +102,7 @@ export function controlOf(
   }
   const controller = new Controller(settings, 1, image.copy(), image.offset + 1, 0)
   return {
+    balancer: () => null,
     submit: async (type, command) => {
       const { result } = controller.execute(type, command, 0)
       while (controller.isUnfinished) controller.nextPart()
