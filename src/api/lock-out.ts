@@ -1,14 +1,30 @@
-// Refuses a change of the connection limits that would shut its own caller out. Runs on the control thread.
+// Refuses a change of the connection limits that would shut its own caller out, or stop a node. Runs on the control thread.
 //
 // A stored limit overrides the broker's file, and outlasts a restart. So only a connection can take it back.
 
 import { isConnectionLimit, parseOverrides } from '../config/connection-limits.ts'
+import { blocksClients } from '../config/protective-settings.ts'
+import { isEarlierRelease } from '../controller/features.ts'
 import { addressToBytes, javaAddress } from '../lib/ip-address.ts'
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { ForwardingContext } from './define-api.ts'
 
 /** A null value deletes the setting. */
 export type SettingChanges = ReadonlyMap<string, string | null>
+
+/** An earlier release cannot enforce a stored limit of 0, and stops when it reads one. Returns the refusal, or null. */
+export function stoppedNodeBy(broker: string, changes: SettingChanges, context: ForwardingContext): string | null {
+  if (![...changes].some(([name, value]) => value !== null && blocksClients(name, value))) return null
+
+  // The registration of a controller outlasts its removal from the quorum.
+  const { image } = context
+  const voters = context.quorum().voters.map(({ id }) => ({ id, features: image.controllers.get(id)?.features ?? [] }))
+  const earlier = [...image.brokers.all(), ...voters].find(
+    ({ id, features }) => (broker === '' || broker === `${id}`) && isEarlierRelease(features),
+  )
+  if (earlier === undefined) return null
+  return `A limit of 0 would stop node ${earlier.id}, which runs an earlier release: upgrade it first`
+}
 
 /** Returns the reason to refuse the changes, or null. `broker` is a node id, or empty for all brokers. */
 export function lockOutBy(

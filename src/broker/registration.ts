@@ -1,6 +1,6 @@
 // Builds the contents of BrokerRegistration and ControllerRegistration requests.
 import type { Settings } from '../config/settings.ts'
-import { registeredFeatures } from '../controller/features.ts'
+import { GENERATION, registeredFeatures } from '../controller/features.ts'
 import { NO_EPOCH } from '../model/ids.ts'
 import type { LastRun } from '../storage/recovery/last-run.ts'
 import type { BrokerRegistrationRequest } from '../wire/generated/62-broker-registration.ts'
@@ -54,7 +54,7 @@ export function registeredListeners(
 
 /** The features of this release, as a controller's registration names them. */
 export function featureRanges(): Registration['features'] {
-  return registeredFeatures.map(({ name, minVersion, maxVersion }) => ({
+  return [...registeredFeatures, GENERATION].map(({ name, minVersion, maxVersion }) => ({
     name,
     minSupportedVersion: minVersion,
     maxSupportedVersion: maxVersion,

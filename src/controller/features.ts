@@ -47,6 +47,21 @@ export const registeredFeatures: readonly SupportedFeature[] = [
   { name: 'kraft.version', minVersion: 0, maxVersion: 1 },
 ]
 
+/**
+ * A registration names this range too, and no cluster finalizes it. Its maximum tells the node's release from earlier
+ * ones, also while the node is down. It rises with each release that can run on metadata that stops the one before.
+ */
+export const GENERATION: SupportedFeature = { name: 'millrace.generation', minVersion: 0, maxVersion: 1 }
+
+/** Returns whether a registration is of an earlier release of millrace. Apache Kafka supports older metadata than any. */
+export function isEarlierRelease(
+  features: readonly { name: string; minSupportedVersion: number; maxSupportedVersion: number }[],
+): boolean {
+  const rangeOf = (wanted: string) => features.find(({ name }) => name === wanted)
+  const isMillrace = (rangeOf(VERSION_FEATURE)?.minSupportedVersion ?? 0) >= METADATA_VERSION
+  return isMillrace && (rangeOf(GENERATION.name)?.maxSupportedVersion ?? 0) < GENERATION.maxVersion
+}
+
 /** Returns the finalized features that clients may rely on. */
 export function servedFeatures(features: ReadonlyMap<string, number>): [name: string, level: number][] {
   return [...features].filter(([name, level]) => level > 0 && supportedFeatures.some((each) => each.name === name))

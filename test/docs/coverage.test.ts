@@ -8,6 +8,7 @@ import { DEFINITIONS } from '../../src/config/definitions.ts'
 import { isSetterConfig } from '../../src/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/config/topic-configs.ts'
 import { REMOVED_PREFIX } from '../../src/controller/balance/removed-brokers.ts'
+import { GENERATION } from '../../src/controller/features.ts'
 import { DEFAULT_MODE, SLOW_BROKER } from '../../src/metadata/balance-state.ts'
 import { GROUP_COPY_PREFIX, TOPIC_COPY_PREFIX } from '../../src/metadata/config-copies.ts'
 import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
@@ -77,7 +78,7 @@ test('npm scripts, settings and metrics in the prose exist', () => {
         !isSetterConfig(setting) &&
         ![LINK_PREFIX, TOPIC_PREFIX, DELETED_PREFIX].includes(setting) &&
         ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER].includes(setting) &&
-        ![MOVE_PREFIX, LEASE_PREFIX, REMOVED_PREFIX].includes(setting) &&
+        ![MOVE_PREFIX, LEASE_PREFIX, REMOVED_PREFIX, GENERATION.name].includes(setting) &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))
       )
     if (metric !== undefined) return !metrics.includes(`| \`${metric}\` |`)

@@ -13,6 +13,7 @@ import { installRelease, RELEASES } from './lib/releases.ts'
 import { verify } from './lib/verify.ts'
 
 const SETTINGS = { ...STRESS_SETTINGS, 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 6 }
+const SHUT_OUT = 'config set --broker= max.connections.per.ip.overrides=127.0.0.7:0'
 
 await verify('rolling', {}, async ({ small }, report) => {
   const release = installRelease(RELEASES.at(-1)!.commit)
@@ -20,6 +21,7 @@ await verify('rolling', {}, async ({ small }, report) => {
   const launch = (id: number) => (upgraded.has(id) ? {} : { release })
   const cluster = await startCluster(report.directory, { settings: SETTINGS, launch })
   const operator = new Operator(cluster.ids.map(cluster.addressOf).join(), report)
+  const atFirst = new Operator(cluster.addressOf(1), report)
   await cluster.withClient(1, (client) =>
     createTopics(client, [{ name: 'orders', partitions: 6, replicationFactor: 1 }]),
   )
@@ -32,9 +34,12 @@ await verify('rolling', {}, async ({ small }, report) => {
       if (!upgraded.delete(id)) upgraded.add(id)
       await cluster.start(id)
       await operator.healthy(`node ${id} is ${step}`, cluster.ids)
+      if (step === 'upgraded' && id === 1)
+        await atFirst.isRefused('a limit stops no node', SHUT_OUT, 'an earlier release')
     }
   }
   await operator.succeeds('a feature is enabled', 'feature set eligible.leader.replicas.version=1')
+  await operator.succeeds('an address is shut out', SHUT_OUT)
   const restraint = async () => (await cluster.withClient(1, balanceOf))?.restraint
   report.check((await restraint()) === null, 'the upgraded cluster has kept its mode, and balances itself')
   await operator.succeeds('a node is drained', 'cluster drain 2')

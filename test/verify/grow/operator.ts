@@ -63,6 +63,12 @@ export class Operator {
     this.#report.check(code === 0, `${claim}: ${line} took ${secondsSince(startedMs)}${stderr && `\n${stderr}`}`)
   }
 
+  /** Checks that a command exits with 1, and names this reason. */
+  async isRefused(claim: string, line: string, reason: string): Promise<void> {
+    const { code, stdout, stderr } = await this.#run(line)
+    this.#report.check(code === 1 && stderr.includes(reason), `${claim}: ${`${stdout}${stderr}`.trim()}`)
+  }
+
   /** Checks that the cluster becomes healthy, with exactly these nodes as brokers and as voters. */
   async healthy(claim: string, ids: readonly number[]): Promise<void> {
     const startedMs = performance.now()
