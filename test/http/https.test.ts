@@ -48,7 +48,8 @@ test('/metrics needs its own token, /healthz none, and plain HTTP gets nothing',
     expect(await get('/metrics', token)).toMatchObject({ status: 401, headers: { 'www-authenticate': 'Bearer' } })
   }
   expect((await get('/console/api/topics', METRICS_TOKEN)).status).toBe(401)
-  expect((await get('/console/api/topics', TOKEN)).status).toBe(200)
+  // A view waits only two seconds, and the console's first one must also log in to the broker.
+  await expect.poll(async () => (await get('/console/api/topics', TOKEN)).status).toBe(200)
   expect(await get('/healthz')).toMatchObject({ status: 200, text: 'ok\n' })
   await expect(send(broker.httpPort, '/healthz')).rejects.toThrow()
 })
