@@ -98,7 +98,8 @@ async function alter(
     validateOnly,
   })
   const { errorCode, errorMessage } = responses[0]!
-  if (errorCode !== 0) return { value: null, errors: errorLines(resourceName, errorCode, errorMessage), errorCode }
+  const subject = resourceType === BROKER && resourceName === '' ? 'all brokers' : resourceName
+  if (errorCode !== 0) return { value: null, errors: errorLines(subject, errorCode, errorMessage), errorCode }
   const kind = { [TOPIC]: 'topic', [BROKER]: 'broker', [GROUP]: 'group' }[resourceType]!
   return { value: { [kind]: resourceName, ...done }, errors: [] }
 }
