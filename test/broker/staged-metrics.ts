@@ -80,14 +80,15 @@ export function stage(options: Partial<BrokerMetricsOptions> = {}) {
 }
 
 /** The metrics of one mirror partition, which has caught up unless the arguments say otherwise. */
-export function stagedMirror(report: Partial<PartitionReport> = {}, problems: string[] = []) {
+export function stagedMirror(report: Partial<PartitionReport> = {}, problems: string[] = [], gaps: string[] = []) {
+  const lastKnown = gaps.map((text) => ({ kind: 'gap' as const, topics: null, text }))
   const healthy = { topicId: 'id', partition: 0, lagRecords: 0, lagMs: 400, findings: [], problem: null }
   return async () =>
     mirrorMetrics({
       sources: ['east'],
       topics: [{ name: 'orders', topicId: 'id', partitionCount: 1, state: { ...NEVER_MIRRORED, source: 'east' } }],
       partitions: [{ ...healthy, ...report } as PartitionReport],
-      passes: [{ source: 'east', linkVersion: 1, problems, notices: [] }],
+      passes: [{ source: 'east', linkVersion: 1, problems, notices: [], lastKnown }],
       fetchedBytes: [new Map([['east', 0]])],
     })
 }

@@ -29,6 +29,7 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
   const lastReport = {
     obstacles: isFaulty ? ['no room'] : [],
     runningCount: 1,
+    idleMsMax: isFaulty ? 660_000 : 540_000,
     waitingCount: 1,
     brokers: [{ id: 1, state: isFaulty ? 'slow' : 'serves' }],
   }
@@ -96,9 +97,11 @@ function faultyNode(): Promise<string> {
     logDirectories: [{ path: '/second', failure: new Error('EIO') }],
     security: securityOf(13, ['PLAINTEXT']),
     tier: tierOf({ pendingMs: 2_000_000, failures: 1 }),
-    mirrors: stagedMirror({ lagMs: null, problem: 'down', findings: [{ partition: 0, isStop: true, text: '' }] }, [
-      'denied',
-    ]),
+    mirrors: stagedMirror(
+      { lagMs: null, problem: 'down', findings: [{ partition: 0, isStop: true, text: '' }] },
+      ['denied'],
+      ['a hidden group'],
+    ),
   })
   counters.set(COUNTER.damagedSegments, 1)
   counters.set(COUNTER.unreadBytes, 4096)
