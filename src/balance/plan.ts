@@ -84,9 +84,14 @@ export class Plan extends Layout<TrackedPartition> {
     this.nowMs = nowMs
   }
 
-  /** These are the balancer's own running moves. One without a leader may never end, so nothing waits for it. */
+  /**
+   * These are the balancer's own moves that are copying. One without a leader may never end, and neither may one that has
+   * been copied and waits for another replica. So nothing waits for those.
+   */
   get advancing(): RunningMove[] {
-    return this.running.filter(({ goal, of }) => goal !== null && of.state.leader >= 0)
+    return this.running.filter(
+      ({ goal, to, of: { state } }) => goal !== null && state.leader >= 0 && to.some((id) => !state.isr.includes(id)),
+    )
   }
 
   get obstacles(): string[] {
