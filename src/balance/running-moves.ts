@@ -62,7 +62,11 @@ function review(plan: Plan, durations: Durations, move: RunningMove, note: MoveN
   else if (gone.length > 0 && (hasReturned || !canEnd)) redirect(plan, move, from.find(isGone) ?? gone[0]!)
   else if (to.every((id) => isr.includes(id))) {
     const awaited = move.replicas.filter((id) => !isr.includes(id))
-    plan.notices.add(`a move that has been copied ends once broker ${awaited.join(' or ')} is in sync again`)
+    const text = `a move that has been copied ends once broker ${awaited.join(' or ')} is in sync again`
+    // A drained broker never counts as lost, so only an operator can end this wait.
+    const needsOperator = awaited.every((id) => avoidanceOf(plan.image, id) === 'drained' && !plan.broker(id).isServing)
+    if (needsOperator) plan.block(text, partition)
+    else plan.notices.add(text)
   }
 }
 
