@@ -64,7 +64,7 @@ export function planAcls(facts: AclFacts): AclPlan {
     newDenys.filter((deny) => takesRight(deny) && (hitsMoved(deny) || (deniesWriting(deny) && mayProduce(deny)))),
   )
 
-  // Of a change to All, the part about reading still follows. A later move does not undo that.
+  // A withheld Deny of All still follows as a Deny of Read. The application's later move does not undo that.
   const readDenys = [...withheldDenys]
     .filter(isAllOnTopic)
     .map((deny) => ({ ...deny, operation: Operation.Read }))

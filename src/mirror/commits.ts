@@ -30,7 +30,7 @@ const COORDINATOR_WAIT_MS = 1000
 /** In a history, this stands for an offset that the group has reached here by itself. */
 const OWN = -1
 
-/** What this coordinator has seen of a group here. A successor begins without it, and relies on `isCopy`. */
+/** This coordinator remembers this of each local group. Its successor begins without it, and relies on `isCopy`. */
 interface History {
   readonly isShareGroup: boolean
   wasJoined: boolean
@@ -49,7 +49,7 @@ interface Comparison {
   readonly context: PassContext
 }
 
-/** What becomes of a group's offset in one partition. `old` is -1 if it has none here. */
+/** A step changes or keeps a group's offset in one partition. `old` is -1 if the group has none here. */
 interface Step extends GroupOffset {
   readonly old: number
   readonly newOffset: number

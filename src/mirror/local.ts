@@ -15,7 +15,7 @@ export interface Local extends Session {
   readonly view: MirrorView
 }
 
-/** What the steps of one pass share. */
+/** The steps of one pass share this context. */
 export interface PassContext {
   readonly link: MirrorLink
   readonly source: Source

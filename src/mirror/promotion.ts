@@ -8,7 +8,7 @@ import type { ShareConfigs } from './groups/share-configs.ts'
 import { activeGroupsOf, type SourceGroup } from './groups/source-groups.ts'
 import { isAtSource, namesOf, type PassContext } from './local.ts'
 
-/** What a pass has found of the source's groups. */
+/** A pass collects these facts about the source's groups, and the verdict on a promotion rests on them. */
 export interface FollowedGroups extends Pick<ShareConfigs, 'deadLetters'> {
   /** The topics whose groups were examined. */
   readonly topics: readonly string[]

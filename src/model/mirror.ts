@@ -149,13 +149,13 @@ export interface Pass {
   readonly linkVersion: number
   readonly problems: readonly string[]
   readonly notices: readonly string[]
-  /** What the last passes that reached the source have found. It outlasts an outage, so that a failover can name it. */
+  /** These remarks are from the last passes that reached the source. They outlast an outage, for a failover to name. */
   readonly lastKnown?: readonly Remark[]
   /** The read-only topics that a pass of this coordinator has compared with the source. */
   readonly checkedTopics?: readonly string[]
 }
 
-/** What a promotion of some topics would meet, apart from their records. */
+/** A rehearsal lists the obstacles that a promotion of some topics would meet, apart from those in their records. */
 export interface Rehearsal {
   /** The promotion would be called off for these. */
   readonly refusals: readonly string[]

@@ -42,7 +42,7 @@ export interface Probe {
   replicas(): readonly ReplicaEnd[]
 }
 
-/** What the sampler needs to know of the brokers. */
+/** The sampler asks these questions to tell a slow broker from a distant one, or from one that receives a copy. */
 export interface Peers {
   /** Returns null until the round trip has been measured. */
   roundTripMs(brokerId: number): number | null

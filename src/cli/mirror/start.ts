@@ -120,7 +120,7 @@ function listed(text: string, names: readonly string[]): string[] {
   return names.length > 0 ? [`${text}: ${someOf(names)}`] : []
 }
 
-/** Whoever has deleted every topic of a mirror, and names them again with `--topics`, begins a new migration. */
+/** An operator who has deleted every topic of a mirror, and names them again with `--topics`, begins a new migration. */
 async function isAfterTrial(
   operation: MirrorOperation,
   view: MirrorView,

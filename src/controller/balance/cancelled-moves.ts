@@ -25,7 +25,7 @@ export class CancelledMoves {
   recordsFor({ goal }: MoveNote, partition: PartitionImage): MetadataRecord[] {
     if (goal === 'leaving') return this.#endRemovals(partition)
 
-    // Whoever stops a move that only evens out still wants lost replicas to be rebuilt.
+    // An operator who cancels a move that only evens out still wants lost replicas to be rebuilt.
     const pause = UNHURRIED_GOALS.has(goal) ? (this.#pause ?? 'evening-out') : 'all'
     if (pause === this.#pause) return []
     this.#pause = pause
