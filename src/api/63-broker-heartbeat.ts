@@ -15,8 +15,14 @@ export const brokerHeartbeat = defineControlApi(
     const result = await context.submit('heartbeat', request)
     if (result.error !== null) return errorResponse(result.error)
     context.balancer()?.onHeartbeat(request)
-    const { isCaughtUp, isFenced, shouldShutDown, leaseAnswers } = result
-    return { errorCode: ErrorCode.None, isCaughtUp, isFenced, shouldShutDown, ...(leaseAnswers && { leaseAnswers }) }
+    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses } = result
+    return {
+      errorCode: ErrorCode.None,
+      isCaughtUp,
+      isFenced,
+      shouldShutDown,
+      ...(leaseResponses && { leaseResponses }),
+    }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )

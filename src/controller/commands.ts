@@ -8,7 +8,7 @@ import type { QuotaEntity } from '../model/quota.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AlterClientQuotasRequest } from '../wire/generated/49-alter-client-quotas.ts'
 import type { AlterPartitionRequest, ResponseTopic } from '../wire/generated/56-alter-partition.ts'
-import type { BrokerHeartbeatRequest, LeaseAnswer } from '../wire/generated/63-broker-heartbeat.ts'
+import type { BrokerHeartbeatRequest, LeaseResponse } from '../wire/generated/63-broker-heartbeat.ts'
 import type { ControllerRegistrationRequest } from '../wire/generated/70-controller-registration.ts'
 import type { AssignReplicasToDirsRequest, ResponseDirectory } from '../wire/generated/73-assign-replicas-to-dirs.ts'
 import type {
@@ -154,7 +154,7 @@ export interface Commands {
       readonly isCaughtUp: boolean
       readonly isFenced: boolean
       readonly shouldShutDown: boolean
-      readonly leaseAnswers?: LeaseAnswer[]
+      readonly leaseResponses?: LeaseResponse[]
     }>
   }
   /** The broker's host has refused a connection, so the process is gone. Another incarnation may register at once. */

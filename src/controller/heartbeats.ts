@@ -35,7 +35,7 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
     isCaughtUp: currentMetadataOffset >= sessions.get(brokerId)!.registeredOffset,
     isFenced: after === 'fenced' || after === 'stopped',
     shouldShutDown: after === 'stopped',
-    ...(lease !== null && { leaseAnswers: [lease.answer] }),
+    ...(lease !== null && { leaseResponses: [lease.response] }),
   }
   function* changes(): Changes {
     if (lease !== null && lease.records.length > 0) yield lease.records

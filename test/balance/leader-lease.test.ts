@@ -27,12 +27,12 @@ class Play extends ClusterPlay {
 
   deliver(claim: LeaseClaim) {
     const { result } = this.do('heartbeat', { ...this.heartbeatOf(1), leaseClaims: [claim] })
-    return result.error === null ? result.leaseAnswers![0] : undefined
+    return result.error === null ? result.leaseResponses![0] : undefined
   }
 
   exchange(): void {
     const claim = this.lease.claim()
-    this.lease.onAnswer(claim, this.deliver(claim))
+    this.lease.onResponse(claim, this.deliver(claim))
   }
 
   applyMetadata(): void {
@@ -79,7 +79,7 @@ test('the answer to a claim from before a pause proves nothing', () => {
   const claim = play.lease.claim()
   const answer = play.deliver(claim)
   play.lease.onPaused()
-  play.lease.onAnswer(claim, answer)
+  play.lease.onResponse(claim, answer)
   play.applyMetadata()
   expect(play.summary).toBe('stored, in doubt')
 
@@ -114,7 +114,7 @@ test('a delayed heartbeat does not end a later lease, and a restart does', () =>
 
 test('under a controller without leases the broker takes its own, and the next controller stores it', () => {
   const play = new Play().join(1)
-  const exchangeWithKafka = () => play.lease.onAnswer(play.lease.claim(), undefined)
+  const exchangeWithKafka = () => play.lease.onResponse(play.lease.claim(), undefined)
   play.lease.setNeeded(true)
   play.lease.onPaused()
   exchangeWithKafka()

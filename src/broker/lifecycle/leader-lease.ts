@@ -7,7 +7,7 @@
 // broker knows of each leadership that it lost before. So a broker that has been paused simply asks again.
 //
 // Invariant: `isHeld` in a claim is false only if every acknowledged record is on all in-sync replicas, and stays so.
-import type { LeaseAnswer, LeaseClaim } from '../../wire/generated/63-broker-heartbeat.ts'
+import type { LeaseClaim, LeaseResponse } from '../../wire/generated/63-broker-heartbeat.ts'
 
 export class LeaderLease {
   #isNeeded = false
@@ -19,7 +19,7 @@ export class LeaderLease {
   #grantedOffset: number | null = null
   #appliedOffset = -1
   #sequence = 0
-  /** Claims up to this one were made before the last pause, so their answers prove nothing about it. */
+  /** Claims up to this one were made before the last pause, so their responses prove nothing about it. */
   #voidSequence = 0
   /** A controller without leases has responded since the last pause. */
   #hasHeardForeignController = false
@@ -68,21 +68,21 @@ export class LeaderLease {
     return { sequence: ++this.#sequence, isHeld: this.#isHeld, isWanted: this.#isWanted }
   }
 
-  /** A controller of Apache Kafka or of an earlier release gives no answer. */
-  onAnswer(claim: LeaseClaim, answer: LeaseAnswer | undefined): void {
-    this.#isRecalled = answer?.isRecalled ?? false
+  /** A controller of Apache Kafka or of an earlier release gives no `response`. */
+  onResponse(claim: LeaseClaim, response: LeaseResponse | undefined): void {
+    this.#isRecalled = response?.isRecalled ?? false
     if (this.#isRecalled) this.#isInUse = false
     if (!claim.isWanted || claim.sequence <= this.#voidSequence) return
 
     // Such a controller names no offset. The metadata has the time until a second heartbeat to catch up.
-    if (answer === undefined && this.#isInDoubt && !this.#hasHeardForeignController) {
+    if (response === undefined && this.#isInDoubt && !this.#hasHeardForeignController) {
       this.#hasHeardForeignController = true
       return
     }
 
     this.#isHeld = true
     this.#grantCount++
-    this.#grantedOffset = answer?.grantedOffset ?? this.#appliedOffset
+    this.#grantedOffset = response?.grantedOffset ?? this.#appliedOffset
     this.onApplied(this.#appliedOffset)
   }
 

@@ -5,7 +5,7 @@ import type { Clock } from '../../lib/env.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import type { Log } from '../../observe/log.ts'
 import type { LeaseMemory } from '../../shard/produce/lease-memory.ts'
-import type { LeaseAnswer, LeaseClaim } from '../../wire/generated/63-broker-heartbeat.ts'
+import type { LeaseClaim, LeaseResponse } from '../../wire/generated/63-broker-heartbeat.ts'
 import { LeaderLease } from './leader-lease.ts'
 
 /**
@@ -79,8 +79,8 @@ export class LeaseDriver {
     return this.#lease.claim()
   }
 
-  onAnswer(claim: LeaseClaim, answer: LeaseAnswer | undefined): void {
-    this.#change(() => this.#lease.onAnswer(claim, answer))
+  onResponse(claim: LeaseClaim, response: LeaseResponse | undefined): void {
+    this.#change(() => this.#lease.onResponse(claim, response))
   }
 
   onApplied(offset: number): void {

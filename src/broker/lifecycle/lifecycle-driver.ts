@@ -37,7 +37,7 @@ export interface LifecycleDriverOptions {
   /** Whether every partition would still have a leader without this broker. */
   readonly areOthersInSync: () => boolean
   readonly reporter: Pick<LoadReporter, 'slowBroker' | 'cordonedLogDirs' | 'loads'>
-  readonly lease: Pick<LeaseDriver, 'claim' | 'onAnswer'>
+  readonly lease: Pick<LeaseDriver, 'claim' | 'onResponse'>
   readonly log: Log
   /** Called if the cluster does not accept this broker. */
   readonly onFatal: (error: Error) => void
@@ -192,8 +192,8 @@ export class LifecycleDriver {
       leaseClaims: [claim],
     })
 
-    const { errorCode, isFenced, shouldShutDown, leaseAnswers } = response
-    if (errorCode === ErrorCode.None) lease.onAnswer(claim, leaseAnswers?.[0])
+    const { errorCode, isFenced, shouldShutDown, leaseResponses } = response
+    if (errorCode === ErrorCode.None) lease.onResponse(claim, leaseResponses?.[0])
     return { type: 'heartbeat-response', error: errorCode as ErrorCode, isFenced, shouldShutDown }
   }
 }

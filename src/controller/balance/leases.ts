@@ -2,20 +2,20 @@
 //
 // Invariant: the metadata has a lease whenever its broker may have acknowledged a record that an in-sync follower lacks.
 import { leaseEnd, leaseGrant, leaseSequenceOf } from '../../metadata/leader-leases.ts'
-import type { LeaseAnswer, LeaseClaim } from '../../wire/generated/63-broker-heartbeat.ts'
+import type { LeaseClaim, LeaseResponse } from '../../wire/generated/63-broker-heartbeat.ts'
 import type { MetadataRecord } from '../../wire/generated/metadata-records.ts'
 import type { ControllerState } from '../state.ts'
 
 export interface LeaseDecision {
   readonly records: readonly MetadataRecord[]
-  readonly answer: LeaseAnswer
+  readonly response: LeaseResponse
 }
 
-/** The records must be the first of the heartbeat, because the answer names their offset. */
+/** The records must be the first of the heartbeat, because the response names their offset. */
 export function decideLease(state: ControllerState, brokerId: number, claim: LeaseClaim): LeaseDecision {
   return {
     records: recordsFor(state, brokerId, claim),
-    answer: {
+    response: {
       grantedOffset: claim.isWanted ? state.nextOffset : -1,
       isRecalled: state.hints.recalled.includes(brokerId),
     },

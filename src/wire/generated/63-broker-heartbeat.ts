@@ -5,7 +5,7 @@
 //
 // The tags from 10000 on are millrace's own, for the balancer.
 // The size and rates of a report are the means of its unlisted partitions.
-// A request has one claim of the lease, and its response has one answer.
+// A request has one claim of the lease, and the response has one element for it.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -372,7 +372,7 @@ export interface BrokerHeartbeatResponse {
   isCaughtUp: boolean
   isFenced: boolean
   shouldShutDown: boolean
-  leaseAnswers?: LeaseAnswer[]
+  leaseResponses?: LeaseResponse[]
 }
 
 export function readBrokerHeartbeatResponse(reader: Reader, version: number): BrokerHeartbeatResponse {
@@ -394,7 +394,7 @@ export function readBrokerHeartbeatResponse(reader: Reader, version: number): Br
     const tag = reader.readUnsignedVarint()
     const tagEnd = reader.readTagEnd()
     if (tag === 10000) {
-      into.leaseAnswers = readItems(reader, version, reader.readArrayCount(true, 10, 72), readLeaseAnswer)
+      into.leaseResponses = readItems(reader, version, reader.readArrayCount(true, 10, 72), readLeaseResponse)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -415,23 +415,23 @@ export function writeBrokerHeartbeatResponse(
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   const tagsMark = writer.beginTags()
   let tags = 0
-  if (value.leaseAnswers !== undefined) {
+  if (value.leaseResponses !== undefined) {
     const mark = writer.beginTag(10000)
-    writer.writeArrayCount(value.leaseAnswers.length, true)
-    for (const item of value.leaseAnswers) writeLeaseAnswer(writer, version, item)
+    writer.writeArrayCount(value.leaseResponses.length, true)
+    for (const item of value.leaseResponses) writeLeaseResponse(writer, version, item)
     writer.endTag(mark)
     tags++
   }
   writer.endTags(tagsMark, tags)
 }
 
-export interface LeaseAnswer {
+export interface LeaseResponse {
   grantedOffset: number
   isRecalled: boolean
 }
 
-function readLeaseAnswer(reader: Reader, _version: number): LeaseAnswer {
-  const into: LeaseAnswer = {
+function readLeaseResponse(reader: Reader, _version: number): LeaseResponse {
+  const into: LeaseResponse = {
     grantedOffset: 0,
     isRecalled: false,
   }
@@ -443,7 +443,7 @@ function readLeaseAnswer(reader: Reader, _version: number): LeaseAnswer {
   return into
 }
 
-function writeLeaseAnswer(writer: Writer, _version: number, value: LeaseAnswer): void {
+function writeLeaseResponse(writer: Writer, _version: number, value: LeaseResponse): void {
   const at = writer.reserve(9)
   setInt64(writer.view, at, value.grantedOffset)
   writer.view.setInt8(at + 8, value.isRecalled ? 1 : 0)

@@ -301,7 +301,7 @@ export class ClusterModel {
 
     const leaseClaims = [{ sequence: play.nowMs, isHeld, isWanted: isHeld && !hadLease }]
     const { result } = play.do('heartbeat', { ...play.heartbeatOf(brokerId), leaseClaims })
-    broker.isRecalled = result.error === null && result.leaseAnswers![0]!.isRecalled
+    broker.isRecalled = result.error === null && result.leaseResponses![0]!.isRecalled
   }
 
   #report(brokerId: number, broker: ModelBroker, logBytes: number): void {
