@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import { KnownBrokers } from '../../client/routing/known-brokers.ts'
 import type { SettingsError } from '../../config/settings.ts'
-import { collect } from '../arguments.ts'
+import { collect, integerParser } from '../arguments.ts'
 import { type Amount, showingProgress } from '../progress.ts'
 import { CLIENT, type RemoteOptions, type Result, remote, runInView, runRemote } from '../remote.ts'
 import type { Terminal } from '../terminal.ts'
@@ -43,7 +43,12 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
       .description('Say whether a node can be stopped now, with every partition still writable and the quorum intact.'),
   )
     .argument('<node>', 'its node.id', parseNode)
-    .option('--wait <seconds>', 'wait up to this long for other nodes to return or catch up', parseWait, 0)
+    .option(
+      '--wait <seconds>',
+      'wait up to this long for other nodes to return or catch up',
+      integerParser(0, 999_999),
+      0,
+    )
     .action((node: number, options: RemoteOptions & { readonly wait: number }) =>
       runRemote(options, terminal, (client) => canStop(client, node, 1000 * options.wait)),
     )
@@ -133,11 +138,6 @@ function parseCount(text: string): number {
   const count = Number(text)
   if (!/^\d+$/.test(text) || count < 1 || count > 32_767) throw new InvalidArgumentError('It must be 1 to 32767.')
   return count
-}
-
-function parseWait(text: string): number {
-  if (!/^\d{1,6}$/.test(text)) throw new InvalidArgumentError('It must be a whole number of seconds.')
-  return Number(text)
 }
 
 function parseNode(text: string): number {
