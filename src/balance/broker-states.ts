@@ -1,5 +1,5 @@
 // Decides, in each round, what every broker may be given, from its heartbeats and from those of its peers. Pure.
-import { METADATA_VERSION, VERSION_FEATURE } from '../controller/features.ts'
+import { isApacheKafka } from '../controller/features.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { BrokerHeartbeatRequest } from '../wire/generated/63-broker-heartbeat.ts'
@@ -136,10 +136,8 @@ export class BrokerStates {
     return true
   }
 
-  /** Such a broker neither reports nor throttles. Apache Kafka supports older metadata than any millrace. */
+  /** Such a broker neither reports nor throttles. */
   #isForeign(id: number): boolean {
-    const levels = this.#image.brokers.get(id)?.features.find(({ name }) => name === VERSION_FEATURE)
-    const hasOlderMetadata = (levels?.minSupportedVersion ?? METADATA_VERSION) < METADATA_VERSION
-    return hasOlderMetadata || this.#heard.get(id)?.hasBalancer === false
+    return isApacheKafka(this.#image.brokers.get(id)?.features ?? []) || this.#heard.get(id)?.hasBalancer === false
   }
 }

@@ -53,13 +53,19 @@ export const registeredFeatures: readonly SupportedFeature[] = [
  */
 export const GENERATION: SupportedFeature = { name: 'millrace.generation', minVersion: 0, maxVersion: 1 }
 
-/** Returns whether a registration is of an earlier release of millrace. Apache Kafka supports older metadata than any. */
-export function isEarlierRelease(
-  features: readonly { name: string; minSupportedVersion: number; maxSupportedVersion: number }[],
-): boolean {
-  const rangeOf = (wanted: string) => features.find(({ name }) => name === wanted)
-  const isMillrace = (rangeOf(VERSION_FEATURE)?.minSupportedVersion ?? 0) >= METADATA_VERSION
-  return isMillrace && (rangeOf(GENERATION.name)?.maxSupportedVersion ?? 0) < GENERATION.maxVersion
+type RegisteredRanges = readonly { name: string; minSupportedVersion: number; maxSupportedVersion: number }[]
+
+/** Apache Kafka supports older metadata than any release of millrace. */
+export function isApacheKafka(features: RegisteredRanges): boolean {
+  return features.some(
+    ({ name, minSupportedVersion }) => name === VERSION_FEATURE && minSupportedVersion < METADATA_VERSION,
+  )
+}
+
+/** Returns whether a registration is of an earlier release of millrace. It is false for a node that has none. */
+export function isEarlierRelease(features: RegisteredRanges): boolean {
+  const generation = features.find(({ name }) => name === GENERATION.name)?.maxSupportedVersion ?? 0
+  return features.length > 0 && !isApacheKafka(features) && generation < GENERATION.maxVersion
 }
 
 /** Returns the finalized features that clients may rely on. */
