@@ -1,4 +1,4 @@
-// Producers of two sites meet in a promoted topic, and none of their records is lost or doubled.
+// Producers of two sites meet after a failover, and none of their records is lost or doubled.
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -78,12 +78,19 @@ test.each([
   expect(await west.ok('consume orders --until-end')).toEqual(['a', 'b', 'other', 'e'])
 })
 
-test.each(['CreateTime', 'LogAppendTime'])(
-  "a batch is never taken for the retry of another producer's with the same id: %s",
-  async (timestampType) => {
+test.each([
+  ['a promoted topic', 'CreateTime'],
+  ['a promoted topic', 'LogAppendTime'],
+  ['a topic that was never mirrored', 'CreateTime'],
+  ['a topic that was never mirrored', 'LogAppendTime'],
+])(
+  "a batch is never taken for the retry of another producer's with the same id: %s, %s",
+  async (kind, timestampType) => {
     const { east, west } = await startSites({ east: {}, west: {} })
-    await east.create('orders', { 'message.timestamp.type': timestampType })
-    await west.ok('mirror start east --topics orders')
+    const isMirrored = kind === 'a promoted topic'
+    await (isMirrored ? east : west).create('orders', { 'message.timestamp.type': timestampType })
+    await east.create('payments', {})
+    await west.ok(`mirror start east --topics ${isMirrored ? 'orders' : 'payments'}`)
     await west.ok('mirror failover east')
 
     expect(await send(west, 'first', 0, 0)).toBe(0)
@@ -184,5 +191,14 @@ test.skipIf(!hasKafka)(
       }
     }
     expect(await west.ok('consume orders --until-end')).toEqual(sent)
+
+    // The two producers also share their id in a topic that was never mirrored.
+    const local = ['hello']
+    for (const producer of ['survivor', 'resident', 'survivor', 'resident']) {
+      local.push(`${producer}-${local.length}`)
+      java.stdin.write(`send ${producer} local ${local.at(-1)}\n`)
+      expect((await results.next()).value).toBe(`stored ${local.at(-1)}`)
+    }
+    expect(await west.ok('consume local --until-end')).toEqual(local)
   },
 )

@@ -17,7 +17,7 @@ export interface ProducerBatch {
   lastSequence: number
   baseOffset: number
   maxTimestamp: number
-  /** The checksum of the stored batch. Only mirrors and former mirrors note it, and only in memory. */
+  /** The checksum of the stored batch. It is noted only where sites may meet, and only in memory. */
   crc?: number | undefined
 }
 
@@ -40,7 +40,7 @@ interface Producer {
   batches: ProducerBatch[]
   /** The epoch began with a marker, so its first sequence must be 0. Otherwise a producer without batches may send any sequence. */
   beganWithMarker: boolean
-  /** Two producers use this id: see shard/produce/promoted-sequences.ts. Only the leader's memory has this. */
+  /** Two producers use this id: see shard/produce/site-sequences.ts. Only the leader's memory has this. */
   isShared?: boolean
 }
 

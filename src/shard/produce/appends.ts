@@ -63,9 +63,9 @@ import { Append } from './append.ts'
 import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
 import type { Decompressions } from './decompressions.ts'
-import { checkPromotedSequence } from './promoted-sequences.ts'
 import type { DecompressedBatch } from './recompress.ts'
 import type { Recompressions } from './recompressions.ts'
+import { checkSiteSequence, mayComeFromOtherSite } from './site-sequences.ts'
 import { type TransactionVerifications, VERIFYING } from './transaction-verification.ts'
 
 const RUNS_PER_CALL = 4096
@@ -81,7 +81,7 @@ const RUN_ERRORS: Record<number, number> = {
   [RUN_TOO_LONG]: ErrorCode.MessageTooLarge,
 }
 
-export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick' | 'lease'> {
+export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick' | 'lease' | 'image'> {
   journal: () => Journal
   drainer: Drainer
   directWrites: DirectWrites
@@ -261,12 +261,13 @@ export class Appends {
       append.receivedBlock = -1
     }
     const recordCount = rows[at + BATCH_RECORD_COUNT]!
+    const mayBeForeign = mayComeFromOtherSite(log, producerId, this.#options.image.nextProducerId)
     let verdict = SEQUENCE_OK
     if (marker !== null) verdict = validateMarker(log, marker)
     else if (append.isInternal)
       verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
-    else if (mirror !== null)
-      verdict = checkPromotedSequence(append, this.#options.arenas[append.arena]!, this.#options.native.crc32c)
+    else if (mayBeForeign)
+      verdict = checkSiteSequence(append, this.#options.arenas[append.arena]!, this.#options.native.crc32c)
     else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional)
     if (verdict === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
     // A producer recovers from INVALID_PRODUCER_EPOCH, but not from the error for an ended transaction, so the former takes precedence.
@@ -302,7 +303,7 @@ export class Appends {
       stampTimestamp(arena, batch, attributes & ~LOG_APPEND_TIME, this.#options.native.crc32c)
     }
     stampOffset(arena, batch)
-    if (mirror !== null) log.producers?.noteCrc(producerId, batch.baseOffset, batch.crc)
+    if (mayBeForeign) log.producers?.noteCrc(producerId, batch.baseOffset, batch.crc)
     if ((attributes & TRANSACTIONAL) !== 0) {
       log.trackTransaction(arena.bytes, arena.view, batch.offset)
       if (marker === null) verifications.onAppended(log, producerId, producerEpoch)

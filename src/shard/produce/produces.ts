@@ -110,6 +110,7 @@ export class Produces implements ProduceContext {
       counters,
       tick,
       lease: options.lease,
+      image: options.image,
       decompressions: this.#decompressions,
       recompressions: this.#recompressions,
       verifications: this.#verifications,

@@ -32,12 +32,13 @@ import {
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
+import { mayComeFromOtherSite } from '../produce/site-sequences.ts'
 import type { ShardCore } from '../shard-core.ts'
 
 /** The number of batches that one native call validates. */
 const BATCHES_PER_CALL = 256
 
-export interface FollowerAppendsOptions extends Pick<ShardCore, 'shardIndex' | 'native' | 'arena' | 'tick'> {
+export interface FollowerAppendsOptions extends Pick<ShardCore, 'shardIndex' | 'native' | 'arena' | 'tick' | 'image'> {
   journal: () => Journal
   drainer: Pick<Drainer, 'onAppended'>
   directWrites: Pick<DirectWrites, 'onAppended' | 'onSparse' | 'onTooLong'>
@@ -133,7 +134,9 @@ export class FollowerAppends {
     if (producerId >= 0) {
       const producers = log.trackProducers()
       countProducer(producers, arena.view, batch.offset, wallMs())
-      if (log.config.mirror !== null) producers.noteCrc(producerId, baseOffset, batch.crc)
+      if (mayComeFromOtherSite(log, producerId, this.#options.image.nextProducerId)) {
+        producers.noteCrc(producerId, baseOffset, batch.crc)
+      }
     }
     drainer.onAppended(batch)
     if (log.isDirect) directWrites.onAppended(log)

@@ -1,8 +1,8 @@
-// Checks the sequence of a batch for a topic that was a mirror, where producers of several sites meet.
+// Checks the sequence of a batch where producers of several sites may meet.
 //
-// Owner: the shard. Two things differ from an ordinary topic:
+// Owner: the shard. Two things differ from the ordinary check:
 //
-// - A producer that outlives a failover retries the batches that the old site did not acknowledge. The mirror may have
+// - A producer that outlives a failover retries the batches that the old site did not acknowledge. A mirror may have
 //   copied them, and must not append them again.
 // - An id outside the site ranges (model/producer-ids.ts) may belong to two live producers, one of each site. No error
 //   makes Java's producer ask for another id, and it raises its epoch only once for a batch. So when a second producer
@@ -12,10 +12,11 @@
 // Invariant: a batch with such an id is acknowledged as a duplicate only if the log has this very batch.
 
 import type { Crc32c } from '../../lib/crc32c.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
 import { type ProducerBatch, SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../log/producers/producer-state.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { isInSiteRange } from '../../model/producer-ids.ts'
+import { isInSiteRange, isRetiredProducerId } from '../../model/producer-ids.ts'
 import {
   BATCH_CRC_FROM,
   batchAttributes,
@@ -33,8 +34,16 @@ import {
 } from '../../wire/record-batch.ts'
 import type { Append } from './append.ts'
 
+/**
+ * A producer that outlives a failover writes to all its topics on the second site, mirrored or not. So in a cluster
+ * with a site range, an id from before the jump may have come from another site in any topic.
+ */
+export function mayComeFromOtherSite(log: PartitionLog, producerId: number, nextProducerId: number): boolean {
+  return producerId >= 0 && (log.config.mirror !== null || isRetiredProducerId(producerId, nextProducerId))
+}
+
 /** Returns what `PartitionLog.checkSequence` returns. The batch of `append` is in `arena`, and has been validated. */
-export function checkPromotedSequence(append: Append, arena: ArenaView, crc32c: Crc32c): number {
+export function checkSiteSequence(append: Append, arena: ArenaView, crc32c: Crc32c): number {
   const log = append.log!
   const { view } = arena
   const producerId = batchProducerId(view, append.offset)
