@@ -6,11 +6,13 @@ import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { ProducerState } from '../../../src/log/producers/producer-state.ts'
 import { BrokersImage } from '../../../src/metadata/brokers.ts'
 import { TopicsImage } from '../../../src/metadata/topics.ts'
+import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { HighWatermarkTracker } from '../../../src/replication/high-watermark.ts'
 import { IsrTracker, type ProposedMember } from '../../../src/replication/isr-tracker.ts'
 import { LeaderEpochs } from '../../../src/replication/leader-epochs.ts'
 import type { Partition } from '../../../src/replication/partition.ts'
 import { PartitionReads } from '../../../src/shard/fetch/partition-reads.ts'
+import { Appends } from '../../../src/shard/produce/appends.ts'
 import { FetchedPartitions } from '../../../src/shard/replica/fetched-partitions.ts'
 import { FollowedPartition } from '../../../src/shard/replica/followed-partition.ts'
 import { FollowerChanges } from '../../../src/shard/replica/follower-changes.ts'
@@ -18,7 +20,7 @@ import { IsrChanges } from '../../../src/shard/replica/isr-changes.ts'
 import { LogManager } from '../../../src/storage/log-manager.ts'
 import type { PartitionChangeRecord } from '../../../src/wire/generated/metadata-records.ts'
 import type { Canary } from '../canary.ts'
-import { around, replaceMethod } from '../replace-method.ts'
+import { around, replaceMethod, together } from '../replace-method.ts'
 import type { Climate, TopicPlan } from './climate.ts'
 
 const LACKS_COMMITTED = /is in sync and lacks \d+ committed batches/
@@ -264,7 +266,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a broker that comes back goes on leading in its old epoch (KAFKA-18106)': {
     breaks: LACKS_COMMITTED,
-    seed: 79,
+    seed: 155,
     install: () =>
       replaceCommand('register-broker', unchanged, () =>
         replaceMethod(TopicsImage.prototype, 'all', () => () => [].values()),
@@ -283,7 +285,14 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
     breaks: /was acknowledged, and is lost/,
     seed: 18,
     climate: RESTLESS,
-    install: () => replaceMethod(LogWaits.prototype, 'dismissProducers', () => () => undefined),
+    // Two guards tell them, and either is enough.
+    install: () =>
+      together(
+        replaceMethod(LogWaits.prototype, 'dismissProducers', () => () => undefined),
+        around(Appends.prototype, 'acknowledge', (_original, appends, append) =>
+          appends.complete(append, ErrorCode.None),
+        ),
+      ),
   },
   'a truncation leaves the producer state as it was (KAFKA-12153)': {
     breaks: /was acknowledged, and is lost/,
@@ -314,7 +323,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a follower does not learn of producers': {
     breaks: /is there twice/,
-    seed: 5,
+    seed: 14,
     climate: RESTLESS,
     install: () =>
       replaceMethod(

@@ -178,7 +178,7 @@ export class Shard {
       truncations: this.storage,
       starts: { advance: ([start]) => this.storage.advanceStart(start!.log, start!.offset) },
       isDiskFull: () => false,
-      directWrites: { whenWritten: notSimulated, sync: notSimulated },
+      directWrites: this.storage,
       replicas: { read: notSimulated },
       tier: notSimulated,
     }
@@ -225,6 +225,7 @@ export class Shard {
   /** Its process has ended. */
   end(): void {
     for (const log of this.manager.logs) log.waits.dismissProducers(ErrorCode.NotLeaderOrFollower)
+    this.#appends.item.acknowledgements.beginClose()
     this.#appends.item.timeouts.nowMs = Number.MAX_SAFE_INTEGER
     this.#appends.item.timeouts.run()
     spareAppends.push(this.#appends)
@@ -247,6 +248,7 @@ export class Shard {
   tick(action: () => void): void {
     const { nowMs } = this.#host
     this.#appends.item.timeouts.nowMs = nowMs
+    this.#appends.item.acknowledgements.nowMs = nowMs
     this.#fetches.nowMs = nowMs
     this.#isr.nowMs = nowMs
     action()
@@ -256,11 +258,13 @@ export class Shard {
     this.#followers.run(nowMs)
     this.#fetches.run()
     this.#isr.run(nowMs)
+    this.#appends.item.acknowledgements.run()
   }
 
   nextDeadlineMs(): number {
     return Math.min(
       this.#appends.item.timeouts.nextDeadlineMs(),
+      this.#appends.item.acknowledgements.nextDeadlineMs(),
       this.#followers.nextDeadlineMs(),
       this.#fetches.nextDeadlineMs(),
       this.#isr.nextDeadlineMs(),

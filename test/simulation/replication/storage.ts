@@ -150,6 +150,27 @@ export class Storage {
     })
   }
 
+  /** Resolves when all that was appended before is written. */
+  whenWritten(log: PartitionLog): Promise<void> {
+    return this.#after(log, () => undefined)
+  }
+
+  sync(log: PartitionLog): Promise<void> {
+    return this.#after(log, () => {
+      if (!log.isClosed) this.#flush(log)
+    })
+  }
+
+  #after(log: PartitionLog, action: () => void): Promise<void> {
+    return new Promise((resolve) => {
+      this.#write(log, () => {
+        action()
+        resolve()
+        this.#host.settle()
+      })
+    })
+  }
+
   /** Nothing is appended meanwhile. */
   #change(log: PartitionLog, change: () => void): Promise<number> {
     log.beginTruncation()
