@@ -21,7 +21,7 @@ import { type FollowedGroups, NO_GROUPS, strandedDeadLetters, verdictOn } from '
 import { ALL_TOPICS, LastKnown, Remarks } from './remarks.ts'
 import { areSchemasMirrored, checkSchemas, Registries } from './schemas.ts'
 import { firstLineOf, type Source } from './source.ts'
-import { createMirrors, upcomingTopics, updateMirrors } from './topics.ts'
+import { createMirrors, remarkOnDeletedNames, upcomingTopics, updateMirrors } from './topics.ts'
 
 export class SourceFollower {
   readonly #name: string
@@ -111,6 +111,7 @@ export class SourceFollower {
       const context = await this.#contextOf(local, link, remarks, promoting.length > 0, false)
       const topics = copyingTopics(local.view, link.name, context.metadata)
       const followed = await this.#copy(context, topics, link.isFollowing ? upcomingTopics(context) : [])
+      if (link.isFollowing) remarkOnDeletedNames(context)
 
       // A failover of all topics must name a dead-letter topic that has no mirror.
       const names = namesOf(topics)

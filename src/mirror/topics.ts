@@ -19,7 +19,7 @@ import type { DescribeConfigsRequest, DescribeConfigsResourceResult } from '../w
 import { type DescribedConfig, missingHolds, surplusHolds } from './holds.ts'
 import { type Local, namesOf, type PassContext } from './local.ts'
 import { newState } from './phases.ts'
-import type { Remarks } from './remarks.ts'
+import { ALL_TOPICS, type Remarks } from './remarks.ts'
 import type { RegistryDifferences } from './schemas.ts'
 import { matchingTopics } from './source.ts'
 
@@ -72,6 +72,20 @@ export function upcomingTopics({ link, metadata, local: { view } }: PassContext)
   return matchingTopics(metadata, link.topics)
     .map(({ name }) => name!)
     .filter((name) => !known.has(name) && !deleted.has(name))
+}
+
+/** The source may use such a name for a new topic, which a failover would lose. So it is never skipped in silence. */
+export function remarkOnDeletedNames({ link, metadata, local, remarks }: PassContext): void {
+  const deleted = deletedTopicsOf(local.view, link.name)
+  if (deleted.size === 0) return
+  const skipped = matchingTopics(metadata, link.topics)
+    .map(({ name }) => name!)
+    .filter((name) => deleted.has(name))
+  if (skipped.length > 0) remarks.add('notice', ALL_TOPICS, deletedNamesLine(skipped))
+}
+
+export function deletedNamesLine(names: readonly string[]): string {
+  return `these were promoted and deleted here, and \`mirror start\` takes them only with --again: ${someOf(names.toSorted())}`
 }
 
 export async function createMirrors(

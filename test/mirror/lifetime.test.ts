@@ -36,14 +36,31 @@ test('a promoted topic stays deleted, and a new one of its name is not taken ove
   await east.create('later', {}, ['a'])
   await west.untilRange('later', 0, 1)
 
+  await expect.poll(async () => (await west.run('mirror status east')).join()).toContain('only with --again: counts')
+
   await west.create('counts', {})
-  expect((await west.ok('mirror start east --topics .*')).join()).toContain('mirrored only with --again: counts')
+  expect((await west.ok('mirror start east --topics .*')).join()).toContain('only with --again: counts')
   await west.ok('mirror promote east --dry-run')
   await west.write('counts', ['mine'])
 
   await west.ok('topic delete counts')
   await west.ok('mirror start east --again')
   await expect.poll(() => west.ok('consume counts --until-end')).toEqual(['anew'])
+})
+
+test('after a reversal, the live site may use the name of a topic that was deleted here', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  for (const topic of ['events', 'orders']) await east.create(topic, {}, ['old'])
+  await west.ok('mirror start east --topics .*')
+  await west.ok('mirror failover east')
+  await west.ok('topic delete events')
+  await east.ok('mirror reverse west --discard')
+  await east.ok('topic delete events')
+  await east.ok('mirror promote west')
+  await west.ok('mirror reverse east')
+
+  await east.create('events', {}, ['new'])
+  await expect.poll(() => west.run('consume events --until-end')).toEqual(['exit 0', 'new'])
 })
 
 test('a mirror is removed once nothing follows it, and the other site can still reverse', async () => {

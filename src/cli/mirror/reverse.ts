@@ -13,6 +13,8 @@ import { matcherOf } from '../../mirror/source.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import {
   changeOf,
+  type DeletedTopic,
+  deletedTopicsOf,
   isReadOnly,
   type MirrorLink,
   type MirrorState,
@@ -86,7 +88,10 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
     return move('fenced', () => ({ phase: 'writable' })).then(() => refused(final))
   for (const line of lossLines(final)) terminal[options.json ? 'writeError' : 'writeOut'](line)
   await operation.use((local) => rewindGroups(local, final.limits, false))
-  await operation.change((now) => ({ links: [reversedLink(operation, now, other, reversals[0]!.theirs)] }))
+  await operation.change((now) => ({
+    links: [reversedLink(operation, now, other, reversals[0]!.theirs)],
+    forgottenTopics: namesToFollowAgain(operation, now),
+  }))
   await move('fenced', ({ topic, theirs, starts }) => ({
     ...{
       phase: 'truncating',
@@ -99,6 +104,12 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   await operation.leave(new Set(names), ['fenced', 'truncating'])
   await untilFlowing(operation, names)
   return resultOf(final)
+}
+
+/** The other site is the live one now, so whatever it has under the name of a topic that was deleted here needs a mirror. */
+function namesToFollowAgain({ name: source, options }: MirrorOperation, view: MirrorView): DeletedTopic[] {
+  const names = [...deletedTopicsOf(view, source)].filter(matcherOf(options.topics ?? '.*'))
+  return names.map((name) => ({ source, name }))
 }
 
 async function reversalsOf(operation: MirrorOperation, view: MirrorView, other: StoredMirrors): Promise<Reversal[]> {

@@ -14,6 +14,7 @@ import { groupBy } from '../../lib/group-by.ts'
 import { type Local, namesOf } from '../../mirror/local.ts'
 import { newState } from '../../mirror/phases.ts'
 import { matcherOf } from '../../mirror/source.ts'
+import { deletedNamesLine } from '../../mirror/topics.ts'
 import {
   changeOf,
   deletedTopicsOf,
@@ -82,10 +83,8 @@ export async function startMirror(operation: MirrorOperation<StartOptions>): Pro
     warnings: [
       ...(topics.length === 0 ? [`no topic that ${name} shows matches '${wanted.topics}' yet`] : []),
       ...[...byPhase].flatMap(([phase, names]) => phaseWarning(phase, names)),
-      ...listed(
-        `these were promoted and deleted here, and are mirrored ${revived.length > 0 ? 'again' : 'only with --again'}`,
-        deleted,
-      ),
+      ...listed('these were promoted and deleted here, and are mirrored again', revived),
+      ...(deleted.length > revived.length ? [deletedNamesLine(deleted)] : []),
     ],
   }
   if (options.dryRun) return result
@@ -107,7 +106,7 @@ export async function startMirror(operation: MirrorOperation<StartOptions>): Pro
   if (options.ignoreSchemas && !operation.linkIn(await operation.view()).ignoresSchemas)
     throw refusal(['the mirror runs without --ignore-schemas', EARLIER_CONTROLLER])
   const single = await operation.use((local) => singleCopies(local, mirrored))
-  return { ...result, warnings: [...result.warnings, ...notices.map(shownText), ...single] }
+  return { ...result, warnings: [...new Set([...result.warnings, ...notices.map(shownText), ...single])] }
 }
 
 function phaseWarning(phase: Phase, names: readonly string[]): string[] {
