@@ -52,20 +52,24 @@ export function planAcls(facts: AclFacts): AclPlan {
   const noted = new Set(facts.noted)
   const copiedAllows = ours.filter((acl) => !isDeny(acl) && noted.has(digestOf(acl)))
   const hitsMoved = movedTest(facts)
+  const allows = ours.filter((acl) => !isDeny(acl))
+  const allowsAtStake = (deny: Acl) => (hitsMoved(deny) ? allows : copiedAllows)
 
   // A Deny that comes with its topic or with the first Allow takes nothing away, and must hold from the start.
   const takesRight = (deny: Acl) =>
     applies(deny, facts.promoted, 'topics only') ||
-    (applies(deny, mirrored) && copiedAllows.some((allow) => overlaps(deny, allow)))
+    (applies(deny, mirrored) && allowsAtStake(deny).some((allow) => overlaps(deny, allow)))
   const relevant = theirs.filter((acl) => applies(acl, followed))
   const newDenys = relevant.filter((acl) => isDeny(acl) && !here.has(digestOf(acl)) && !noted.has(digestOf(acl)))
   const mayProduce = (deny: Acl) => copiedAllows.some((allow) => overlaps(deny, allow) && grantsWriting(allow))
-  const withheldDenys = new Set(
-    newDenys.filter((deny) => takesRight(deny) && (hitsMoved(deny) || (deniesWriting(deny) && mayProduce(deny)))),
+  const lockingDenys = newDenys.filter(
+    (deny) => takesRight(deny) && (hitsMoved(deny) || (deniesWriting(deny) && mayProduce(deny))),
   )
+  const closingDenys = newDenys.filter((deny) => closesOpenResource(deny, facts))
+  const withheldDenys = new Set([...lockingDenys, ...closingDenys])
 
   // A withheld Deny of All still follows as a Deny of Read. The application's later move does not undo that.
-  const readDenys = [...withheldDenys]
+  const readDenys = lockingDenys
     .filter(isAllOnTopic)
     .map((deny) => ({ ...deny, operation: Operation.Read }))
     .filter((deny) => !hitsMoved(deny) || here.has(digestOf(deny)))
@@ -115,6 +119,20 @@ function movedTest({ ours, promoted, activeGroups }: AclFacts): (acl: Acl) => bo
   return (acl) => applies(acl, promoted, 'topics only') || moved.some((allow) => sharePrincipal(acl, allow))
 }
 
+/**
+ * With `allow.everyone.if.no.acl.found`, a resource without ACLs is open, and its first Deny closes it to everybody.
+ * Without that setting such a Deny has no effect. So it can wait for the first Allow, and is then copied before it.
+ */
+function closesOpenResource(deny: Acl, { theirs, ours, mirrored, activeGroups }: AclFacts): boolean {
+  const isNeeded =
+    deny.resourceType === ResourceType.Group
+      ? activeGroups.some((groupId) => covers(deny, groupId))
+      : deniesWriting(deny) && mirrored.length > 0 && applies(deny, mirrored)
+  if (!isNeeded) return false
+  const rules = [...ours, ...theirs.filter((acl) => !isDeny(acl))]
+  return !rules.some((acl) => shareResource(acl, deny))
+}
+
 function grantsWriting({ resourceType, operation }: Acl): boolean {
   if (resourceType === ResourceType.TransactionalId) return true
   return resourceType === ResourceType.Topic && (operation === Operation.Write || operation === ALL_OPERATIONS)
@@ -133,8 +151,12 @@ function isAllOnTopic({ resourceType, operation }: Acl): boolean {
 
 /** Returns whether some principal and some resource fall under both ACLs. */
 function overlaps(one: Acl, other: Acl): boolean {
-  const shareResource = covers(one, other.resourceName) || covers(other, one.resourceName)
-  return one.resourceType === other.resourceType && sharePrincipal(one, other) && shareResource
+  return sharePrincipal(one, other) && shareResource(one, other)
+}
+
+function shareResource(one: Acl, other: Acl): boolean {
+  if (one.resourceType !== other.resourceType) return false
+  return covers(one, other.resourceName) || covers(other, one.resourceName)
 }
 
 function sharePrincipal(one: Acl, other: Acl): boolean {

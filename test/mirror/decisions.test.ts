@@ -57,6 +57,9 @@ test.each<[string, string[], string[], string[], Partial<AclFacts>?]>([
     [ALL, NO_READ],
     { promoted: ['shop.carts'] },
   ],
+  ['the first Deny of writing does not close an open topic', [], [NO_WRITE], []],
+  ['nor an open group that has members here', [], ['Deny alice All Group readers'], [], { activeGroups: ['readers'] }],
+  ['but one of reading is copied', [], [NO_READ], [NO_READ]],
   ['a Deny that is lifted goes', [ALL, NO_READ], [ALL], [ALL]],
   ['a promoted topic keeps its readers', [READ, GROUP], [], [READ, GROUP], { promoted: ['shop.carts'] }],
   ['so does a group with members here', [READ, GROUP], [NO_READ], [READ, GROUP], { activeGroups: ['readers'] }],
@@ -70,6 +73,14 @@ test.each<[string, string[], string[], string[], Partial<AclFacts>?]>([
   ],
 ])('%s', (_, before, after, expected, more) => {
   expect(follow(before, after, more)).toEqual(new Set(expected.map(acl)))
+})
+
+test('an application that has moved keeps a right that it was granted here', () => {
+  const copied = acl(READ)
+  const deny = acl('Deny alice All Group *')
+  const topics = { mirrored: ['logs'], upcoming: [], promoted: ['shop.carts'], activeGroups: [] }
+  const plan = planAcls({ theirs: [copied, deny], ours: [copied, acl(GROUP)], noted: [digestOf(copied)], ...topics })
+  expect(plan).toMatchObject({ missing: [], withheld: [deny] })
 })
 
 test('a new topic waits while a Deny on reading it is withheld', () => {
