@@ -150,6 +150,13 @@ export class CopiedCommits {
     })
     if (comparison.hasMembersHere) return leaveToMembers(comparison, steps)
 
+    // A mirror that began at a time lacks older records, which the source may still hold for this group.
+    const beganLate = ({ topic }: Step) => comparison.topics.get(topic)!.state.fromMs >= 0
+    const behind = steps.filter(
+      (step) => beganLate(step) && !step.isAhead && step.offset >= 0 && step.offset < step.newOffset,
+    )
+    remark(comparison, 'gap', behind, 'has not reached the time of --from in the source, and would skip records of')
+
     const ahead = steps.filter(({ isAhead }) => isAhead)
     remark(comparison, 'notice', ahead, 'is ahead of the source, and keeps its own commits in')
     if (context.isTrial) return

@@ -53,6 +53,19 @@ function consuming({ broker }: Site, line: string): () => Promise<unknown> {
   }
 }
 
+test('a group that has not reached the time of --from holds up the promotion', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  const at = (year: number) => [{ value: `${year}`, timestampMs: Date.UTC(year, 0) }]
+  await east.create('orders', { 'retention.ms': '-1' }, at(2020), at(2021), at(2024))
+  await east.commit('billing', 'orders', 1)
+  const skips = 'the group billing has not reached the time of --from in the source, and would skip records of orders-0'
+  await west.ok('mirror start east --topics orders --from 2023-01-01T00:00Z')
+  expect((await west.run('mirror promote east')).join()).toMatch(new RegExp(`^exit 1.*${skips}`))
+
+  await east.commit('billing', 'orders', 2)
+  await west.ok('mirror promote east')
+})
+
 test('a group that is deleted and begun anew follows, also while no coordinator watches', async () => {
   const { east, west } = await startSites({ east: {}, west: {} })
   await east.create('orders', {}, TEN)
