@@ -91,6 +91,23 @@ test('a controlled shutdown loses none', async () => {
   expect(await lostOf('stopped', writers)).toEqual([])
 })
 
+test('a controlled shutdown waits for a follower that is paused', async () => {
+  const writers = await beginWriting('awaited', [3, 2])
+  await cluster.processOf(2).suspend()
+  const pausedAt = writers.acknowledged.length
+  await until(() => writers.acknowledged.length > pausedAt + 100, PATIENCE_MS)
+  const stopped = cluster.stop(3)
+
+  // Once the follower is fenced, it cannot be elected without the records.
+  const inSync = async () => (await partitionsBy(cluster, 1, 'awaited'))[0]!.isrNodes
+  await until(async () => (await inSync()).length < 2, PATIENCE_MS)
+  expect(await inSync()).not.toContain(2)
+  await stopped
+  await cluster.start(3)
+  cluster.processOf(2).signal('SIGCONT')
+  expect(await lostOf('awaited', writers)).toEqual([])
+})
+
 test('a leader that was paused beyond its session acknowledges none', async () => {
   const writers = await beginWriting('paused', [3, 2])
   await cluster.processOf(3).suspend()

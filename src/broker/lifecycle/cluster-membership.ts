@@ -102,6 +102,7 @@ export class ClusterMembership implements Membership {
       clock: env.clock,
       memory: this.#options.leaseMemory,
       log,
+      sessionMs: settings['broker.session.timeout.ms'],
       routesAroundSlowBrokers: () => balanceSettings(image, settings).mode === 'auto',
       isAllReplicated: this.#options.isAllReplicated,
       sendHeartbeat: () => this.#lifecycle?.onNews(),

@@ -16,14 +16,19 @@ const TRUST_MS = 1000
 const RENEWAL_MS = TRUST_MS / 4
 /** A producer with acks=1 that pauses for less than this causes no write to the metadata log. */
 const UNUSED_MS_MAX = 60_000
-/** A shutdown waits this long for followers. One that takes longer is about to be routed around, or fenced. */
-const STOP_WAIT_MS = 2000
+/**
+ * A shutdown waits for followers for a session and this much more. By then one that has stalled is fenced and out of the
+ * ISR, even if the controllers had to elect a leader first.
+ */
+const STOP_MARGIN_MS = 3000
 const STOP_POLL_MS = 10
 
 export interface LeaseDriverOptions {
   readonly clock: Clock
   readonly memory: LeaseMemory
   readonly log: Log
+  /** broker.session.timeout.ms */
+  readonly sessionMs: number
   /** Whether the balancer may take a leadership at any moment. Otherwise nothing is gained by returning an unused lease. */
   readonly routesAroundSlowBrokers: () => boolean
   /** Resolves to whether the in-sync followers of every shard have all the records that it has acknowledged. */
@@ -56,17 +61,26 @@ export class LeaseDriver {
 
   /** Stops using the lease, and waits for the followers, so that a controlled shutdown loses no record with acks=1. */
   async giveUp(): Promise<void> {
-    const { clock, isAllReplicated } = this.#options
+    const { clock, isAllReplicated, sessionMs, log } = this.#options
     if (!this.#isStarted) return
     this.#isStopping = true
     this.#change(() => this.#lease.setNeeded(false))
 
-    const deadlineMs = clock.nowMs() + STOP_WAIT_MS
+    const waitMs = sessionMs + STOP_MARGIN_MS
+    const deadlineMs = clock.nowMs() + waitMs
     const isReplicated = () => isAllReplicated().catch(() => true)
     const waitForFollowers = async () => {
-      while (clock.nowMs() < deadlineMs && !(await isReplicated())) await clock.sleep(STOP_POLL_MS)
+      while (clock.nowMs() < deadlineMs) {
+        if (await isReplicated()) return true
+        await clock.sleep(STOP_POLL_MS)
+      }
+      return false
     }
-    await Promise.race([waitForFollowers(), clock.sleep(STOP_WAIT_MS)])
+    if (await Promise.race([waitForFollowers(), clock.sleep(waitMs)])) return
+    log.warn(
+      { waitMs },
+      'in-sync followers lack records that were acknowledged with acks=1, and the broker stops all the same',
+    )
   }
 
   close(): void {
