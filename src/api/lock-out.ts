@@ -9,6 +9,9 @@ import { addressToBytes, javaAddress } from '../lib/ip-address.ts'
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import type { ForwardingContext } from './define-api.ts'
 
+/** A shard has one connection to a peer for its fetches, and one for its other requests. */
+const CONNECTIONS_PER_SHARD = 2
+
 /** A null value deletes the setting. */
 export type SettingChanges = ReadonlyMap<string, string | null>
 
@@ -24,6 +27,17 @@ export function stoppedNodeBy(broker: string, changes: SettingChanges, context: 
   )
   if (earlier === undefined) return null
   return `A limit of 0 would stop node ${earlier.id}, which runs an earlier release: upgrade it first`
+}
+
+/**
+ * Returns how many connections the other brokers may hold on a broker's only listener, if they have as many shards as
+ * this one. With several listeners the limit spares the inter-broker one, and the result is 0.
+ */
+function connectionsOfPeers(image: ForwardingContext['image'], configs: ForwardingContext['brokerConfigs']): number {
+  const brokers = [...image.brokers.all()]
+  if (brokers.every(({ endPoints }) => endPoints.length > 1)) return 0
+  const shards = Number(configs.find(({ name }) => name === 'millrace.shards')?.value) || 1
+  return (brokers.length - 1) * (shards * CONNECTIONS_PER_SHARD + 1)
 }
 
 /** Returns the reason to refuse the changes, or null. `broker` is a node id, or empty for all brokers. */
@@ -45,6 +59,10 @@ export function lockOutBy(
   }
   const isZero = (name: string) => /^\s*[+-]?0+\s*$/.test(valueAfter(name))
   if (isZero('max.connections')) return 'max.connections=0 would shut out every client, and nobody could take it back'
+
+  const ofPeers = connectionsOfPeers(image, brokerConfigs)
+  if (changes.has('max.connections') && Number(valueAfter('max.connections')) <= ofPeers && ofPeers > 0)
+    return `The brokers may need ${ofPeers} connections among themselves, and would leave none to take the limit back: set max.connections higher`
 
   const address = javaAddress(caller.clientHost.replace(/^.*\//, ''))
   const overrides = parseOverrides(valueAfter('max.connections.per.ip.overrides')) ?? []

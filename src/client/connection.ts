@@ -209,7 +209,7 @@ export class Connection {
     if (this.#inFlight.length === 0 || this.#responseCount > 1) return ''
     if (this.#responseCount === 0) {
       return tls === null
-        ? `; the listener may require ${EXPECTS_TLS}`
+        ? `; the listener may require ${EXPECTS_TLS}, or have reached a connection limit`
         : "; the listener may not accept the client's certificate"
     }
     const protocol = tls === null ? 'SASL_PLAINTEXT' : 'SASL_SSL'

@@ -132,3 +132,9 @@ test('a removal is throttled, and outlives its command and its controller', asyn
   await expect.poll(async () => (await balance()).brokers.map(({ replicaCount }) => replicaCount)).toEqual([4, 4, 4])
   for (const partition of upTo(4)) expect(await valuesIn(orders, partition)).toEqual(values)
 })
+
+test('a connection limit that the brokers would use up is refused, and a higher one can be taken back', async () => {
+  expect(await millrace('config set --broker 1 max.connections=10')).toMatch(/^1 .*may need 10 connections among/)
+  expect(await millrace('config set --broker 1 max.connections=20')).toMatch(/^0 /)
+  expect(await millrace('config delete --broker 1 max.connections')).toMatch(/^0 /)
+})
