@@ -10,6 +10,8 @@ export interface ClusterPlace {
   readonly endpoints: readonly Endpoint[]
   /** The node has the controller role. */
   readonly isVoter: boolean
+  /** The node has the broker role. */
+  readonly isBroker?: boolean
   /** The node's settings name no other controller. */
   readonly isSoleController?: boolean
   /** The setting `controller.quorum.auto.join.enable`. */

@@ -60,6 +60,7 @@ export function machineAt(
     self,
     endpoints,
     joinsByItself: (cluster?.isVoter && cluster.joinsByItself) ?? false,
+    rejoinsAtRestart: cluster?.isBroker ?? false,
     log: new LogOutline(firstVoters ?? cluster?.staticVoters ?? (isAlone ? [{ ...self, endpoints }] : []), {
       startOffset: log.startOffset,
       endOffset: log.endOffset,

@@ -17,11 +17,13 @@ const self = voter(1)
 const leader = voter(2)
 
 /** Node 1 follows node 2, whose log names `voters`. It says what node 1 asks for itself at each fetch. */
-function follower(voters: readonly Voter[], joinsByItself = true) {
-  const state = { startOffset: 0, endOffset: 0, epochs: [], snapshot: null, voterSets: [], hasDynamicVoters: true }
+function follower(voters: readonly Voter[], joinsByItself = true, earlier?: { voters: Voter[]; isBroker: boolean }) {
+  const empty = { startOffset: 0, endOffset: 0, epochs: [], snapshot: null, voterSets: [], hasDynamicVoters: true }
+  const stored = { ...empty, endOffset: 1, epochs: [[1, 0] as const], voterSets: [{ offset: 0, voters }] }
+  const log = earlier === undefined ? new LogOutline(voters, empty) : new LogOutline(earlier.voters, stored)
   const machine = new QuorumMachine({
-    ...{ self, endpoints: self.endpoints, log: new LogOutline(voters, state), persisted: null, bootstrap: [leader] },
-    ...{ times: QUORUM_TIMES, joinsByItself, chance: () => 0.5 },
+    ...{ self, endpoints: self.endpoints, log, persisted: null, bootstrap: [leader] },
+    ...{ times: QUORUM_TIMES, joinsByItself, rejoinsAtRestart: earlier?.isBroker ?? false, chance: () => 0.5 },
   })
   let nowMs = 0
   let pending = ''
@@ -94,6 +96,15 @@ test('a voter that an operator removed does not join again', () => {
   node.fetch()
   node.fetch([leader, self])
   expect(node.fetch([leader])).toBe('')
+})
+
+test('nor does it if it learns of its removal before it has had a reason to look at the voters', () => {
+  expect(follower([leader, self]).fetch([leader], 0)).toBe('')
+})
+
+test('after a restart it joins again only if it is a broker, whose removal the balancer remembers', () => {
+  expect(follower([leader], true, { voters: [leader, self], isBroker: false }).fetch()).toBe('')
+  expect(follower([leader], true, { voters: [leader, self], isBroker: true }).fetch()).toMatch(/^add true/)
 })
 
 test('a new disk takes the place of the one before it only if that one had the same address', () => {

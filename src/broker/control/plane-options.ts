@@ -49,6 +49,7 @@ function quorumOptions(
       bootstrap: cluster.bootstrap.map(endpointOf),
       endpoints: withListenerFirst(advertisedOf(settings, controllers), name),
       isVoter: settings['process.roles'].includes('controller'),
+      isBroker: settings['process.roles'].includes('broker'),
       isSoleController: cluster.isSoleController,
       joinsByItself: settings['controller.quorum.auto.join.enable'],
     },

@@ -18,11 +18,14 @@ export class Following {
   readonly #node: QuorumNode
   /** The driver is replacing the log with a snapshot. */
   #isLoadingSnapshot = false
-  /** A voter that an operator has removed does not join again by itself until it is restarted. */
+  /** A voter that an operator has removed does not join again by itself. */
   #hadVote = false
+  /** A vote counts for that if a voter set from this offset on shows it. */
+  readonly #votesFromOffset: number
 
   constructor(node: QuorumNode) {
     this.#node = node
+    this.#votesFromOffset = node.options.rejoinsAtRestart ? node.log.votersOffset : -1
   }
 
   begin(): Follower {
@@ -149,7 +152,7 @@ export class Following {
     const { endpoints } = options
     const voter = { ...self, endpoints }
     const local = log.voters.find((each) => isSameReplica(each, self))
-    this.#hadVote ||= local !== undefined
+    this.#hadVote ||= local !== undefined || log.hasHadVoter(self, this.#votesFromOffset)
     if (local !== undefined) {
       // Another version of millrace may have registered this voter.
       const isOutdated = local.kraftVersions !== undefined || !isSameEndpoints(local.endpoints, endpoints)

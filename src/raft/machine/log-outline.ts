@@ -5,7 +5,7 @@
 import { assert } from '../../lib/assert.ts'
 import { type EpochEnd, LeaderEpochs } from '../../replication/leader-epochs.ts'
 import type { LogBatch } from './quorum-messages.ts'
-import type { Voter } from './replicas.ts'
+import type { ReplicaKey, Voter } from './replicas.ts'
 import type { SnapshotId } from './snapshot-id.ts'
 
 /** Says how a follower continues whose log ends with `lastEpoch` at `offset`. */
@@ -80,6 +80,13 @@ export class LogOutline {
   /** The offset of the newest voter set. */
   get votersOffset(): number {
     return this.#voterSets.at(-1)!.offset
+  }
+
+  /** Returns whether a voter set from `offset` on has the replica. A snapshot keeps only the last set that it covers. */
+  hasHadVoter({ id, directoryId }: ReplicaKey, offset: number): boolean {
+    // A static voter has no directory id, and so says nothing of this disk.
+    const isReplica = (voter: Voter) => voter.id === id && voter.directoryId === directoryId
+    return this.#voterSets.some((set) => set.offset >= offset && set.voters.some(isReplica))
   }
 
   append({ epoch, baseOffset, endOffset, voters }: LogBatch): void {
