@@ -55,11 +55,14 @@ function review(plan: Plan, durations: Durations, move: RunningMove, note: MoveN
     return offlineMs(plan, durations, partition, plan.broker(id)) >= plan.settings.lostMs
   }
   const gone = replicas.filter(isGone)
-  const hasReturned = note.goal === 'lost' && from.length > 0 && from.every((id) => isr.includes(id))
+  const isRepair = note.goal === 'lost'
+  const isKept = note.goal === 'leaving' && from.every((id) => avoidanceOf(plan.image, id) !== 'leaving')
+  const isNeedless = (isRepair || isKept) && from.length > 0 && from.every((id) => isr.includes(id))
   const canEnd = move.replicas.filter((id) => !gone.includes(id)).length >= note.inSyncCount
 
-  if (hasReturned && gone.length === 0 && mayCancel(move)) cancel(plan, move, `broker ${from.join()} is in sync again`)
-  else if (gone.length > 0 && (hasReturned || !canEnd)) redirect(plan, move, from.find(isGone) ?? gone[0]!)
+  if (isNeedless && gone.length === 0 && mayCancel(move))
+    cancel(plan, move, `broker ${from.join()} ${isRepair ? 'is in sync again' : 'is no longer leaving'}`)
+  else if (gone.length > 0 && (isNeedless || !canEnd)) redirect(plan, move, from.find(isGone) ?? gone[0]!)
   else if (to.every((id) => isr.includes(id))) {
     const awaited = move.replicas.filter((id) => !isr.includes(id))
     const text = `a move that has been copied ends once broker ${awaited.join(' or ')} is in sync again`

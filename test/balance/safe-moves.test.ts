@@ -149,6 +149,13 @@ test('a repair ends when the lost replica is in sync again', () => {
   expect(stateOf(partition!)).toBe('1 of 1,2,3 in sync 1,2,3')
 })
 
+test('the moves of a removal end with it', () => {
+  const { model, partition } = moving([1, 2, 3])
+  model.setState(3, null)
+  model.run(MINUTE)
+  expect(stateOf(partition)).toBe('1 of 1,2,3 in sync 1,2,3')
+})
+
 test('a leadership moves only after its broker has given its lease back', () => {
   const model = new ClusterModel(2)
   const [partition] = model.addTopic(1, () => [1, 2])
