@@ -11,10 +11,13 @@ export interface PeerReachOptions {
   readonly reach: (brokerId: number) => Promise<boolean>
 }
 
+/** The first attempt can fail only because one of the two brokers is still starting. */
+const FAILURES_MIN = 2
+
 interface Peer {
   readonly epoch: number
-  /** It is null until the first attempt has ended. */
-  isReached: boolean | null
+  isReached: boolean
+  failureCount: number
   isBeingTried: boolean
 }
 
@@ -35,12 +38,12 @@ export class PeerReach {
     const unreachedBrokers: number[] = []
     for (const { id, epoch, fenced } of image.brokers.all()) {
       if (id === nodeId || fenced) continue
-      const peer = this.#peers.get(id) ?? { epoch, isReached: null, isBeingTried: false }
+      const peer = this.#peers.get(id) ?? { epoch, isReached: false, failureCount: 0, isBeingTried: false }
       this.#peers.set(id, peer)
 
-      if (peer.isReached === true) reachedBrokers.push(id)
-      if (peer.isReached === false) unreachedBrokers.push(id)
-      if (peer.isReached !== true && !peer.isBeingTried) void this.#try(id, peer)
+      if (peer.isReached) reachedBrokers.push(id)
+      else if (peer.failureCount >= FAILURES_MIN) unreachedBrokers.push(id)
+      if (!peer.isReached && !peer.isBeingTried) void this.#try(id, peer)
     }
     return { reachedBrokers, unreachedBrokers }
   }
@@ -48,6 +51,7 @@ export class PeerReach {
   async #try(id: number, peer: Peer): Promise<void> {
     peer.isBeingTried = true
     peer.isReached = await this.#options.reach(id).catch(() => false)
+    if (!peer.isReached) peer.failureCount++
     peer.isBeingTried = false
   }
 }
