@@ -108,6 +108,9 @@ export interface MirrorChanges {
   readonly forgottenTopics?: readonly DeletedTopic[]
 }
 
+/** A partition with this problem can neither copy nor end its copy. Earlier releases report the same text. */
+export const BELOW_MIN_ISR = 'its ISR in this cluster is below min.insync.replicas'
+
 export interface PartitionReport {
   readonly topicId: string
   readonly partition: number

@@ -1,15 +1,18 @@
 // `millrace mirror failover`: makes mirror topics writable without their source, and names what has not followed.
 
 import { someOf } from '../../backup/state.ts'
-import { figuresOf, findingLines } from '../../client/admin/health/mirrors.ts'
+import { figuresOf, findingLines, problemLines } from '../../client/admin/health/mirrors.ts'
 import type { MirrorView } from '../../client/admin/mirrors.ts'
+import { pause } from '../../client/routing/retries.ts'
 import { matcherOf } from '../../mirror/source.ts'
-import { changeOf, type Remark } from '../../model/mirror.ts'
+import { BELOW_MIN_ISR, changeOf, type Remark } from '../../model/mirror.ts'
 import type { Result } from '../remote.ts'
 import { shownText } from '../table.ts'
-import type { MirrorOperation } from './operation.ts'
+import { type MirrorOperation, PATIENCE_MS, refusal } from './operation.ts'
 import { BEFORE_STOP, readOnlyTopics, STOPPING } from './promote.ts'
 import { lagText } from './status.ts'
+
+const POLL_MS = 250
 
 export async function failOver(operation: MirrorOperation): Promise<Result> {
   const { name, options } = operation
@@ -17,7 +20,8 @@ export async function failOver(operation: MirrorOperation): Promise<Result> {
   const before = new Map(readOnlyTopics(operation, view).map((topic) => [topic.name, topic]))
 
   let after = view
-  if (!options.dryRun) {
+  if (options.dryRun) await requireLocalReplicas(operation)
+  else {
     // No topic is created after this.
     await operation.change((now) => ({ links: operation.following(now, false) }))
     await operation.change((now) => {
@@ -47,6 +51,17 @@ export async function failOver(operation: MirrorOperation): Promise<Result> {
     json: { source: name, topics, gaps },
     text: lines.join('\n'),
     warnings: [...[...before.values()].flatMap(findingLines), ...[...gaps, ...notices].map(shownText)],
+  }
+}
+
+/** Throws if a partition lacks a leader or in-sync replicas here, for longer than an election takes. */
+async function requireLocalReplicas(operation: MirrorOperation): Promise<void> {
+  for (const untilMs = performance.now() + PATIENCE_MS; ; await pause(POLL_MS)) {
+    const lacking = readOnlyTopics(operation, await operation.view()).filter(({ reports }) =>
+      reports.some((report) => report === undefined || report.problem === BELOW_MIN_ISR),
+    )
+    if (lacking.length === 0) return
+    if (performance.now() > untilMs) throw refusal(['the failover would wait for these', ...problemLines(lacking)])
   }
 }
 

@@ -15,6 +15,7 @@ import type { Destination } from '../../mirror/source-fetcher.ts'
 import { isWholeBatch } from '../../mirror/whole-batches.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import {
+  BELOW_MIN_ISR,
   isCopying,
   isReadOnly,
   type MirrorLink,
@@ -170,7 +171,7 @@ export class MirroredLog implements Destination {
   get #obstacle(): string | null {
     const { partition, highWatermark, endOffset } = this.log
     this.#isStalled &&= highWatermark < endOffset
-    if (!partition.hasEnoughInSync) return 'its ISR in this cluster is below min.insync.replicas'
+    if (!partition.hasEnoughInSync) return BELOW_MIN_ISR
     return this.#isStalled ? 'it waits for its replicas in this cluster' : null
   }
 
