@@ -177,3 +177,13 @@ test('can-stop names what a stop would cost, and waits only for what can pass', 
   cluster.processOf(3).signal('SIGCONT')
   expect(await waiting).toBe('0 node 2 can be stopped now\n')
 })
+
+test('can-stop does not count on a broker that has returned with a wrong address', async () => {
+  await cluster.stop(3)
+  cluster.misled.set(3, `127.0.0.1:${await freePort()}`)
+  await cluster.start(3)
+  await untilInSync(cluster, 1, ['wide'])
+  expect(await millrace('cluster can-stop 2')).toMatch(
+    /^1 .*because broker 3 cannot be reached at its advertised.*wide-0/s,
+  )
+})

@@ -1,6 +1,7 @@
 // `millrace cluster can-stop`: says whether a node can be stopped now. What is unknown counts against it.
 //
 // Exit code 0: it can. 1: it cannot, and stderr has a line for each reason.
+import type { Cluster } from '../../client/admin/cluster.ts'
 import { surveyControllers } from '../../client/admin/health/controllers.ts'
 import { countHiddenTopics, requireClusterRights } from '../../client/admin/health/rights.ts'
 import { type Objection, objectionsToStopping } from '../../client/admin/health/stop-verdict.ts'
@@ -46,6 +47,11 @@ async function findObjections(client: Client, node: number): Promise<Objection[]
   const nodes = [...brokers.map(({ brokerId }) => brokerId), ...[...voters, ...observers].map((each) => each.node)]
   if (!nodes.includes(node)) throw new InputError(`the cluster has no node ${node}`)
 
+  const others = unfenced.filter((id) => id !== node)
+  const silent = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) => silentBrokers(cluster, others))
+  const shunned = controllers.balance?.brokers.filter(({ state }) => state === 'unreachable') ?? []
+  const unreachable = [...silent, ...shunned.map((each) => each.node)]
+
   // The survey has taken a while, so the ISRs are read after it.
   const topics = await topicsOf(client, null)
   const itsTopics = topics.filter(({ partitions }) => partitions.some(({ isrNodes }) => isrNodes.includes(node)))
@@ -53,7 +59,12 @@ async function findObjections(client: Client, node: number): Promise<Objection[]
     client,
     itsTopics.map(({ name }) => name ?? ''),
   )
-  const objections = objectionsToStopping(node, { ...controllers, topics: itsTopics, inSyncMinimums: minimums })
+  const objections = objectionsToStopping(node, {
+    ...controllers,
+    unreachable,
+    topics: itsTopics,
+    inSyncMinimums: minimums,
+  })
 
   const unreadCount = itsTopics.length - minimums.size + (await countHiddenTopics(client, topics))
   if (unreadCount > 0)
@@ -62,4 +73,10 @@ async function findObjections(client: Client, node: number): Promise<Objection[]
       mayPass: false,
     })
   return objections
+}
+
+/** The balancer needs many seconds to find a broker unreachable, and a rolling restart asks sooner. */
+async function silentBrokers(cluster: Cluster, brokerIds: readonly number[]): Promise<number[]> {
+  const attempts = await Promise.allSettled(brokerIds.map((id) => cluster.call(id, async () => undefined)))
+  return brokerIds.filter((_, i) => attempts[i]!.status === 'rejected')
 }

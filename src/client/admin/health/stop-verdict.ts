@@ -1,7 +1,7 @@
 // Decides what stopping a node would cost now: a partition that goes offline or rejects acks=all, or the quorum. Pure.
 //
 // Invariant: another node counts only if it has fetched metadata since the check began. So a node that has just died or
-// frozen does not count, although it is still in its ISRs.
+// frozen does not count, although it is still in its ISRs. Nor does a broker that nobody could reach as a leader.
 import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Controllers } from './controllers.ts'
@@ -11,6 +11,8 @@ const NAMED_MAX = 5
 
 export interface StopFacts extends Pick<Controllers, 'quorum' | 'reassignments'> {
   readonly topics: readonly MetadataResponseTopic[]
+  /** These brokers do not respond at their advertised address. They may still follow. */
+  readonly unreachable: readonly number[]
   /** `min.insync.replicas` by topic. */
   readonly inSyncMinimums: ReadonlyMap<string, number>
 }
@@ -35,7 +37,8 @@ function quorumObjections(node: number, { voters }: Quorum): Objection[] {
   return [{ text, mayPass: others.length >= majority }]
 }
 
-function partitionObjections(node: number, { quorum, reassignments, topics, inSyncMinimums }: StopFacts): Objection[] {
+function partitionObjections(node: number, facts: StopFacts): Objection[] {
+  const { quorum, reassignments, unreachable, topics, inSyncMinimums } = facts
   const live = new Set(
     [...quorum.voters, ...quorum.observers].filter(({ isHeard }) => isHeard).map((each) => each.node),
   )
@@ -56,12 +59,14 @@ function partitionObjections(node: number, { quorum, reassignments, topics, inSy
       const adding = addingOf.get(name) ?? []
       const counted = replicaNodes.filter((id) => isrNodes.includes(id) || !adding.includes(id))
       const neededCount = Math.min(inSyncMinimums.get(topic) ?? 1, counted.length)
-      const leftCount = isrNodes.filter((id) => id !== node && live.has(id)).length
+      const left = isrNodes.filter((id) => id !== node && live.has(id))
+      const hidden = left.filter((id) => unreachable.includes(id))
+      const leftCount = left.length - hidden.length
       if (leftCount >= neededCount) continue
 
       const mayPass = counted.length > neededCount
       const effect = leftCount === 0 ? 'would go offline' : 'would fall below min.insync.replicas'
-      const cause = mayPass ? 'because another replica is down or behind' : 'because they have no replica to spare'
+      const cause = causeOf(mayPass, hidden)
       const entry = found.get(`${effect}, ${cause}`) ?? { mayPass, names: [] }
       found.set(`${effect}, ${cause}`, entry)
       entry.names.push(name)
@@ -72,4 +77,10 @@ function partitionObjections(node: number, { quorum, reassignments, topics, inSy
     const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : ''
     return { text: `${names.length} partitions ${why}: ${names.slice(0, NAMED_MAX).join(', ')}${more}`, mayPass }
   })
+}
+
+function causeOf(mayPass: boolean, unreachable: readonly number[]): string {
+  if (!mayPass) return 'because they have no replica to spare'
+  if (unreachable.length === 0) return 'because another replica is down or behind'
+  return `because broker ${unreachable.join(' and ')} cannot be reached at its advertised address`
 }
