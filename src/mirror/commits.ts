@@ -76,36 +76,40 @@ export class CopiedCommits {
     const topics = new Map(viewed.map((topic) => [topic.name, topic]))
     const deleted = await this.#deletedGroups(context, groups, topics)
 
-    await forEachLimited([...groups.atSource, ...deleted], AT_ONCE, async (group) => {
-      const { groupId, isShareGroup } = group
-      const here = groups.here.get(groupId)
-      const ownTopics = topicsOf(group.offsets.filter(({ topic }) => topics.has(topic)))
-      const isOfOtherKind = here !== undefined && here.isShareGroup !== isShareGroup
-      if (isOfOtherKind && ownTopics.length > 0)
-        context.remarks.add('gap', ownTopics, `the group ${groupId} is of another kind here: delete it here`)
-      if (isOfOtherKind || (here === undefined && ownTopics.length === 0)) return
+    await forEachLimited(
+      [...groups.atSource, ...deleted, ...this.#unexplainedGroups(context, groups)],
+      AT_ONCE,
+      async (group) => {
+        const { groupId, isShareGroup } = group
+        const here = groups.here.get(groupId)
+        const ownTopics = topicsOf(group.offsets.filter(({ topic }) => topics.has(topic)))
+        const isOfOtherKind = here !== undefined && here.isShareGroup !== isShareGroup
+        if (isOfOtherKind && ownTopics.length > 0)
+          context.remarks.add('gap', ownTopics, `the group ${groupId} is of another kind here: delete it here`)
+        if (isOfOtherKind || (here === undefined && ownTopics.length === 0)) return
 
-      const history = this.#historyOf(group, here)
-      const follow = async (coordinator: Client) => {
-        const all = await localOffsetsOf(coordinator, group)
-        const present = new Map(all.filter(({ topic }) => topics.has(topic)).map((each) => [nameOf(each), each]))
-        const comparison = { group, history, hasMembersHere: here?.hasMembers === true, present, topics, context }
-        await this.#followOffsets(coordinator, comparison, groups.beginEarliest.has(groupId))
-        await followDeletions(coordinator, comparison, deleted.includes(group))
-      }
-      try {
-        await retrying({ timeoutMs: COORDINATOR_WAIT_MS, mayRetry: isTransient }, () =>
-          context.local.cluster.callGroupCoordinator(groupId, follow),
-        )
-      } catch (error) {
-        const concerned = ownTopics.length > 0 ? ownTopics : [...topics.keys()]
-        const what = `the offsets of the group ${groupId} are not copied`
-        // Members have joined since the listing, and the next pass will see them.
-        if (hasCode(error, ErrorCode.UnknownMemberId, ErrorCode.NonEmptyGroup, ErrorCode.GroupSubscribedToTopic))
-          context.remarks.add('failure', concerned, `${what}: it has got members here`)
-        else context.remarks.addError(concerned, what, error)
-      }
-    })
+        const history = this.#historyOf(group, here)
+        const follow = async (coordinator: Client) => {
+          const all = await localOffsetsOf(coordinator, group)
+          const present = new Map(all.filter(({ topic }) => topics.has(topic)).map((each) => [nameOf(each), each]))
+          const comparison = { group, history, hasMembersHere: here?.hasMembers === true, present, topics, context }
+          await this.#followOffsets(coordinator, comparison, groups.beginEarliest.has(groupId))
+          await followDeletions(coordinator, comparison, deleted.includes(group))
+        }
+        try {
+          await retrying({ timeoutMs: COORDINATOR_WAIT_MS, mayRetry: isTransient }, () =>
+            context.local.cluster.callGroupCoordinator(groupId, follow),
+          )
+        } catch (error) {
+          const concerned = ownTopics.length > 0 ? ownTopics : [...topics.keys()]
+          const what = `the offsets of the group ${groupId} are not copied`
+          // Members have joined since the listing, and the next pass will see them.
+          if (hasCode(error, ErrorCode.UnknownMemberId, ErrorCode.NonEmptyGroup, ErrorCode.GroupSubscribedToTopic))
+            context.remarks.add('failure', concerned, `${what}: it has got members here`)
+          else context.remarks.addError(concerned, what, error)
+        }
+      },
+    )
   }
 
   #historyOf({ groupId, isShareGroup }: SourceGroup, here: LocalGroup | undefined): History {
@@ -137,6 +141,21 @@ export class CopiedCommits {
         deleted.push({ groupId, isShareGroup, hasMembers: false, subscription: null, offsets: [] })
     })
     return deleted
+  }
+
+  /**
+   * Returns the groups that the source lacks and that nobody has used here, each without offsets. An earlier coordinator
+   * may have copied their offsets before the source deleted them.
+   */
+  #unexplainedGroups({ link }: PassContext, { atSource, here }: GroupsOfPass): SourceGroup[] {
+    const listed = new Set(atSource.map(({ groupId }) => groupId))
+    const matches = matcherOf(link.groups)
+    return [...here].flatMap(([groupId, { isShareGroup, hasMembers, wasJoined }]) => {
+      const history = this.#histories.get(groupId)
+      const isExplained = hasMembers || wasJoined || history?.wasJoined || (history?.offsets.size ?? 0) > 0
+      if (isExplained || listed.has(groupId) || !matches(groupId)) return []
+      return { groupId, isShareGroup, hasMembers: false, subscription: null, offsets: [] }
+    })
   }
 
   async #followOffsets(coordinator: Client, comparison: Comparison, beginsEarliest: boolean): Promise<void> {

@@ -94,6 +94,23 @@ test('a group that is deleted and begun anew follows, also while no coordinator 
   expect(await west.ok('consume orders --group billing --count 1')).toEqual(['2'])
 })
 
+test('a group that is deleted while no coordinator watches holds up the promotion', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('orders', {}, TEN)
+  await east.commit('billing', 'orders', 8)
+  await west.ok('mirror start east --topics orders')
+  await expect.poll(() => west.committed('billing', 'orders')).toBe(8)
+
+  await west.broker.stop()
+  await east.ok('group delete billing')
+  await west.start()
+  expect((await west.run('mirror promote east')).join()).toMatch(
+    /^exit 1.*billing has offsets here that the source lacks/,
+  )
+  await west.ok('group delete billing')
+  await west.ok('mirror promote east')
+})
+
 test('a group that has moved keeps its offsets when the old cluster deletes it', async () => {
   const { east, west } = await startSites({ east: {}, west: {} })
   await east.create('orders', {}, TEN)
