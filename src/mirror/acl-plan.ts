@@ -33,6 +33,8 @@ export interface AclFacts {
   readonly promoted: readonly string[]
   /** The groups that have members here. */
   readonly activeGroups: readonly string[]
+  /** This cluster's `allow.everyone.if.no.acl.found`. */
+  readonly allowsIfNoAcl?: boolean
 }
 
 export interface AclPlan {
@@ -41,12 +43,14 @@ export interface AclPlan {
   readonly noted: readonly string[]
   /** Allows that the source has dropped, and Denys that it has added. They do not follow. */
   readonly withheld: readonly Acl[]
+  /** The source has dropped these Denys. They stay, because they narrow an Allow that stays. */
+  readonly keptDenys: readonly Acl[]
   /** These upcoming topics must not be created, because a Deny on reading them is withheld. */
   readonly exposed: readonly string[]
 }
 
 export function planAcls(facts: AclFacts): AclPlan {
-  const { theirs, ours, mirrored, upcoming } = facts
+  const { theirs, ours, mirrored, upcoming, promoted } = facts
   const followed = [...mirrored, ...upcoming]
   const here = new Set(ours.map(digestOf))
   const noted = new Set(facts.noted)
@@ -57,9 +61,12 @@ export function planAcls(facts: AclFacts): AclPlan {
 
   // A Deny that comes with its topic or with the first Allow takes nothing away, and must hold from the start.
   const takesRight = (deny: Acl) =>
-    applies(deny, facts.promoted, 'topics only') ||
-    (applies(deny, mirrored) && allowsAtStake(deny).some((allow) => overlaps(deny, allow)))
-  const relevant = theirs.filter((acl) => applies(acl, followed))
+    applies(deny, [...mirrored, ...promoted]) && allowsAtStake(deny).some((allow) => overlaps(deny, allow))
+  // An Allow on many topics brings its exceptions along, also those on topics that no longer follow.
+  const theirAllows = theirs.filter((acl) => !isDeny(acl) && applies(acl, followed))
+  const isException = (acl: Acl) =>
+    isDeny(acl) && applies(acl, promoted, 'topics only') && theirAllows.some((allow) => restricts(acl, allow))
+  const relevant = theirs.filter((acl) => applies(acl, followed) || isException(acl))
   const newDenys = relevant.filter((acl) => isDeny(acl) && !here.has(digestOf(acl)) && !noted.has(digestOf(acl)))
   const mayProduce = (deny: Acl) => copiedAllows.some((allow) => overlaps(deny, allow) && grantsWriting(allow))
   const lockingDenys = newDenys.filter(
@@ -79,10 +86,13 @@ export function planAcls(facts: AclFacts): AclPlan {
   const keptAllows = gone.filter(
     (acl) => !isDeny(acl) && (hitsMoved(acl) || (grantsWriting(acl) && !isAllOnTopic(acl))),
   )
-  const dropped = gone.filter((acl) => !keptAllows.includes(acl))
-  const writeAllows = dropped
-    .filter((acl) => !isDeny(acl) && isAllOnTopic(acl))
+  const writeAllows = gone
+    .filter((acl) => !isDeny(acl) && isAllOnTopic(acl) && !keptAllows.includes(acl))
     .map((acl) => ({ ...acl, operation: Operation.Write }))
+  // An Allow that stays must not grant more than it did.
+  const staying = [...keptAllows, ...writeAllows]
+  const keptDenys = gone.filter((acl) => isDeny(acl) && staying.some((allow) => restricts(acl, allow)))
+  const dropped = gone.filter((acl) => !keptAllows.includes(acl) && !keptDenys.includes(acl))
 
   const all = new Map([...wanted, ...writeAllows].map((acl) => [digestOf(acl), acl]))
   const readingDenys = [...withheldDenys].filter((deny) => hitsMoved(deny) && deny.operation !== Operation.Write)
@@ -90,7 +100,8 @@ export function planAcls(facts: AclFacts): AclPlan {
     missing: [...all].flatMap(([digest, acl]) => (here.has(digest) ? [] : acl)),
     dropped,
     noted: [...new Set([...facts.noted.filter((digest) => here.has(digest)), ...all.keys()])].sort(),
-    withheld: [...keptAllows, ...writeAllows, ...withheldDenys],
+    withheld: [...staying, ...withheldDenys],
+    keptDenys,
     exposed: upcoming.filter((name) => readingDenys.some((deny) => applies(deny, [name], 'topics only'))),
   }
 }
@@ -119,18 +130,26 @@ function movedTest({ ours, promoted, activeGroups }: AclFacts): (acl: Acl) => bo
   return (acl) => applies(acl, promoted, 'topics only') || moved.some((allow) => sharePrincipal(acl, allow))
 }
 
-/**
- * With `allow.everyone.if.no.acl.found`, a resource without ACLs is open, and its first Deny closes it to everybody.
- * Without that setting such a Deny has no effect. So it can wait for the first Allow, and is then copied before it.
- */
-function closesOpenResource(deny: Acl, { theirs, ours, mirrored, activeGroups }: AclFacts): boolean {
-  const isNeeded =
-    deny.resourceType === ResourceType.Group
-      ? activeGroups.some((groupId) => covers(deny, groupId))
-      : deniesWriting(deny) && mirrored.length > 0 && applies(deny, mirrored)
-  if (!isNeeded) return false
-  const rules = [...ours, ...theirs.filter((acl) => !isDeny(acl))]
-  return !rules.some((acl) => shareResource(acl, deny))
+/** With `allow.everyone.if.no.acl.found`, a resource without ACLs is open, and its first Deny closes it to everybody. */
+function closesOpenResource(deny: Acl, facts: AclFacts): boolean {
+  if (!facts.allowsIfNoAcl) return false
+  const rules = facts.ours.filter(({ resourceType }) => resourceType === deny.resourceType)
+  const isOpen = (name: string) => !rules.some((acl) => covers(acl, name))
+  return neededResources(deny, facts).some((name) => covers(deny, name) && isOpen(name))
+}
+
+/** Returns the resources of the Deny's type on which an application needs the right that it takes, now or after its move. */
+function neededResources(deny: Acl, { mirrored, promoted, activeGroups }: AclFacts): readonly string[] {
+  if (deny.resourceType === ResourceType.Group) return activeGroups
+  if (deny.resourceType === ResourceType.Topic) return deniesWriting(deny) ? [...promoted, ...mirrored] : promoted
+  // Before the first topic, a Deny is as old as the mirror.
+  return mirrored.length > 0 ? [deny.resourceName] : []
+}
+
+/** Returns whether the Deny narrows the Allow. Every operation implies Describe. */
+function restricts(deny: Acl, allow: Acl): boolean {
+  const isWide = deny.operation === ALL_OPERATIONS || deny.operation === Operation.Describe
+  return overlaps(deny, allow) && (isWide || allow.operation === ALL_OPERATIONS || allow.operation === deny.operation)
 }
 
 function grantsWriting({ resourceType, operation }: Acl): boolean {
@@ -151,12 +170,8 @@ function isAllOnTopic({ resourceType, operation }: Acl): boolean {
 
 /** Returns whether some principal and some resource fall under both ACLs. */
 function overlaps(one: Acl, other: Acl): boolean {
-  return sharePrincipal(one, other) && shareResource(one, other)
-}
-
-function shareResource(one: Acl, other: Acl): boolean {
-  if (one.resourceType !== other.resourceType) return false
-  return covers(one, other.resourceName) || covers(other, one.resourceName)
+  const shareResource = covers(one, other.resourceName) || covers(other, one.resourceName)
+  return one.resourceType === other.resourceType && sharePrincipal(one, other) && shareResource
 }
 
 function sharePrincipal(one: Acl, other: Acl): boolean {

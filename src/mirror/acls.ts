@@ -23,7 +23,7 @@ import { firstLineOf } from './source.ts'
 export async function copyAcls(context: PassContext, upcoming: readonly string[]): Promise<readonly string[]> {
   const { link, local, remarks } = context
   const facts = await factsOf(context, upcoming)
-  const { missing, dropped, noted, withheld, exposed } = planAcls(facts)
+  const { missing, dropped, noted, withheld, keptDenys, exposed } = planAcls(facts)
 
   for (const acl of withheld) {
     const topics = facts.mirrored.filter((name) => applies(acl, [name]))
@@ -31,6 +31,10 @@ export async function copyAcls(context: PassContext, upcoming: readonly string[]
       ? `this new ACL of the source is not copied, so that it locks no application out here: ${formatAcl(acl)}`
       : `the source has dropped this ACL, and it stays here for the application's move: ${formatAcl(acl)}`
     remarks.add('notice', acl.resourceType === ResourceType.Topic ? topics : ALL_TOPICS, text)
+  }
+  for (const acl of keptDenys) {
+    const text = `the source has dropped this ACL, and it stays here with the Allow that it narrows: ${formatAcl(acl)}`
+    remarks.add('notice', ALL_TOPICS, text)
   }
   for (const name of exposed)
     remarks.add('problem', [name], `${name} is not mirrored, because a Deny on it is not copied: add one here`)
@@ -53,7 +57,8 @@ export async function copyAcls(context: PassContext, upcoming: readonly string[]
   return exposed
 }
 
-async function factsOf({ source, link, local }: PassContext, upcoming: readonly string[]): Promise<AclFacts> {
+async function factsOf(context: PassContext, upcoming: readonly string[]): Promise<AclFacts> {
+  const { source, link, local, allowsIfNoAcl } = context
   const theirs = await source.atAny(allAcls).catch(failedIn('the source'))
   const ours = await allAcls(local.client).catch(failedIn('this cluster'))
   const groups = await localGroups(local.cluster)
@@ -64,6 +69,7 @@ async function factsOf({ source, link, local }: PassContext, upcoming: readonly 
     noted: link.acls,
     mirrored: namesOf(own.filter(({ state }) => isReadOnly(state))),
     upcoming,
+    allowsIfNoAcl,
     promoted: [...namesOf(own.filter(({ state }) => !isReadOnly(state))), ...deletedTopicsOf(local.view, link.name)],
     activeGroups: [...groups].flatMap(([groupId, { hasMembers }]) => (hasMembers ? groupId : [])),
   }

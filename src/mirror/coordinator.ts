@@ -105,7 +105,8 @@ export class MirrorCoordinator {
   async #follow(name: string): Promise<void> {
     const alarm = new Alarm()
     const connect = () => sourceNamed(this.#settings(), name)
-    const follower = new SourceFollower(name, connect, () => this.#own.look())
+    const allowsIfNoAcl = this.#settings().security.authorizer?.allowsIfNoAcl ?? false
+    const follower = new SourceFollower(name, connect, () => this.#own.look(), allowsIfNoAcl)
     this.#following.set(name, { follower, alarm })
 
     let logged = new Set<string>()

@@ -22,6 +22,8 @@ export interface PassContext {
   readonly metadata: SourceMetadata
   readonly local: Local
   readonly remarks: Remarks
+  /** This node's `allow.everyone.if.no.acl.found`. */
+  readonly allowsIfNoAcl: boolean
   /** A promotion rests on this pass, so it reads the groups' members, and only offsets that are stable. */
   readonly isFinal: boolean
   /** The pass compares and validates, and changes nothing. */

@@ -27,6 +27,7 @@ export class SourceFollower {
   readonly #name: string
   readonly #connect: () => Source
   readonly #look: () => Promise<Local>
+  readonly #allowsIfNoAcl: boolean
   readonly #commits = new CopiedCommits()
   readonly #registries = new Registries()
   readonly #lastKnown = new LastKnown()
@@ -34,10 +35,11 @@ export class SourceFollower {
   readonly #turns = new Limited(1)
   #source: Source | null = null
 
-  constructor(name: string, connect: () => Source, look: () => Promise<Local>) {
+  constructor(name: string, connect: () => Source, look: () => Promise<Local>, allowsIfNoAcl: boolean) {
     this.#name = name
     this.#connect = connect
     this.#look = look
+    this.#allowsIfNoAcl = allowsIfNoAcl
   }
 
   /** Closes the connections to the source. The next pass opens new ones, with the settings of that time. */
@@ -102,7 +104,8 @@ export class SourceFollower {
     this.#source ??= this.#connect()
     const source = this.#source
     const metadata = await source.metadata(null, link.clusterId)
-    return { link, source, metadata, local, remarks, isFinal, isTrial } satisfies PassContext
+    const allowsIfNoAcl = this.#allowsIfNoAcl
+    return { link, source, metadata, local, remarks, allowsIfNoAcl, isFinal, isTrial } satisfies PassContext
   }
 
   /** Resolves to the topics that went through every step. One that was paused meanwhile is not among them. */

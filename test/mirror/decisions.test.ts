@@ -41,6 +41,9 @@ const GROUP = 'Allow alice Read Group readers'
 const TRANSACTIONS = 'Allow alice Write TransactionalId checkout'
 const NO_WRITE = 'Deny alice Write Topic shop.orders'
 const NO_READ = 'Deny alice Read Topic shop.orders'
+const NO_CARTS = 'Deny alice Read Topic shop.carts'
+const EVERYBODY = 'Allow * All Topic shop.orders'
+const OPEN = { allowsIfNoAcl: true }
 
 test.each<[string, string[], string[], string[], Partial<AclFacts>?]>([
   ['a revoked Read follows', [READ, GROUP], [], []],
@@ -57,9 +60,26 @@ test.each<[string, string[], string[], string[], Partial<AclFacts>?]>([
     [ALL, NO_READ],
     { promoted: ['shop.carts'] },
   ],
-  ['the first Deny of writing does not close an open topic', [], [NO_WRITE], []],
-  ['nor an open group that has members here', [], ['Deny alice All Group readers'], [], { activeGroups: ['readers'] }],
-  ['but one of reading is copied', [], [NO_READ], [NO_READ]],
+  ['the first Deny of writing does not close an open topic', [], [NO_WRITE], [], OPEN],
+  ['also if an Allow for the others comes with it', [], [NO_WRITE, EVERYBODY], [EVERYBODY], OPEN],
+  [
+    'nor an open group that has members here',
+    [],
+    ['Deny alice All Group readers'],
+    [],
+    { ...OPEN, activeGroups: ['readers'] },
+  ],
+  ['but one of reading is copied', [], [NO_READ], [NO_READ], OPEN],
+  [
+    'a new Allow brings its Deny on a promoted topic',
+    [],
+    [READ, NO_CARTS],
+    [READ, NO_CARTS],
+    { promoted: ['shop.carts'] },
+  ],
+  ['a later Deny on a promoted topic does not follow', [READ], [READ, NO_CARTS], [READ], { promoted: ['shop.carts'] }],
+  ['a Deny stays with the Allow that it narrows', [READ, NO_READ], [], [READ, NO_READ], { promoted: ['shop.carts'] }],
+  ['but not with one for another operation', [READ, WRITE, NO_READ], [READ], [READ, WRITE]],
   ['a Deny that is lifted goes', [ALL, NO_READ], [ALL], [ALL]],
   ['a promoted topic keeps its readers', [READ, GROUP], [], [READ, GROUP], { promoted: ['shop.carts'] }],
   ['so does a group with members here', [READ, GROUP], [NO_READ], [READ, GROUP], { activeGroups: ['readers'] }],
