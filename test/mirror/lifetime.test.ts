@@ -54,7 +54,7 @@ test('after a reversal, the live site may use the name of a topic that was delet
   await west.ok('mirror start east --topics .*')
   await west.ok('mirror failover east')
   await west.ok('topic delete events')
-  await east.ok('mirror reverse west --discard')
+  expect((await east.ok('mirror reverse west --discard')).join()).toContain('stay writable here: events')
   await east.ok('topic delete events')
   await east.ok('mirror promote west')
   await west.ok('mirror reverse east')

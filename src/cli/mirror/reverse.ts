@@ -2,6 +2,7 @@
 //
 // The topics are fenced first, so that the count of what they lose is final when it is printed. Only then are they truncated.
 
+import { someOf } from '../../backup/state.ts'
 import { configsOf } from '../../client/admin/configs.ts'
 import { problemLines } from '../../client/admin/health/mirrors.ts'
 import type { MirrorView } from '../../client/admin/mirrors.ts'
@@ -46,12 +47,11 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   const reversals = await reversalsOf(operation, view, other)
   const names = reversals.map(({ topic }) => topic.name)
   const first = await operation.use((local) => plan(local, reversals))
+  const warnings = await warningsOf(operation, other, reversals[0]!.theirs.state.source)
   const resultOf = ({ losses }: typeof first) => ({
     json: { source: name, topics: names, losses },
     text: names.map((topic) => `${topic} mirrors ${name}`).join('\n'),
-    warnings: other.links.some((link) => link.name === reversals[0]!.theirs.state.source)
-      ? []
-      : [`${name} has removed its mirror, whose options are gone: give --topics and --acls to \`mirror start\``],
+    warnings,
   })
   const lossLines = ({ losses }: typeof first) => losses.map((loss) => `discarding ${lossLine(loss)}`)
   const refused = ({ losses }: typeof first) => ({
@@ -104,6 +104,18 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   await operation.leave(new Set(names), ['fenced', 'truncating'])
   await untilFlowing(operation, names)
   return resultOf(final)
+}
+
+/** `ownName` is the name of this cluster at the other site. */
+async function warningsOf(operation: MirrorOperation, other: StoredMirrors, ownName: string): Promise<string[]> {
+  const { name } = operation
+  if (!other.links.some((link) => link.name === ownName))
+    return [`${name} has removed its mirror, whose options are gone: give --topics and --acls to \`mirror start\``]
+
+  const deleted = [...deletedTopicsOf(other, ownName)]
+  if (deleted.length === 0) return []
+  const stale = [...(await operation.use(({ cluster }) => cluster.partitionsOf(deleted))).keys()]
+  return stale.length > 0 ? [`these were deleted in ${name}, and stay writable here: ${someOf(stale)}`] : []
 }
 
 /** The other site is the live one now, so whatever it has under the name of a topic that was deleted here needs a mirror. */
