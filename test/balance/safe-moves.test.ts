@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { BALANCE_PAUSED } from '../../src/config/balance-definitions.ts'
 import { avoidanceOf, hiddenRecord } from '../../src/metadata/balance-state.ts'
+import { RESOURCE_BROKER } from '../../src/metadata/configs.ts'
 import { moveNoteOf, noteNameOf } from '../../src/metadata/move-notes.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { uuid } from '../metadata/records.ts'
@@ -147,6 +148,14 @@ test('a repair ends when the lost replica is in sync again', () => {
   model.setUp(3, true)
   model.run(MINUTE)
   expect(stateOf(partition!)).toBe('1 of 1,2,3 in sync 1,2,3')
+})
+
+test("replacing all of a broker's configs does not end its removal", () => {
+  const { model } = moving([1, 2, 3])
+  const changes = [{ name: 'log.cleaner.backoff.ms', operation: 'set', value: '1000' } as const]
+  model.play.do('alter-broker-configs', { brokers: [{ name: '3', changes }], isWhole: true, validateOnly: false })
+  expect(model.play.committed.configs.of(RESOURCE_BROKER, '3')?.get('log.cleaner.backoff.ms')).toBe('1000')
+  expect(avoidanceOf(model.play.committed, 3)).toBe('leaving')
 })
 
 test('the moves of a removal end with it', () => {

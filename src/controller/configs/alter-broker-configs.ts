@@ -1,7 +1,7 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only `changeableDefaults` and
 // stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
 // only be deleted. Pure.
-import { validateBalanceScope } from '../../config/balance-definitions.ts'
+import { BALANCE_PAUSED, brokerStates, validateBalanceScope } from '../../config/balance-definitions.ts'
 import { changeableDefaults, problemOfDynamicValue } from '../../config/changeable-defaults.ts'
 import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -28,7 +28,9 @@ function alter(
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.of(RESOURCE_BROKER, resourceName) ?? new Map()
-  const after = new Map(isWhole ? [] : before)
+  // A client that replaces all configs to change one does not mean to end a drain, a removal or a pause.
+  const isState = (name: string) => brokerStates.has(name) || name === BALANCE_PAUSED
+  const after = new Map(isWhole ? [...before].filter(([name]) => isState(name)) : before)
   for (const change of changes) {
     const error = applyChange(change, after, changeableDefaults.get(change.name))
     if (error !== null) return error

@@ -164,7 +164,7 @@ function fetchFaults(replica: Replica | undefined, { leader }: Quorum): Fault[] 
 
 function notVoterText(broker: SurveyedBroker | undefined): string {
   const other = broker === undefined ? ', or is a broker that is not registered' : ''
-  return `has not joined the voters${other}: see controller.quorum.auto.join.enable`
+  return `has not joined the voters${other}: see controller.quorum.auto.join.enable, or stop it if it was removed`
 }
 
 function transactionProblems(transactions: readonly StuckTransaction[] | Unknown): string[] {
