@@ -37,6 +37,7 @@ export function alterReassignments(
         ? cancellation(state, topic, partitionId, partition)
         : (validateReplicas(state, replicas, undefined, partition.replicas) ??
           (allowReplicationFactorChange ? null : validateReplicationFactor(partition, replicas)) ??
+          validateDroppedCopies(partition, replicas) ??
           reassignment(partition, replicas))
     if ('code' in change) return change
 
@@ -62,15 +63,37 @@ export function alterReassignments(
   return { records: changes(), result }
 }
 
-export function reassignment({ replicas, addingReplicas }: PartitionImage, target: readonly number[]): RequestedChange {
-  const removing = replicas.filter((id) => !target.includes(id)).sort((a, b) => a - b)
-  const adding = target.filter((id) => !replicas.includes(id)).sort((a, b) => a - b)
-  return {
-    replicas: [...target, ...removing],
-    removing,
-    // A reassignment that adds no replica still waits for those that the previous one added and that stay.
-    adding: adding.length > 0 ? adding : addingReplicas.filter((id) => target.includes(id)),
-  }
+/**
+ * A new target may replace that of a running reassignment. A partial copy must then never pass for one of the earlier
+ * replicas, which an unclean election prefers and a cancellation keeps. So it is still being added, or it goes at once.
+ */
+export function reassignment(partition: PartitionImage, target: readonly number[]): RequestedChange {
+  const { replicas, addingReplicas } = partition
+  const dropped = droppedCopies(partition, target)
+  const removing = replicas.filter((id) => !target.includes(id) && !dropped.includes(id)).sort((a, b) => a - b)
+  const addsNew = target.some((id) => !replicas.includes(id))
+  // As in Kafka, a target that adds no replica still waits for all that the previous one added and that stay.
+  const isStillAdded = (id: number) => (addsNew ? isPartialCopy(partition, id) : addingReplicas.includes(id))
+  const adding = target.filter((id) => !replicas.includes(id) || isStillAdded(id)).sort((a, b) => a - b)
+  return { replicas: [...target, ...removing], removing, adding }
+}
+
+function isPartialCopy({ addingReplicas, isr, eligibleLeaderReplicas }: PartitionImage, id: number): boolean {
+  return addingReplicas.includes(id) && !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
+}
+
+function droppedCopies(partition: PartitionImage, target: readonly number[]): number[] {
+  return partition.replicas.filter((id) => !target.includes(id) && isPartialCopy(partition, id))
+}
+
+/** Without a leader, a partial copy may have the last records that exist. Only a return to an earlier replica drops it. */
+function validateDroppedCopies(partition: PartitionImage, target: readonly number[]): ApiError | null {
+  const { leader, replicas, addingReplicas } = partition
+  const [dropped] = droppedCopies(partition, target)
+  const goesBack = target.some((id) => replicas.includes(id) && !addingReplicas.includes(id))
+  if (leader >= 0 || dropped === undefined || goesBack) return null
+  const message = `The partition has no leader, and the target would delete the partial copy on broker ${dropped}.`
+  return { code: ErrorCode.InvalidReplicaAssignment, message }
 }
 
 function cancellation(

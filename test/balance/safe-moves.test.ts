@@ -33,6 +33,23 @@ function setPause(model: ClusterModel, value: string | null): void {
 }
 
 describe('a partial copy', () => {
+  test.each([
+    ['keeps it', [2, 3], '-1 of 2,3,1 in sync '],
+    ['drops it', [3], '-1 of 3,1 in sync '],
+  ])('is not elected after a second reassignment that %s', (_, target, expected) => {
+    const model = new ClusterModel(3)
+    const [partition] = model.addTopic(1, () => [1], large, UNCLEAN)
+    const { name } = [...model.play.committed.topics.all()][0]!
+    for (const replicas of [[2], target]) {
+      const topics = [{ name, partitions: [{ partition: 0, replicas }] }]
+      model.play.do('alter-reassignments', { topics, allowReplicationFactorChange: true })
+      model.run(MINUTE)
+    }
+    model.setUp(1, false)
+    model.run(MINUTE)
+    expect(stateOf(partition!)).toBe(expected)
+  })
+
   test('is not elected while the whole one may return, whoever asks', () => {
     const { model, partition } = moving([1], UNCLEAN)
     model.setUp(1, false)

@@ -32,13 +32,12 @@ import {
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
-import { mayComeFromOtherSite } from '../produce/site-sequences.ts'
 import type { ShardCore } from '../shard-core.ts'
 
 /** The number of batches that one native call validates. */
 const BATCHES_PER_CALL = 256
 
-export interface FollowerAppendsOptions extends Pick<ShardCore, 'shardIndex' | 'native' | 'arena' | 'tick' | 'image'> {
+export interface FollowerAppendsOptions extends Pick<ShardCore, 'shardIndex' | 'native' | 'arena' | 'tick'> {
   journal: () => Journal
   drainer: Pick<Drainer, 'onAppended'>
   directWrites: Pick<DirectWrites, 'onAppended' | 'onSparse' | 'onTooLong'>
@@ -130,13 +129,8 @@ export class FollowerAppends {
     batch.nextOffset = baseOffset + offsets
     log.appendAsIs(batch, recordCount, leaderEpoch)
     if (batchIsTransactional(arena.view, batch.offset)) log.trackTransaction(arena.bytes, arena.view, batch.offset)
-    const producerId = batchProducerId(arena.view, batch.offset)
-    if (producerId >= 0) {
-      const producers = log.trackProducers()
-      countProducer(producers, arena.view, batch.offset, wallMs())
-      if (mayComeFromOtherSite(log, producerId, this.#options.image.nextProducerId)) {
-        producers.noteCrc(producerId, baseOffset, batch.crc)
-      }
+    if (batchProducerId(arena.view, batch.offset) >= 0) {
+      countProducer(log.trackProducers(), arena.view, batch.offset, wallMs())
     }
     drainer.onAppended(batch)
     if (log.isDirect) directWrites.onAppended(log)
