@@ -1,6 +1,7 @@
 // Decides which segments retention deletes, by Kafka's rules. It goes from the oldest, and stops at the first one that stays:
 //
 //   - segments that lie before the log start offset, whatever the cleanup policy;
+//   - in a mirror with a retention hold, segments that lie before the source's log start;
 //   - with `delete`, segments without which the log still has retention.bytes;
 //   - with `delete`, segments whose largest timestamp is older than retention.ms. Without timestamps, the file's time counts.
 //
@@ -18,11 +19,24 @@ export function expiredCount(log: PartitionLog, timeMs: number): number {
   const { config, retained: segments } = log
   let count = 0
   while (count + 1 < segments.length && segments[count + 1]!.baseOffset <= log.logStartOffset) count++
+  const sourceStart = heldSourceStart(log)
+  while (
+    sourceStart > 0 &&
+    mayGo(log, segments, count) &&
+    (segments[count + 1]?.baseOffset ?? log.endOffset) <= sourceStart
+  )
+    count++
   if (!config.cleanupPolicy.delete || !log.partition.isLeader) return count
   if (config.retentionBytes !== Number.POSITIVE_INFINITY) count = expiredBySize(log, segments, count)
   if (config.retentionMs === Number.POSITIVE_INFINITY) return count
   while (mayGo(log, segments, count) && timeMs - dateOf(segments[count]!) > config.retentionMs) count++
   return count
+}
+
+/** Returns the log start of a mirror's source while a retention hold keeps the leader from following it, and otherwise 0. */
+export function heldSourceStart({ retentionHold, config, partition, logStartOffset }: PartitionLog): number {
+  if (retentionHold === null || retentionHold.sourceStartOffset <= logStartOffset) return 0
+  return partition.isLeader && config.mirror?.phase === 'mirroring' ? retentionHold.sourceStartOffset : 0
 }
 
 /** Returns the segment after the `count` expired ones if its age decides and must be looked up first; otherwise null. */

@@ -9,7 +9,7 @@
 import type { Disk } from '../lib/env.ts'
 import { forEachLimited } from '../lib/limited.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import { expiredCount, undatedSegment } from '../log/retention.ts'
+import { expiredCount, heldSourceStart, undatedSegment } from '../log/retention.ts'
 import { loadLargestTimestamp } from '../log/segment/index-files.ts'
 import type { Segment } from '../log/segment/segment.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
@@ -137,7 +137,7 @@ export class Retention {
       const log = next.value
       this.#expireProducers(log, timeMs)
       const expired = expiredCount(log, timeMs)
-      const hasHeld = log.retentionHold !== null && log.retentionHold.bytes > 0
+      const hasHeld = log.retentionHold !== null && (log.retentionHold.bytes > 0 || heldSourceStart(log) > 0)
       const undated = undatedSegment(log, expired)
       const last = undated ?? (expired > 0 ? log.retained[expired - 1]! : null)
       const isInMemory = last !== null && last.drainedBytes < last.appendedBytes
@@ -182,7 +182,14 @@ export class Retention {
     let bytes = 0
     for (const log of logs) {
       const count = log.isClosed ? 0 : retentionHolds.release(log, expiredCount(log, timeMs), nowMs)
-      if (count === 0) continue
+      if (count === 0) {
+        // A mirror follows its source into a segment too, as far as the groups have read.
+        const offset = log.isClosed
+          ? 0
+          : Math.min(heldSourceStart(log), log.retentionHold?.readOffset ?? 0, log.highWatermark)
+        if (offset > log.logStartOffset) later.push({ log, offset })
+        continue
+      }
       segments += count
       const { retained } = log
       for (let i = 0; i < count; i++) bytes += retained[i]!.appendedBytes

@@ -6,6 +6,7 @@ import { joinGroupApi } from '../../src/wire/generated/11-join-group.ts'
 import { writeConsumerProtocolSubscription } from '../../src/wire/generated/consumer-protocol.ts'
 import { Writer } from '../../src/wire/writer.ts'
 import { millrace } from '../cli/millrace.ts'
+import { deleteRecords } from '../kit/client.ts'
 import { commit, leave, sync } from '../kit/group-client.ts'
 import { type Site, startSites, stopSites } from './sites.ts'
 
@@ -223,4 +224,22 @@ test("a retention hold follows, is added to this cluster's own, and keeps its re
   await west.ok('mirror failover east')
   await expect.poll(() => west.ok('consume unheld --until-end')).toEqual([])
   expect(await west.ok('consume orders --group billing --until-end')).toEqual(TEN.slice(2))
+})
+
+test('a hold keeps what the source deletes, until the group has read it here', async () => {
+  const retention = { 'log.initial.task.delay.ms': 0, 'log.retention.check.interval.ms': 50 }
+  const { east, west } = await startSites({ east: {}, west: retention })
+  await east.create('orders', {}, TEN)
+  await west.ok('mirror start east --topics orders')
+  await west.ok('config set --topic orders millrace.retention.hold.groups=billing')
+  await west.commit('billing', 'orders', 2)
+
+  await deleteRecords(east.client, 'orders', [[0, 8]])
+  await west.untilRange('orders', 2, 10)
+  await west.commit('billing', 'orders', 10)
+  await west.untilRange('orders', 8, 10)
+  await deleteRecords(east.client, 'orders', [[0, 10]])
+  await west.untilRange('orders', 10, 10)
+  await east.write('orders', ['next'])
+  await west.untilRange('orders', 10, 11)
 })

@@ -80,6 +80,7 @@ export class MirroredLog implements Destination {
     this.partition = route.partition
     this.#leaderEpoch = log.partition.leaderEpoch
     this.#attempt = this.state.attempt
+    if (log.retentionHold !== null) log.retentionHold.sourceStartOffset = 0
   }
 
   get state(): MirrorState {
@@ -131,12 +132,22 @@ export class MirroredLog implements Destination {
     const step = copy.onFetched(fetched, core.clock.wallMs())
     this.problem =
       copy.isAhead && !copy.isVerified ? `the source ends at offset ${fetched.highWatermark}, before this log` : null
-    if (step === null && copy.startOffset <= log.logStartOffset) return Promise.resolve()
+    if (step === null && this.#followedStart() <= log.logStartOffset) return Promise.resolve()
     return this.#run(async () => {
       if (step?.kind === 'restart') return this.#restart(step.offset)
       if (step !== null) await this.#append(fetched, step.at, step.until)
-      if (this.#mayChange && copy.startOffset > log.logStartOffset) await changes.advanceStart(log, copy.startOffset)
+      const startOffset = this.#mayChange ? this.#followedStart() : 0
+      if (startOffset > log.logStartOffset) await changes.advanceStart(log, startOffset)
     })
+  }
+
+  /** Returns the log start to take from the source at once. With a retention hold, retention takes it over instead. */
+  #followedStart(): number {
+    const { retentionHold } = this.log
+    const startOffset = this.#copy?.startOffset ?? 0
+    if (retentionHold === null) return startOffset
+    retentionHold.sourceStartOffset = startOffset
+    return 0
   }
 
   report(): PartitionReport {
