@@ -295,7 +295,10 @@ describe('a record with acks=1', () => {
   const leaseOf = () => play.node.shards[0]!.core.lease
   const FOR_EVER = Number.POSITIVE_INFINITY
   // The next node gets the same shared memory.
-  afterEach(() => leaseOf().publish(FOR_EVER, true))
+  afterEach(() => {
+    leaseOf().publish(FOR_EVER, true)
+    leaseOf().setStopping(false)
+  })
 
   test('waits for the in-sync followers while the broker has no lease, however small the ISR is', async () => {
     await Play.start({ isr: [1, 2] }, 3)
@@ -307,6 +310,17 @@ describe('a record with acks=1', () => {
     expect(held.error()).toBe(null)
     await play.fetch(2, 2)
     expect([held.error(), play.node.shards[0]!.reports.isAllReplicated()]).toEqual([ErrorCode.None, true])
+  })
+
+  test('is not acknowledged below min.insync.replicas once a shutdown has begun', async () => {
+    await Play.start({ isr: [1] }, 2)
+    leaseOf().publish(FOR_EVER, false)
+    expect((await play.write()).error()).toBe(ErrorCode.None)
+
+    leaseOf().setStopping(true)
+    const held = await play.write()
+    await play.proposals()
+    expect(held.error()).toBe(null)
   })
 
   test.each([1, -1])('waits after a pause if no follower can confirm the leadership, as does acks=%i', async (acks) => {

@@ -44,7 +44,6 @@ export class LeaseDriver {
   #usedMs = Number.NEGATIVE_INFINITY
   #isAskingShards = false
   #isStarted = false
-  #isStopping = false
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: LeaseDriverOptions) {
@@ -61,9 +60,9 @@ export class LeaseDriver {
 
   /** Stops using the lease, and waits for the followers, so that a controlled shutdown loses no record with acks=1. */
   async giveUp(): Promise<void> {
-    const { clock, isAllReplicated, sessionMs, log } = this.#options
+    const { clock, memory, isAllReplicated, sessionMs, log } = this.#options
     if (!this.#isStarted) return
-    this.#isStopping = true
+    memory.setStopping(true)
     this.#change(() => this.#lease.setNeeded(false))
 
     const waitMs = sessionMs + STOP_MARGIN_MS
@@ -105,7 +104,7 @@ export class LeaseDriver {
     const { clock, memory, routesAroundSlowBrokers, sendHeartbeat } = this.#options
     if (memory.takeUse()) this.#usedMs = clock.nowMs()
     const isNeeded = !routesAroundSlowBrokers() || clock.nowMs() - this.#usedMs < UNUSED_MS_MAX
-    this.#change(() => this.#lease.setNeeded(isNeeded && !this.#isStopping))
+    this.#change(() => this.#lease.setNeeded(isNeeded && !memory.isStopping))
 
     this.#timer = setTimeout(() => this.#renew(), RENEWAL_MS).unref()
     if (this.#lease.isUrgent) sendHeartbeat()

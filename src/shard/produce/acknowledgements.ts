@@ -89,6 +89,8 @@ export class Acknowledgements implements ShardPart {
     if (!isTrusted && !partition.hasInSyncFollower) return false
     if (append.isCommitted) return true
     if (isTrusted && this.#lease.isHeld && !partition.isBeingRemoved) return true
+    // Below min.insync.replicas, a replica outside the ISR may succeed this leader, and it would lack the record.
+    if (this.#lease.isStopping && !partition.hasEnoughInSync) return false
     return partition.isReplicatedTo(append.requiredOffset)
   }
 }

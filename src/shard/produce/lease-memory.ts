@@ -4,15 +4,17 @@
 //   byte 0   float64   the wall-clock time until which the metadata is trusted     written by the control thread
 //   byte 8   int32     1 while the broker holds its lease                          written by the control thread
 //   byte 12  int32     1 if a shard has had a use for the lease                    set by shards, cleared by the control thread
+//   byte 16  int32     1 once a controlled shutdown has begun                      written by the control thread
 //
 // The time is the wall clock's, because a monotonic clock may stand still while a virtual machine is suspended. A step
 // of the wall clock only makes the broker ask the controller once more.
 const HELD = 0
 const USED = 1
+const STOPPING = 2
 
 /** A broker without a controller to ask, such as a single node, trusts its metadata and holds its lease for ever. */
 export function createLeaseMemory(): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer(16)
+  const memory = new SharedArrayBuffer(24)
   new LeaseMemory(memory).publish(Number.POSITIVE_INFINITY, true)
   return memory
 }
@@ -23,11 +25,19 @@ export class LeaseMemory {
 
   constructor(memory: SharedArrayBuffer) {
     this.#trustedUntil = new Float64Array(memory, 0, 1)
-    this.#flags = new Int32Array(memory, 8, 2)
+    this.#flags = new Int32Array(memory, 8, 3)
   }
 
   get isHeld(): boolean {
     return Atomics.load(this.#flags, HELD) === 1
+  }
+
+  get isStopping(): boolean {
+    return Atomics.load(this.#flags, STOPPING) === 1
+  }
+
+  setStopping(isStopping: boolean): void {
+    Atomics.store(this.#flags, STOPPING, Number(isStopping))
   }
 
   /** An aligned store of eight bytes is never torn, so this needs no atomic load. */
