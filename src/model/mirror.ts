@@ -180,9 +180,11 @@ export interface BrokerMirrors {
   readonly sources: readonly string[]
   readonly partitions: readonly PartitionReport[]
   readonly passes: readonly Pass[]
-  /** The types of queries that the broker serves. An earlier release lacks this member and the next. */
+  /** The types of queries that the broker serves. An earlier release lacks this member and those after it. */
   readonly queries?: readonly string[]
   readonly hasRegistry?: boolean
+  /** The cluster's producer ids are its own: see model/producer-ids.ts. */
+  readonly hasSiteRange?: boolean
 }
 
 export interface SurveyedTopic {

@@ -21,6 +21,7 @@ import {
   type SourceSurvey,
   type StoredMirrors,
 } from '../../model/mirror.ts'
+import { isInSiteRange } from '../../model/producer-ids.ts'
 import type { ChargeMirror } from '../../shard/mirror/mirror-leader.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import type { Service, ServingNode } from '../service.ts'
@@ -128,7 +129,8 @@ export class NodeMirrors implements Service {
     if (query.type === 'broker') {
       const { sources, partitions, passes } = await this.facts()
       const hasRegistry = this.#options.settings['millrace.schema.registry.listener'] !== null
-      return { sources, partitions, passes, queries: QUERY_TYPES, hasRegistry } satisfies BrokerMirrors
+      const hasSiteRange = isInSiteRange(image.nextProducerId)
+      return { sources, partitions, passes, queries: QUERY_TYPES, hasRegistry, hasSiteRange } satisfies BrokerMirrors
     }
     if (query.type === 'reload') return this.#reloads.run(() => this.#reload(query.source))
     if (!ownRoute?.()) throw new Error(NO_ROUTE)

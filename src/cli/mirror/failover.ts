@@ -8,7 +8,7 @@ import { matcherOf } from '../../mirror/source.ts'
 import { BELOW_MIN_ISR, changeOf, type Remark } from '../../model/mirror.ts'
 import type { Result } from '../remote.ts'
 import { shownText } from '../table.ts'
-import { type MirrorOperation, PATIENCE_MS, refusal } from './operation.ts'
+import { type MirrorOperation, PATIENCE_MS, producerIdWarnings, refusal } from './operation.ts'
 import { BEFORE_STOP, readOnlyTopics, STOPPING } from './promote.ts'
 import { lagText } from './status.ts'
 
@@ -50,7 +50,11 @@ export async function failOver(operation: MirrorOperation): Promise<Result> {
   return {
     json: { source: name, topics, gaps },
     text: lines.join('\n'),
-    warnings: [...[...before.values()].flatMap(findingLines), ...[...gaps, ...notices].map(shownText)],
+    warnings: [
+      ...[...before.values()].flatMap(findingLines),
+      ...[...gaps, ...notices].map(shownText),
+      ...producerIdWarnings(view),
+    ],
   }
 }
 

@@ -182,3 +182,12 @@ export function refusal(lines: readonly string[]): InputError {
 export function servesQuery({ queries = [] }: BrokerMirrors, type: MirrorQuery['type']): boolean {
   return queries.includes(type)
 }
+
+/** An earlier controller gives the cluster no producer ids of its own, and an earlier broker tells no two producers apart. */
+export function producerIdWarnings({ brokers }: MirrorView): string[] {
+  const isSafe = [...brokers.values()].every((facts) => 'unknown' in facts || facts.hasSiteRange === true)
+  if (isSafe) return []
+  return [
+    'a node of this cluster runs an earlier release, which can drop the records of a producer that outlives the switch: upgrade it first, or restart the producers as they move',
+  ]
+}

@@ -16,7 +16,7 @@ import { changeOf, type Phase, type Rehearsal, type SourceSurvey } from '../../m
 import type { Result } from '../remote.ts'
 import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
-import { type MirrorOperation, PATIENCE_MS, refusal, servesQuery } from './operation.ts'
+import { type MirrorOperation, PATIENCE_MS, producerIdWarnings, refusal, servesQuery } from './operation.ts'
 import { requireSameSource } from './start.ts'
 
 /** A source must not grow for this long before a promotion begins. */
@@ -47,7 +47,7 @@ export async function promoteMirror(operation: MirrorOperation): Promise<Result>
   const result = {
     json: { source: name, topics: names },
     text: names.map((topic) => `${topic} is writable`).join('\n'),
-    warnings: notices.map(shownText),
+    warnings: [...notices.map(shownText), ...producerIdWarnings(view)],
   }
   if (options.dryRun) return result
 
