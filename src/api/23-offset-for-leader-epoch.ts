@@ -18,7 +18,9 @@ import { hasClusterWide, isTopicAllowed } from './permissions.ts'
 export const offsetForLeaderEpoch = defineShardApi(offsetForLeaderEpochCodec, async (request, context) => {
   const topics = request.topics.map(async ({ topic, partitions }) => ({
     topic,
-    partitions: await Promise.all(partitions.map((requested) => epochEnd(topic, requested, context))),
+    partitions: await Promise.all(
+      partitions.map((requested) => epochEnd(topic, requested, request.replicaId, context)),
+    ),
   }))
   return { topics: await Promise.all(topics) }
 })
@@ -26,13 +28,14 @@ export const offsetForLeaderEpoch = defineShardApi(offsetForLeaderEpochCodec, as
 async function epochEnd(
   topic: string,
   requested: OffsetForLeaderPartition,
+  replicaId: number,
   context: ShardContext,
 ): Promise<EpochEndOffset> {
   const { partition, currentLeaderEpoch, leaderEpoch } = requested
   const error = await validate(topic, requested, context)
   if (error !== ErrorCode.None) return { errorCode: error, partition, leaderEpoch: -1, endOffset: -1 }
   const route = context.routes.topicByName(topic)!.partitions[partition]!
-  const result = await context.callOwner(route, 'epochEnd', { leaderEpoch, currentLeaderEpoch })
+  const result = await context.callOwner(route, 'epochEnd', { leaderEpoch, currentLeaderEpoch, replicaId })
   return { errorCode: result.error, partition, leaderEpoch: result.leaderEpoch, endOffset: result.endOffset }
 }
 

@@ -14,7 +14,7 @@ interface OwnerMethods {
     result: { error: ErrorCode; offset: number; timestamp: number; leaderEpoch: number }
   }
   epochEnd: {
-    argument: { leaderEpoch: number; currentLeaderEpoch: number }
+    argument: { leaderEpoch: number; currentLeaderEpoch: number; replicaId: number }
     result: { error: ErrorCode; leaderEpoch: number; endOffset: number }
   }
   /** Deletes the records before `offset` (-1: the high watermark), and waits up to `timeoutMs` for the other replicas to do the same. */

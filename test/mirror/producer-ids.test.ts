@@ -9,6 +9,7 @@ import { decodeProducerSnapshot } from '../../src/log/segment/producer-snapshot.
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
 import { isInSiteRange } from '../../src/model/producer-ids.ts'
 import { initProducerIdApi } from '../../src/wire/generated/22-init-producer-id.ts'
+import { offsetForLeaderEpochApi } from '../../src/wire/generated/23-offset-for-leader-epoch.ts'
 import { batchOf } from '../kit/batches.ts'
 import { produce } from '../kit/client.ts'
 import { hasKafka, kafkaCommand } from '../kit/kafka.ts'
@@ -102,6 +103,61 @@ test.each([
     expect(await send(west, 'fifth', 0, 1, 1)).toBe(4)
   },
 )
+
+test('nor if the broker compresses both, and they have the same timestamp', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('orders', { 'compression.type': 'zstd' })
+  await west.ok('mirror start east --topics orders')
+  await west.ok('mirror failover east')
+
+  expect(await send(west, 'first', 0, 0)).toBe(0)
+  expect(await send(west, 'first', 0, 0), 'its own retry').toBe(0)
+  expect(await send(west, 'second', 0, 0)).toBe(1)
+})
+
+test('nor if the stored one is older than the mirror or a restart, and has the same timestamp', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await west.create('orders', {})
+  expect(await send(west, 'first', 0, 0)).toBe(0)
+  expect(await send(west, 'third', 1, 0)).toBe(1)
+  await east.create('payments', {})
+  await west.ok('mirror start east --topics payments')
+  expect(await send(west, 'first', 0, 0), 'its own retry').toBe(0)
+  expect(await send(west, 'other', 0, 0)).toBe(2)
+
+  await west.broker.stop()
+  await west.start()
+  expect(await send(west, 'fourth', 1, 0)).toBe(3)
+})
+
+test('a producer with a low id goes on with its sequence in a new topic', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('payments', {})
+  await west.ok('mirror start east --topics payments')
+  await west.create('orders', {})
+
+  expect(await send(west, 'a', 0, 7), 'a first batch may still come').toBe('NOT_LEADER_OR_FOLLOWER')
+  await expect.poll(() => send(west, 'a', 0, 7)).toBe(0)
+})
+
+test('a consumer that brings a leader epoch of the source goes on where the copy ended', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('orders', {}, ['a'])
+  await west.ok('mirror start east --topics orders')
+  await west.untilRange('orders', 0, 1)
+  await west.broker.stop()
+  await west.start()
+  await east.write('orders', ['b'])
+  await west.untilRange('orders', 0, 2)
+  await west.ok('mirror promote east')
+  await west.write('orders', ['c'])
+
+  for (const leaderEpoch of [0, 50]) {
+    const topics = [{ topic: 'orders', partitions: [{ partition: 0, currentLeaderEpoch: -1, leaderEpoch }] }]
+    const response = await west.client.call(offsetForLeaderEpochApi, { replicaId: -1, topics })
+    expect(response.topics[0]!.partitions[0], `epoch ${leaderEpoch}`).toMatchObject({ errorCode: 0, endOffset: 2 })
+  }
+})
 
 test("a transactional id gives up its old producer id, and the other site's producer is refused", async () => {
   const { east, west } = await startSites({ east: {}, west: {} })

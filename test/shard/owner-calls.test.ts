@@ -30,6 +30,7 @@ describe.each([0, 1])('from shard %i', (via) => {
     const end = node.shards[via]!.reading.ownerCalls.call(route(), 'epochEnd', {
       leaderEpoch: 0,
       currentLeaderEpoch: -1,
+      replicaId: -1,
     })
     const calls = [offsetAt(LATEST), end, node.deleteBefore(via, 't', 0, 2)]
     expect(await node.settle(Promise.race(calls).then(() => route().moved === null))).toBe(true)

@@ -17,7 +17,7 @@ export interface ProducerBatch {
   lastSequence: number
   baseOffset: number
   maxTimestamp: number
-  /** The checksum of the stored batch. It is noted only where sites may meet, and only in memory. */
+  /** The checksum of the batch, as a signed number. Checkpoints and snapshots lack it. */
   crc?: number | undefined
 }
 
@@ -101,12 +101,6 @@ export class ProducerState {
     return this.#producers.get(producerId)?.isShared === true
   }
 
-  /** Notes the checksum of the batch at `baseOffset`, if `record` has just taken that batch. */
-  noteCrc(producerId: number, baseOffset: number, crc: number): void {
-    const newest = this.#producers.get(producerId)?.batches.at(-1)
-    if (newest?.baseOffset === baseOffset) newest.crc = crc
-  }
-
   record(
     producerId: number,
     epoch: number,
@@ -115,6 +109,7 @@ export class ProducerState {
     baseOffset: number,
     maxTimestamp: number,
     nowMs: number,
+    crc?: number,
   ): void {
     let producer = this.#producers.get(producerId)
     if (producer === undefined) {
@@ -131,7 +126,7 @@ export class ProducerState {
     const full = producer.batches.length === BATCHES_REMEMBERED
     const entry: ProducerBatch = full
       ? producer.batches[0]!
-      : { baseSequence: 0, lastSequence: 0, baseOffset: 0, maxTimestamp: 0 }
+      : { baseSequence: 0, lastSequence: 0, baseOffset: 0, maxTimestamp: 0, crc }
     if (full) producer.batches.copyWithin(0, 1)
     else producer.batches.push(entry)
     producer.batches[producer.batches.length - 1] = entry
@@ -139,7 +134,7 @@ export class ProducerState {
     entry.lastSequence = lastSequence
     entry.baseOffset = baseOffset
     entry.maxTimestamp = maxTimestamp
-    if (entry.crc !== undefined) entry.crc = undefined
+    entry.crc = crc
   }
 
   /** Restores a producer whose epoch is known, but none of the batches that it may have written. */

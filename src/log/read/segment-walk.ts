@@ -12,6 +12,7 @@ import {
   batchBaseOffset,
   batchBaseSequence,
   batchBytes,
+  batchCrc,
   batchIsControl,
   batchIsTransactional,
   batchLastOffset,
@@ -196,7 +197,8 @@ export function countProducer(producers: ProducerState, view: DataView, at: numb
   const baseOffset = batchBaseOffset(view, at)
   // Compaction may have removed records, whose sequences were used all the same.
   const sequences = batchLastOffset(view, at) - baseOffset + 1
-  producers.record(producerId, epoch, sequence, sequences, baseOffset, batchMaxTimestamp(view, at), nowMs)
+  const crc = batchCrc(view, at) | 0
+  producers.record(producerId, epoch, sequence, sequences, baseOffset, batchMaxTimestamp(view, at), nowMs, crc)
 }
 
 function takeTransaction(walked: Walked, segment: Segment, batch: Uint8Array): void {

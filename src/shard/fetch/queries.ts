@@ -187,7 +187,22 @@ export function epochEndOf(log: PartitionLog | null, query: OwnerArgument<'epoch
   // The current epoch has begun, even if it has no records.
   if (leaderEpoch === log.partition.leaderEpoch) return { error, leaderEpoch, endOffset: log.endOffset }
   const end = log.leaderEpochs.endOf(leaderEpoch, log.endOffset)
-  return { error, leaderEpoch: end?.epoch ?? -1, endOffset: end?.endOffset ?? -1 }
+  const found = { error, leaderEpoch: end?.epoch ?? -1, endOffset: end?.endOffset ?? -1 }
+  return query.replicaId < 0 ? forMovedConsumer(log, found) : found
+}
+
+/**
+ * A consumer that has moved to a mirror topic without a restart asks for an epoch of the source, which means nothing
+ * here. An unknown end would make it skip to the latest offset, and an early one would make it read again. Its
+ * position is valid up to the end of the copy.
+ */
+function forMovedConsumer(log: PartitionLog, found: OwnerResult<'epochEnd'>): OwnerResult<'epochEnd'> {
+  const { mirror } = log.config
+  if (mirror === null) return found
+  const isKnown = found.endOffset >= 0
+  const copiedEnd = mirror.phase === 'writable' ? mirror.copiedEnds[log.identity.partition] : undefined
+  const endOffset = Math.max(found.endOffset, copiedEnd ?? (isKnown ? 0 : log.endOffset))
+  return { ...found, leaderEpoch: isKnown ? found.leaderEpoch : log.partition.leaderEpoch, endOffset }
 }
 
 /** While the high watermark is stale, the latest offset is not available, or it would seem to go backwards (KIP-207). */

@@ -261,12 +261,11 @@ export class Appends {
       append.receivedBlock = -1
     }
     const recordCount = rows[at + BATCH_RECORD_COUNT]!
-    const mayBeForeign = mayComeFromOtherSite(log, producerId, this.#options.image.nextProducerId)
     let verdict = SEQUENCE_OK
     if (marker !== null) verdict = validateMarker(log, marker)
     else if (append.isInternal)
       verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
-    else if (mayBeForeign)
+    else if (mayComeFromOtherSite(log, producerId, this.#options.image.nextProducerId))
       verdict = checkSiteSequence(append, this.#options.arenas[append.arena]!, this.#options.native.crc32c)
     else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional)
     if (verdict === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
@@ -293,7 +292,16 @@ export class Appends {
     else if (baseSequence >= 0) {
       log
         .trackProducers()
-        .record(producerId, producerEpoch, baseSequence, recordCount, batch.baseOffset, batch.maxTimestamp, this.wallMs)
+        .record(
+          producerId,
+          producerEpoch,
+          baseSequence,
+          recordCount,
+          batch.baseOffset,
+          batch.maxTimestamp,
+          this.wallMs,
+          batch.crc,
+        )
     }
     const arena = this.#options.arenas[batch.arena]!
     if (logAppendTime) {
@@ -303,7 +311,6 @@ export class Appends {
       stampTimestamp(arena, batch, attributes & ~LOG_APPEND_TIME, this.#options.native.crc32c)
     }
     stampOffset(arena, batch)
-    if (mayBeForeign) log.producers?.noteCrc(producerId, batch.baseOffset, batch.crc)
     if ((attributes & TRANSACTIONAL) !== 0) {
       log.trackTransaction(arena.bytes, arena.view, batch.offset)
       if (marker === null) verifications.onAppended(log, producerId, producerEpoch)

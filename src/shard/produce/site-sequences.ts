@@ -24,7 +24,6 @@ import {
   batchBytes,
   batchCrc,
   batchIsTransactional,
-  batchMaxTimestamp,
   batchProducerEpoch,
   batchProducerId,
   batchRecordCount,
@@ -33,6 +32,9 @@ import {
   setBatchMaxTimestamp,
 } from '../../wire/record-batch.ts'
 import type { Append } from './append.ts'
+
+/** These verdicts come from comparing a batch with earlier ones of its id, so the log knows that id. */
+const CONFLICTS = [SEQUENCE_DUPLICATE, ErrorCode.OutOfOrderSequenceNumber, ErrorCode.InvalidProducerEpoch]
 
 /**
  * A producer that outlives a failover writes to all its topics on the second site, mirrored or not. So in a cluster
@@ -56,13 +58,13 @@ export function checkSiteSequence(append: Append, arena: ArenaView, crc32c: Crc3
   // A transaction does not outlive a failover, so its batches are never retries of copied ones.
   const copied = isTransactional ? null : log.mirroredProducers?.findBatch(producerId, epoch, baseSequence, recordCount)
   // With a shared id, a new producer's first batches match copied ones as a rule, so only a checksum tells them apart.
-  if (copied && (!mayBeShared || (copied.crc !== undefined && isSameBatch(copied, append, arena, crc32c)))) {
+  if (copied && (!mayBeShared || isSameBatch(copied, append, arena, crc32c))) {
     log.trackProducers().noteDuplicate(copied)
     return SEQUENCE_DUPLICATE
   }
 
   const verdict = log.checkSequence(producerId, epoch, baseSequence, recordCount, isTransactional)
-  if (!mayBeShared || verdict === SEQUENCE_OK) return verdict
+  if (!mayBeShared || !CONFLICTS.includes(verdict)) return verdict
 
   const producers = log.producers!
   if (verdict === SEQUENCE_DUPLICATE) {
@@ -86,11 +88,7 @@ function isSameBatch(stored: ProducerBatch, append: Append, { bytes, view }: Are
   const { logAppendTime } = append.log!.config
   const { offset } = append
   if (stored.crc === (batchCrc(view, offset) | 0)) return true
-
-  // A restart keeps no checksum, and the compressor of another broker may have made other bytes of the same records.
-  if (stored.crc === undefined || append.isRecompressed) {
-    return !logAppendTime && stored.maxTimestamp === batchMaxTimestamp(view, offset)
-  }
+  if (stored.crc === undefined) return false
 
   // The leader may have stamped the stored batch with a time, so a copy of this one gets the same stamp.
   const copy = bytes.slice(offset, offset + batchBytes(view, offset))

@@ -15,7 +15,7 @@ const SHAPES: { [Method in OwnerMethod]: [OwnerArgument<Method>, OwnerResult<Met
     { error: 0, offset: 0, timestamp: 0, leaderEpoch: 0 },
   ],
   epochEnd: [
-    { leaderEpoch: 0, currentLeaderEpoch: 0 },
+    { leaderEpoch: 0, currentLeaderEpoch: 0, replicaId: 0 },
     { error: 0, leaderEpoch: 0, endOffset: 0 },
   ],
   deleteBefore: [
