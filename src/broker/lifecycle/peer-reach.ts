@@ -11,7 +11,7 @@ export interface PeerReachOptions {
   readonly reach: (brokerId: number) => Promise<boolean>
 }
 
-/** The first attempt can fail only because one of the two brokers is still starting. */
+/** The first attempt may fail merely because one of the two brokers is still starting. */
 const FAILURES_MIN = 2
 
 interface Peer {
