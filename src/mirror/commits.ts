@@ -12,7 +12,7 @@ import { nameOf, type TopicPartition } from '../client/partitions.ts'
 import { isTransient, retrying } from '../client/routing/retries.ts'
 import { forEachLimited } from '../lib/limited.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import type { PartitionReport, Remark } from '../model/mirror.ts'
+import { FIRST_GENERATION, type PartitionReport, type Remark } from '../model/mirror.ts'
 import {
   deleteOffsets,
   type LocalGroup,
@@ -249,7 +249,7 @@ function hasSettledBeyondStart({ offset, lag }: GroupOffset, { highWatermark }: 
 
 /** Deletes the copies of offsets that the source no longer has, so that the group begins here where it would there. */
 async function followDeletions(coordinator: Client, comparison: Comparison, isGroupDeleted: boolean): Promise<void> {
-  const { group, history, present, context } = comparison
+  const { group, history, present, topics, context } = comparison
   // The state of a share group is deleted for whole topics.
   const keyOf = (each: TopicPartition) => (group.isShareGroup ? each.topic : nameOf(each))
   const atSource = new Set(group.offsets.map(keyOf))
@@ -266,11 +266,16 @@ async function followDeletions(coordinator: Client, comparison: Comparison, isGr
   const copies = left.filter((each) => !keptKeys.has(keyOf(each)))
   // These may be copies that an earlier coordinator has made, but nothing proves it.
   const unexplained = isGroupDeleted ? [] : kept.filter((each) => !history.offsets.has(nameOf(each)))
+  // A reversed topic was this cluster's own, and so may be a group of which the source knows nothing.
+  const mayBeOwn = ({ topic }: TopicPartition) =>
+    group.offsets.length === 0 && topics.get(topic)!.state.generation > FIRST_GENERATION
+  const text = 'has offsets here that the source lacks, and may skip records. Use `millrace group delete-offsets` for'
+  remark(comparison, 'notice', unexplained.filter(mayBeOwn), text)
   remark(
     comparison,
     'gap',
-    unexplained,
-    'has offsets here that the source lacks, and may skip records. Use `millrace group delete-offsets` for',
+    unexplained.filter((each) => !mayBeOwn(each)),
+    text,
   )
   if (context.isTrial) return
   await deleteOffsets(coordinator, group, copies)

@@ -3,6 +3,7 @@
 import { findingsOf, type ViewedTopic } from '../client/admin/mirrors.ts'
 import {
   changeOf,
+  FIRST_GENERATION,
   isReadOnly,
   keptStartsWith,
   type MirrorLink,
@@ -80,7 +81,7 @@ export function newState({ name, clusterId, fromMs }: MirrorLink, topic: string,
     source: name,
     sourceClusterId: clusterId,
     sourceTopicId,
-    generation: 1,
+    generation: FIRST_GENERATION,
     fromMs: topic === '_schemas' ? -1 : fromMs,
   }
 }

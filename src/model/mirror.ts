@@ -55,6 +55,9 @@ export interface Finding {
   readonly text: string
 }
 
+/** A mirror topic has this `generation` until a reversal. */
+export const FIRST_GENERATION = 1
+
 /** The lists of offsets go by partition. */
 export interface MirrorState {
   /** See `MirrorLink`. */

@@ -111,7 +111,7 @@ test('a failover aborts open transactions, a reversal counts what it drops, and 
   await west.create('orders-2', {}, ['x'])
   await east.untilRange('orders-2', 0, 1)
   await east.broker.crash()
-  await (await east.start()).ok('mirror promote west')
+  expect((await (await east.start()).ok('mirror promote west')).join()).toContain('only-east has offsets here')
   expect(await east.batches('orders')).toEqual(await west.batches('orders'))
   expect(await readCommitted(east.client, 'orders', 0)).toEqual(['a', 'b', 'west'])
 
