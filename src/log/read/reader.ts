@@ -187,6 +187,8 @@ function offsetAfter({ segments }: PartitionLog, segment: Segment, offsets: Offs
 /** Whether some records before `limit` come after this segment's file. */
 function hasMoreAfter(log: PartitionLog, segment: Segment, limit: number): boolean {
   const { active, tail } = log
+  // All of them may have been deleted while the file was being read.
+  if (limit <= log.logStartOffset) return false
   if (segment !== active) return log.segmentOf(limit - 1).baseOffset > segment.baseOffset
   return tail !== null && tail.count > 0 && tail.at(0).nextOffset <= limit
 }
