@@ -76,40 +76,37 @@ export class CopiedCommits {
     const topics = new Map(viewed.map((topic) => [topic.name, topic]))
     const deleted = await this.#deletedGroups(context, groups, topics)
 
-    await forEachLimited(
-      [...groups.atSource, ...deleted, ...this.#unexplainedGroups(context, groups)],
-      AT_ONCE,
-      async (group) => {
-        const { groupId, isShareGroup } = group
-        const here = groups.here.get(groupId)
-        const ownTopics = topicsOf(group.offsets.filter(({ topic }) => topics.has(topic)))
-        const isOfOtherKind = here !== undefined && here.isShareGroup !== isShareGroup
-        if (isOfOtherKind && ownTopics.length > 0)
-          context.remarks.add('gap', ownTopics, `the group ${groupId} is of another kind here: delete it here`)
-        if (isOfOtherKind || (here === undefined && ownTopics.length === 0)) return
+    const examined = [...groups.atSource, ...deleted, ...this.#unexplainedGroups(context, groups)]
+    await forEachLimited(examined, AT_ONCE, async (group) => {
+      const { groupId, isShareGroup } = group
+      const here = groups.here.get(groupId)
+      const ownTopics = topicsOf(group.offsets.filter(({ topic }) => topics.has(topic)))
+      const isOfOtherKind = here !== undefined && here.isShareGroup !== isShareGroup
+      if (isOfOtherKind && ownTopics.length > 0)
+        context.remarks.add('gap', ownTopics, `the group ${groupId} is of another kind here: delete it here`)
+      if (isOfOtherKind || (here === undefined && ownTopics.length === 0)) return
 
-        const history = this.#historyOf(group, here)
-        const follow = async (coordinator: Client) => {
-          const all = await localOffsetsOf(coordinator, group)
-          const present = new Map(all.filter(({ topic }) => topics.has(topic)).map((each) => [nameOf(each), each]))
-          const comparison = { group, history, hasMembersHere: here?.hasMembers === true, present, topics, context }
-          await this.#followOffsets(coordinator, comparison, groups.beginEarliest.has(groupId))
-          await followDeletions(coordinator, comparison, deleted.includes(group))
-        }
-        try {
-          await retrying({ timeoutMs: COORDINATOR_WAIT_MS, mayRetry: isTransient }, () =>
-            context.local.cluster.callGroupCoordinator(groupId, follow),
-          )
-        } catch (error) {
-          const concerned = ownTopics.length > 0 ? ownTopics : [...topics.keys()]
-          const what = `the offsets of the group ${groupId} are not copied`
-          // Members have joined since the listing, and the next pass will see them.
-          if (hasCode(error, ErrorCode.UnknownMemberId, ErrorCode.NonEmptyGroup, ErrorCode.GroupSubscribedToTopic))
-            context.remarks.add('failure', concerned, `${what}: it has got members here`)
-          else context.remarks.addError(concerned, what, error)
-        }
-      },
-    )
+      const history = this.#historyOf(group, here)
+      const follow = async (coordinator: Client) => {
+        const all = await localOffsetsOf(coordinator, group)
+        const present = new Map(all.filter(({ topic }) => topics.has(topic)).map((each) => [nameOf(each), each]))
+        const comparison = { group, history, hasMembersHere: here?.hasMembers === true, present, topics, context }
+        await this.#followOffsets(coordinator, comparison, groups.beginEarliest.has(groupId))
+        await followDeletions(coordinator, comparison, deleted.includes(group))
+      }
+      try {
+        await retrying({ timeoutMs: COORDINATOR_WAIT_MS, mayRetry: isTransient }, () =>
+          context.local.cluster.callGroupCoordinator(groupId, follow),
+        )
+      } catch (error) {
+        const concerned = ownTopics.length > 0 ? ownTopics : [...topics.keys()]
+        const what = `the offsets of the group ${groupId} are not copied`
+        // Members have joined since the listing, and the next pass will see them.
+        if (hasCode(error, ErrorCode.UnknownMemberId, ErrorCode.NonEmptyGroup, ErrorCode.GroupSubscribedToTopic))
+          context.remarks.add('failure', concerned, `${what}: it has got members here`)
+        else context.remarks.addError(concerned, what, error)
+      }
+    })
   }
 
   #historyOf({ groupId, isShareGroup }: SourceGroup, here: LocalGroup | undefined): History {
