@@ -60,13 +60,13 @@ function partitionObjections(node: number, facts: StopFacts): Objection[] {
       const counted = replicaNodes.filter((id) => isrNodes.includes(id) || !adding.includes(id))
       const neededCount = Math.min(inSyncMinimums.get(topic) ?? 1, counted.length)
       const left = isrNodes.filter((id) => id !== node && live.has(id))
-      const hidden = left.filter((id) => unreachable.includes(id))
-      const leftCount = left.length - hidden.length
+      const unreached = left.filter((id) => unreachable.includes(id))
+      const leftCount = left.length - unreached.length
       if (leftCount >= neededCount) continue
 
       const mayPass = counted.length > neededCount
       const effect = leftCount === 0 ? 'would go offline' : 'would fall below min.insync.replicas'
-      const cause = causeOf(mayPass, hidden)
+      const cause = causeOf(mayPass, unreached)
       const entry = found.get(`${effect}, ${cause}`) ?? { mayPass, names: [] }
       found.set(`${effect}, ${cause}`, entry)
       entry.names.push(name)
