@@ -6,6 +6,7 @@
 //     reassignment is removing this replica. So the leadership can move without a loss.
 //   - After a pause of the process, another broker may be the leader. An in-sync follower that fetches the record proves
 //     that it is safe. Without one, the record waits until the controller has confirmed the metadata.
+//   - During a controlled shutdown, a record with acks=1 is not acknowledged while the ISR is below min.insync.replicas.
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import type { ShardPart } from '../shard-part.ts'
