@@ -9,6 +9,7 @@
         'native/addon.cc',
         'native/disk/disk_queue.cc',
         'native/disk/disk_ring.cc',
+        'native/disk/file_cache.cc',
         'native/disk/file_lock.cc',
         'native/disk/file_scan.cc',
         'native/disk/file_writes.cc',

@@ -11,6 +11,7 @@ import { loadSettings } from '../dist/config/settings.js'
 import { realEnv } from '../dist/lib/real-env.js'
 import { Arena } from '../dist/memory/arena.js'
 import * as native from '../dist/native/contract.js'
+import { PROGRESS_DONE, PROGRESS_WRITTEN } from '../dist/native/disk-contract.js'
 import { loadNative } from '../dist/native/load.js'
 import { ShardRequests } from '../dist/net/cold-requests.js'
 import { connectionLimits } from '../dist/net/connection-limits.js'
@@ -241,8 +242,8 @@ function nullQueue(progress) {
   return {
     submit() {
       tickets = (tickets + 1) & 0x7fffffff || 1
-      Atomics.store(progress, native.PROGRESS_WRITTEN, tickets)
-      Atomics.store(progress, native.PROGRESS_DONE, tickets)
+      Atomics.store(progress, PROGRESS_WRITTEN, tickets)
+      Atomics.store(progress, PROGRESS_DONE, tickets)
       return tickets
     },
     uncork: () => undefined,

@@ -4,6 +4,7 @@
 
 #include "disk/disk_queue.h"
 #include "disk/disk_ring.h"
+#include "disk/file_cache.h"
 #include "disk/file_lock.h"
 #include "disk/file_scan.h"
 #include "net/acceptor.h"
@@ -26,6 +27,7 @@ static Napi::Object init(Napi::Env env, Napi::Object exports) {
   millrace::register_reactor(env, exports);
   millrace::register_handshaker(env, exports);
   millrace::register_thread(env, exports);
+  millrace::register_file_cache(env, exports);
   millrace::register_file_lock(env, exports);
   millrace::register_file_scan(env, exports);
   millrace::register_names(env, exports);

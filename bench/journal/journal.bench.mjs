@@ -14,7 +14,7 @@ import {
 } from '../../dist/journal/write-format.js'
 import { Batch } from '../../dist/log/batch.js'
 import { Arena, createArenaMemory } from '../../dist/memory/arena.js'
-import { PROGRESS_DONE, PROGRESS_WORDS, PROGRESS_WRITTEN } from '../../dist/native/contract.js'
+import { PROGRESS_DONE, PROGRESS_WORDS, PROGRESS_WRITTEN } from '../../dist/native/disk-contract.js'
 import { loadNative } from '../../dist/native/load.js'
 import { heading, row } from '../micro.mjs'
 
@@ -66,6 +66,7 @@ function journal() {
     checksum: crc32c,
     checkpointGeneration: () => 1,
     oldestSequence: () => Number.POSITIVE_INFINITY,
+    supply: () => undefined,
     listener,
     carried: { isEmpty: true, onWriteDurable: () => undefined, onNoRoom: () => undefined },
   })

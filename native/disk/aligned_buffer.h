@@ -13,6 +13,8 @@
 namespace millrace {
 
 inline constexpr size_t BLOCK_BYTES = 4096;
+/** The largest unit of O_DIRECT that is supported. It is the largest page and the largest sector that Linux has. */
+inline constexpr size_t UNIT_BYTES_MAX = 64 << 10;
 
 /**
  * The system provides its pages as writes grow into it. From half a huge page on it uses huge pages where the system
@@ -22,7 +24,7 @@ class AlignedBuffer {
  public:
   explicit AlignedBuffer(size_t bytes_max) : bytes_max_(bytes_max) {
     if (bytes_max == 0) return;
-    const size_t page = bytes_max >= HUGE_PAGE_BYTES / 2 ? HUGE_PAGE_BYTES : BLOCK_BYTES;
+    const size_t page = bytes_max >= HUGE_PAGE_BYTES / 2 ? HUGE_PAGE_BYTES : UNIT_BYTES_MAX;
     const size_t bytes = round_up(bytes_max, page);
     data_ = static_cast<uint8_t*>(std::aligned_alloc(page, bytes));
     if (data_ == nullptr) return;

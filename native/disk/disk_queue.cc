@@ -12,7 +12,6 @@
 #include <cerrno>
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <vector>
 
 #include "arena.h"
@@ -55,21 +54,11 @@ struct Task {
   std::vector<iovec> slices;
 };
 
-/**
- * The rounds of one owner's queues take turns at the disk, and only fill the page cache until then. A flush also waits for the
- * bytes of a later round. So overlapping rounds would end together, and leave the disk idle while their producers respond.
- * Shards do not share turns: that is slower than the kernel's own merging of their flushes.
- */
-static std::shared_ptr<std::mutex> turns_of_owner() {
-  thread_local const auto turns = std::make_shared<std::mutex>();
-  return turns;
-}
-
 // The thread, which the first task starts, and the state that it shares with its owner.
 //
 // Ownership: `tasks_[n % SLOTS]` belongs to the owner until `submitted_` has passed n, then to the thread until
 //            `completed_` has passed n. Both counters only grow (and wrap); each has one writer.
-// Progress:  published in this order: written, done; errno, failed; then the doorbell.
+// Progress:  published in this order: written, micros, done; errno, failed; then the doorbell.
 class DiskThread {
  public:
   DiskThread(int32_t* progress, int doorbell, size_t aligned_bytes_max)
@@ -183,7 +172,7 @@ class DiskThread {
   /** Carries out the task `at` and those that join it, and advances `at` past them. Returns false after a failure. */
   bool carry_out_group(uint32_t& at) {
     const uint32_t first = at;
-    const bool takes_turn = (tasks_[first % SLOTS].flags & DISK_CORKED) != 0;
+    const uint64_t begun_ns = now_ns();
     uint32_t written_back = first;
     int write_error = 0;
     for (bool has_next = true; has_next;) {
@@ -192,22 +181,18 @@ class DiskThread {
       if (write_error != 0) break;
       if ((task.flags & DISK_SYNC) != 0) syncs_.add(task.descriptor);
       has_next = joins(first, ++at);
-      if (takes_turn && !turn_.owns_lock()) {
-        if (!has_next) turn_.lock();
-        else if (!turn_.try_lock()) continue;
-      }
       // A lone task leaves the write-back to its fsync.
       if (!has_next && at - first == 1) break;
       while (written_back != at) begin_write_back(tasks_[written_back++ % SLOTS].descriptor);
     }
     const int sync_error = syncs_.sync();
-    if (turn_.owns_lock()) turn_.unlock();
     if (sync_error != 0) return fail(tasks_[first % SLOTS], sync_error);
     for (uint32_t each = first; each != at; each++) {
       const Task& task = tasks_[each % SLOTS];
       if ((task.flags & DISK_EVICT) != 0) evict_written(task.descriptor, task.position, task.bytes);
     }
     if (at != first) {
+      publish(PROGRESS_MICROS, static_cast<int32_t>(std::min<uint64_t>((now_ns() - begun_ns) / 1000, INT32_MAX)));
       publish(PROGRESS_DONE, tasks_[(at - 1) % SLOTS].ticket);
       completed_.store(at, std::memory_order_release);
     }
@@ -237,7 +222,6 @@ class DiskThread {
     const bool is_patient = std::atomic_ref<int32_t>(progress_[PROGRESS_PATIENT]).load() != 0;
     if (!is_patient || is_abandoned_.load(std::memory_order_relaxed)) return false;
     if (!is_waiting_) publish_waiting(true);
-    if (turn_.owns_lock()) turn_.unlock();
     usleep(ROOM_WAIT_MICROS);
     return true;
   }
@@ -274,8 +258,6 @@ class DiskThread {
   bool is_waiting_ = false;
   uint64_t rung_ns_ = 0;
   SyncGroup syncs_;
-  const std::shared_ptr<std::mutex> turns_ = turns_of_owner();
-  std::unique_lock<std::mutex> turn_{*turns_, std::defer_lock};
   AlignedBuffer aligned_;
   std::array<Task, SLOTS> tasks_;
   pthread_t thread_{};
@@ -417,6 +399,7 @@ void register_disk_queue(Napi::Env env, Napi::Object exports) {
     {"PROGRESS_ERRNO", PROGRESS_ERRNO},
     {"PROGRESS_WAITING", PROGRESS_WAITING},
     {"PROGRESS_PATIENT", PROGRESS_PATIENT},
+    {"PROGRESS_MICROS", PROGRESS_MICROS},
     {"PROGRESS_WORDS", PROGRESS_WORDS},
     {"SLICE_WORDS", SLICE_WORDS},
     {"DISK_ALIGNED", DISK_ALIGNED},

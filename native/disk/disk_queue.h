@@ -14,7 +14,8 @@ inline constexpr int32_t PROGRESS_FAILED = 2;
 inline constexpr int32_t PROGRESS_ERRNO = 3;
 inline constexpr int32_t PROGRESS_WAITING = 4;
 inline constexpr int32_t PROGRESS_PATIENT = 5;
-inline constexpr int32_t PROGRESS_WORDS = 6;
+inline constexpr int32_t PROGRESS_MICROS = 6;
+inline constexpr int32_t PROGRESS_WORDS = 7;
 
 inline constexpr int32_t DISK_ALIGNED = 1;
 inline constexpr int32_t DISK_SYNC = 2;

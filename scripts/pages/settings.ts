@@ -21,7 +21,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
     'Topics',
     /^(num\.partitions|default\.|min\.insync|auto\.create|delete\.topic|compression\.|message\.max|max\.decompressed|producer\.|millrace\.records)/,
   ],
-  ['Durability and disks', /^(log\.dirs?|log\.flush\..*|millrace\.(durability|journal|io|stop|scrub)\b.*)$/],
+  ['Durability and disks', /^(log\.dirs?|log\.flush\..*|millrace\.(durability|journal|write|io|stop|scrub)\b.*)$/],
   ['Segments', /^log\.(segment|index|roll|message)\./],
   ['Retention', /^log\.(retention|cleanup|initial)\.|^millrace\.retention\./],
   ['Balancing', /^(millrace\.balance|cordoned)\./],

@@ -415,10 +415,9 @@ class LocalBroker implements EngineBroker {
 
   async #openDirectories(): Promise<DataDirectories> {
     const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir, 'node.id': nodeId, cluster } = this.#settings
-    const { lockFile } = this.#native
     const { disk } = this.#env
     const open = async (isAlone: boolean) => {
-      const opened = await DataDirectories.open(this.#env, paths, nodeId, lockFile, isAlone, metadataLogDir)
+      const opened = await DataDirectories.open(this.#env, paths, nodeId, this.#native, isAlone, metadataLogDir)
       const { clusterId } = opened.metadata
       for (const { path, isNew } of opened.all)
         if (isNew) this.#log.info({ clusterId }, `${path} was empty, and is formatted now`)

@@ -88,7 +88,7 @@ class ControllerNode implements RunningNode {
     const native = loadNative()
     // A controller has no partitions, and needs no other directory.
     const path = await locateMetadata(this.#env.disk, settings['log.dirs'], settings['metadata.log.dir'])
-    const directories = await DataDirectories.open(this.#env, [path], settings['node.id'], native.lockFile, false)
+    const directories = await DataDirectories.open(this.#env, [path], settings['node.id'], native, false)
     warnOfMetadataElsewhere(settings, path, this.#log)
     this.#directories = directories
     directories.onFatal = this.#fail

@@ -82,26 +82,31 @@ export const LIMITS = {
   /** A log has readers for this long after a fetch, which outlasts a deployment or a restart. */
   readerSeconds: 900,
   /**
-   * A shorter write to a segment goes through the page cache, where it joins the next ones. A longer one goes to the
+   * A shorter drain goes through the page cache, where it joins the next ones. A longer one goes to the
    * disk at once, in pieces.
    */
   uncachedBytesMin: 128 * KIB,
   uncachedPieceBytes: 2 * MIB,
+  /**
+   * A log that is written once with this many bytes has a thread to itself. On a virtual disk, six partitions with
+   * batches of 128 KB got a fifth more throughput that way than in rounds.
+   */
+  largeOnceBytes: 120 * KIB,
   /** Other background writes are fsynced in pieces of this size, since an acknowledgement may wait behind one. */
   backgroundPieceBytes: 512 * KIB,
   /** The index files of an active segment may lack the entries for this many of its fsynced bytes. */
   unindexedBytes: 512 * KIB,
   /**
-   * A shard checkpoints after this many bytes were written straight to segments, or after this time. That bounds the
-   * scan at a start.
+   * A shard checkpoints after this many bytes were written once, or this long after any went straight to a segment.
+   * That bounds the scan at a start.
    */
-  directCheckpointBytes: 256 * MIB,
+  onceCheckpointBytes: 256 * MIB,
   /**
    * The same limit for topics with `millrace.durability=os`. It is larger, so that a burst stays in the page cache and
    * does not delay producers. After a kill, the start fsyncs these bytes, which takes five seconds at 400 MB/s.
    */
-  cachedCheckpointBytes: 2048 * MIB,
-  directCheckpointMs: 60_000,
+  directCheckpointBytes: 2048 * MIB,
+  segmentCheckpointMs: 60_000,
   /**
    * This many partitions may move to another shard before the load is measured again. As many start together on one
    * shard.
@@ -152,7 +157,7 @@ export const LIMITS = {
   /** The number of idle transaction verifications, which keep later batches behind one that got a retriable error. */
   idleVerificationsMax: 10_000,
   /** The threads of a shard that fsync segments: see storage/write/segment-syncs.ts. */
-  segmentSyncThreads: 5,
+  segmentSyncThreads: 8,
   /** The rows of a checkpoint are encoded and written in pieces of this size. */
   checkpointPieceBytes: 64 * KIB,
   /** The most that a journal write takes besides its batches: its header and one entry. */
@@ -220,8 +225,8 @@ export function journalWriteBytesMax(journalBytes: number): number {
 }
 
 /**
- * Returns the longest batch that such a journal takes. A topic that allows longer ones bypasses it: see
- * storage/write/direct-writes.ts.
+ * Returns the longest batch that such a journal takes inline. A longer one is written once: see
+ * storage/write/commits.ts.
  */
 export function journalBatchBytesMax(journalBytes: number): number {
   return journalWriteBytesMax(journalBytes) - LIMITS.journalWriteOverheadBytes
@@ -306,6 +311,7 @@ export interface DrainBounds {
   drainBytes: number
   followedBytes: number
   uncachedBytesMin: number
+  largeOnceBytes: number
   unindexedBytes: number
 }
 
@@ -315,24 +321,7 @@ export function drainBounds(journalBytes: number): DrainBounds {
     drainBytes: Math.min(LIMITS.drainBytes, journalBytes / 8),
     followedBytes: Math.min(LIMITS.followedBytes, journalBytes / 8),
     uncachedBytesMin: Math.min(LIMITS.uncachedBytesMin, journalBytes / 64),
+    largeOnceBytes: Math.min(LIMITS.largeOnceBytes, journalBytes / 64),
     unindexedBytes: Math.min(LIMITS.unindexedBytes, journalBytes / 64),
-  }
-}
-
-/** The bounds for a durable log that bypasses the journal: see storage/write/journal-bypass.ts. */
-export interface StreamBounds {
-  /** A log with this many unsynced bytes is fsynced, even if no producer waits for it. */
-  pausedBytesMax: number
-  /** With this many unsynced bytes, a log's writes wait. */
-  unsyncedBytesMax: number
-  /** After this many fsynced bytes of a log, a journal entry records its offset. */
-  unrecordedBytesMax: number
-}
-
-export function streamBounds(journalBytes: number): StreamBounds {
-  return {
-    pausedBytesMax: journalBytes / 64,
-    unsyncedBytesMax: journalBytes,
-    unrecordedBytesMax: journalBytes / 16,
   }
 }

@@ -48,6 +48,13 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'The size to which a journal may grow while many partitions are busy, so that their segments are fsynced less often. Defaults to eight times the initial size, or to no growth if `millrace.journal.bytes` is set.',
   },
+  'millrace.write.once.bytes': {
+    type: 'INT',
+    default: null,
+    min: 1,
+    documentation:
+      'A partition with at least this many bytes waiting writes them to its segment only, and the journal refers to them. If not set, it follows the speed of the disk: usually 128 KiB, and down to 30 KiB on a disk that is short of bandwidth.',
+  },
   'millrace.stop.drains.max': {
     type: 'INT',
     default: '1000',

@@ -6,26 +6,29 @@
 // some time for them. The journal starts as soon as it has one. storage/checkpoint/journal-growth.ts adds more under
 // load.
 //
-// Invariant: a file's name is durable before the journal writes to it, and the files that are still needed have no gap
-// in their numbers.
+// Invariant: before the journal writes to a file, its name is durable and the manifest counts it. The files that are
+// still needed have no gap in their numbers.
 import { LIMITS } from '../config/limits.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
 import { forEachLimited } from '../lib/limited.ts'
 import { isWithoutRoom } from '../lib/patient-disk.ts'
+import { type EvictFile, settleFile } from '../lib/settle-file.ts'
 import { journalPath, SHARD_FILE, shardsOnDisk } from './checkpoint.ts'
+import { type JournalPlace, MANIFEST_FILE, writeManifest } from './manifest.ts'
+import { WRITE_ALIGNMENT } from './write-format.ts'
 
 const CHUNK_BYTES = 1 << 20
 const FILES_AT_ONCE = 16
 
-export interface JournalFilesOptions {
-  disk: Disk
-  directory: string
-  shard: number
+export interface JournalFilesOptions extends JournalPlace {
+  runEpoch: number
   /** The length of each file. */
   fileBytes: number
   isOnlyMemory: boolean
-  /** Called when the file has its full length, and both it and its name are durable. */
-  onOpened: (file: DiskFile) => void
+  /** See `Native.directUnitOf`. */
+  directUnitOf: (descriptor: number) => number
+  /** Called when the file has its full length, and both it and its name are durable. It takes writes in `unitBytes`. */
+  onOpened: (file: DiskFile, unitBytes: number) => void
   onFailure: (error: Error) => void
 }
 
@@ -36,6 +39,8 @@ export class JournalFiles {
   #changing: Promise<void> = Promise.resolve()
   /** A buffer of zeros that fills new files. */
   #zeros = new Uint8Array(0)
+  /** The unit of direct I/O: 0 if it is too large, and null before the first file has shown it. */
+  #directUnit: number | null = null
   #isClosed = false
 
   constructor(options: JournalFilesOptions) {
@@ -63,6 +68,7 @@ export class JournalFiles {
   shrink(): Promise<void> {
     return this.#change(async () => {
       for (const file of this.#files.splice(LIMITS.journalFiles)) await file.close()
+      await this.#writeManifest(LIMITS.journalFiles)
       await this.#removeGrown()
     })
   }
@@ -86,10 +92,30 @@ export class JournalFiles {
   async #openNext(): Promise<void> {
     const { disk, directory, shard, onOpened } = this.#options
     const path = journalPath(directory, shard, this.count)
-    if (await this.#prewrite(path)) await disk.syncDirectory(directory)
-    const file = await disk.open(path, 'direct')
+    const isNew = await this.#prewrite(path)
+    if (this.#isClosed) return
+    if (isNew || this.count === 0) await disk.syncDirectory(directory)
+    await this.#writeManifest(this.count + 1)
+    // The first manifest may be a new file.
+    if (this.count === 0) await disk.syncDirectory(directory)
+    this.#directUnit ??= await this.#findDirectUnit(path)
+    const file = await disk.open(path, this.#directUnit === 0 ? 'write' : 'direct')
     this.#files.push(file)
-    if (!this.#isClosed) onOpened(file)
+    if (!this.#isClosed) onOpened(file, this.#directUnit || WRITE_ALIGNMENT)
+  }
+
+  #writeManifest(files: number): Promise<void> {
+    const { runEpoch, fileBytes } = this.#options
+    return writeManifest(this.#options, { runEpoch, files, fileBytes })
+  }
+
+  async #findDirectUnit(path: string): Promise<number> {
+    const file = await this.#options.disk.open(path, 'direct')
+    try {
+      return this.#options.directUnitOf(file.descriptor)
+    } finally {
+      await file.close()
+    }
   }
 
   /**
@@ -132,15 +158,15 @@ export class JournalFiles {
 }
 
 /**
- * Fsyncs the journals and checkpoints of the last run, which may have been killed before it did. Recovery relies on
- * them when it overwrites older files and truncates segments, so this comes before any shard recovers.
+ * Settles the journals and checkpoints of the last run, which may have been killed before an fsync, or by a failed one.
+ * Recovery relies on them when it overwrites older files and truncates segments, so this comes before any shard recovers.
  */
-export async function syncLastRun(disk: Disk, directory: string): Promise<void> {
-  const names = (await disk.list(directory)).filter((name) => SHARD_FILE.test(name))
+export async function settleLastRun(disk: Disk, directory: string, evictFile: EvictFile): Promise<void> {
+  const names = (await disk.list(directory)).filter((name) => SHARD_FILE.test(name) || MANIFEST_FILE.test(name))
   await forEachLimited(names, FILES_AT_ONCE, async (name) => {
     const file = await disk.open(`${directory}/${name}`, 'read')
     try {
-      await file.sync()
+      await settleFile(file, evictFile)
     } finally {
       await file.close()
     }
@@ -159,8 +185,8 @@ export async function removeOldJournals(
   const left = (await shardsOnDisk(disk, directory)).filter(isOld)
   if (left.length === 0) return
   const names = await disk.list(directory)
-  for (const kind of ['journal', 'checkpoint']) {
-    const old = names.filter((name) => left.some((shard) => name.startsWith(`millrace-shard-${shard}.${kind}-`)))
+  for (const kind of ['manifest', 'journal-', 'checkpoint-']) {
+    const old = names.filter((name) => left.some((shard) => name.startsWith(`millrace-shard-${shard}.${kind}`)))
     for (const name of old) await disk.remove(`${directory}/${name}`)
     await disk.syncDirectory(directory)
   }

@@ -12,6 +12,7 @@ import {
   type DiskRing,
   PROGRESS_DONE,
   PROGRESS_ERRNO,
+  PROGRESS_MICROS,
   PROGRESS_WRITTEN,
   RING_BYTES_MAX,
   RING_REJECTED,
@@ -35,6 +36,8 @@ export class JournalWriter {
   isSynced = false
   /** The error that failed the write or its fsync; 0 if there is none. */
   errno = 0
+  /** How long the queue's thread took for the write and its fsync; 0 if that is unknown. */
+  micros = 0
 
   constructor(queue: DiskQueue, progress: Int32Array, ring: DiskRing | null) {
     this.#queue = queue
@@ -70,6 +73,7 @@ export class JournalWriter {
     this.#ticket = 0
     this.isWritten = false
     this.isSynced = false
+    this.micros = 0
     if (this.#ring === null || bytes > RING_BYTES_MAX) this.#enqueue()
     else {
       this.#ring.submit(descriptor, position, slices, sliceCount, this.#flags | mode)
@@ -108,6 +112,7 @@ export class JournalWriter {
     // Load `done` before `written`, so that a write that is seen as fsynced is also seen as written.
     this.isSynced = isReached(Atomics.load(this.#progress, PROGRESS_DONE), this.#ticket)
     this.isWritten = isReached(Atomics.load(this.#progress, PROGRESS_WRITTEN), this.#ticket)
+    if (this.isSynced) this.micros = Atomics.load(this.#progress, PROGRESS_MICROS)
   }
 }
 

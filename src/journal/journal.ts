@@ -1,5 +1,5 @@
-// A shard's write-ahead journal: every batch of every partition of the shard, in append order. Batches are gathered
-// into journal writes, each of which costs one write call and one fsync (group commit).
+// A shard's write-ahead journal: every batch of its durable partitions, or a reference to it. They are gathered into
+// journal writes, each of which costs one write call and one fsync (group commit).
 //
 // Owner: the shard. JournalWriter does the I/O. There is no timer: the next write gathers while one is in flight.
 // Invariants: one write is in flight at most. A file is reused only after everything in it is drained and checkpointed,
@@ -24,11 +24,14 @@ import {
   encodeWriteHeader,
   JOURNAL_ENTRY_BYTES,
   paddedLength,
+  UNIT_BYTES_MAX,
+  WRITE_ALIGNMENT,
   WRITE_HEADER_BYTES,
   type WriteHeader,
 } from './write-format.ts'
 
 const WRITE_ENTRIES_MAX = 8192
+const TABLE_BYTES = WRITE_HEADER_BYTES + WRITE_ENTRIES_MAX * JOURNAL_ENTRY_BYTES
 
 export interface JournalOptions {
   /** Also the number of `arena`. */
@@ -50,6 +53,8 @@ export interface JournalOptions {
   checkpointGeneration: () => number
   /** No write before this sequence has an undrained batch. */
   oldestSequence: () => number
+  /** Called before each write is built, and may enqueue more for it. */
+  supply: (journal: Journal) => void
   listener: JournalListener
   carried: CarriedBatches
   /** Without it the shard never blocks on a write. */
@@ -72,10 +77,10 @@ export interface JournalListener {
   onWriteStarted(): void
   /** The batch would survive a crash of this process. */
   onWritten(batch: Batch): void
-  /** The batch would survive a power cut. Called in append order. */
+  /** The batch would survive a power cut. Called in journal order. */
   onDurable(batch: Batch): void
-  /** Called after `onDurable` of a write's last batch. */
-  onWriteDurable(): void
+  /** Called after `onDurable` of a write's last batch. `diskMicros` is how long the disk took; 0 if that is unknown. */
+  onWriteDurable(diskMicros: number): void
   /** The journal has moved to its next file. `files` says what must be drained and released. */
   onFileFull(): void
   onFailure(error: Error): void
@@ -85,8 +90,8 @@ export class Journal {
   readonly files = new FileRotation()
   readonly #options: JournalOptions
   readonly #writer: JournalWriter
-  readonly #slices = new Int32Array((1 + WRITE_ENTRIES_MAX) * SLICE_WORDS)
-  /** The place where a write's header and table are built: a block of the shard's arena that is never released. */
+  readonly #slices = new Int32Array((2 + WRITE_ENTRIES_MAX) * SLICE_WORDS)
+  /** The place where a write's header and table are built, followed by zeros for padding. It is never released. */
   readonly #tableStart: number
   readonly #header: WriteHeader
   /** The batches that wait for the next write. */
@@ -101,6 +106,11 @@ export class Journal {
   #sliceCount = 1
   #bytes = 0
   #isWritten = false
+  #hasBatchlessEntry = false
+  /** Each write is a multiple of this, so that it shares no sector with another. */
+  #unitBytes = WRITE_ALIGNMENT
+  #isSealWanted = false
+  #needsSeal = false
   /** The doorbell may have missed progress of the write in flight. */
   #isMissed = false
   /** The file descriptors, by file number. */
@@ -115,8 +125,7 @@ export class Journal {
     this.#options = options
     this.#writer = new JournalWriter(options.queue, options.progress, options.ring)
     assert(options.writeBytesMax * 2 <= options.fileBytes, 'a journal file holds two writes')
-    const tableBytes = WRITE_HEADER_BYTES + WRITE_ENTRIES_MAX * JOURNAL_ENTRY_BYTES
-    this.#tableStart = options.arena.allocate(tableBytes)
+    this.#tableStart = options.arena.allocate(TABLE_BYTES + UNIT_BYTES_MAX)
     assert(this.#tableStart >= 0, 'the arena is empty when the journal starts')
     this.#syncedSequence = 0
     this.#header = {
@@ -144,8 +153,19 @@ export class Journal {
     return this.#first === null && !this.#isInFlight
   }
 
-  /** Adds a file that is preallocated to `fileBytes` and opened for direct I/O. Writes wait until there is one. */
-  addFile(file: DiskFile): void {
+  /** The last write has entries, and no later one proves that it is complete. */
+  get needsSeal(): boolean {
+    return this.#needsSeal
+  }
+
+  /**
+   * Adds a file that is preallocated to `fileBytes`, and opened for direct I/O in `unitBytes`. All files have the same
+   * unit. Writes wait until there is one.
+   */
+  addFile(file: DiskFile, unitBytes = WRITE_ALIGNMENT): void {
+    const zerosStart = this.#tableStart + TABLE_BYTES
+    if (unitBytes > this.#unitBytes) this.#options.arena.bytes.fill(0, zerosStart, zerosStart + unitBytes)
+    this.#unitBytes = unitBytes
     this.#descriptors.push(file.descriptor)
     this.files.add()
   }
@@ -158,16 +178,29 @@ export class Journal {
 
   enqueue(batch: Batch): void {
     assert(batch.length <= this.batchBytesMax, 'a batch fits a journal write')
-    batch.next = null
-    if (this.#last === null) this.#first = batch
-    else this.#last.next = batch
-    this.#last = batch
+    this.enqueueAll(batch, batch)
+  }
+
+  /** Enqueues batches that are linked by their `next`. Each must fit a write. */
+  enqueueAll(first: Batch, last: Batch): void {
+    last.next = null
+    if (this.#last === null) this.#first = first
+    else this.#last.next = first
+    this.#last = last
+  }
+
+  /** Starts a write, even an empty one. */
+  seal(): void {
+    this.#isSealWanted = true
+    this.pump()
   }
 
   /** Reports what is written and fsynced, and starts the next write. Called once a tick. */
   pump(): void {
     if (this.#isInFlight) this.#poll()
-    while (!this.#isInFlight && (this.#first !== null || !this.#options.carried.isEmpty)) {
+    while (!this.#isInFlight) {
+      this.#options.supply(this)
+      if (this.#first === null && this.#options.carried.isEmpty && !this.#isSealWanted) return
       this.#startWrite()
       if (!this.#isInFlight) return
       // The shard has blocked on this write.
@@ -231,7 +264,7 @@ export class Journal {
       else batch!.onDurable?.()
       batch = next
     }
-    listener.onWriteDurable()
+    listener.onWriteDurable(this.#writer.micros)
   }
 
   /** Takes the carried batches and as many waiting ones as fit, and submits them as one write and one fsync. */
@@ -241,6 +274,7 @@ export class Journal {
     this.#entries = 0
     this.#sliceCount = 1
     this.#bytes = WRITE_HEADER_BYTES
+    this.#hasBatchlessEntry = false
     if (!carried.isEmpty) {
       // Room is reserved for the first waiting batch, so that carried batches cannot starve it.
       const kept = this.#first === null ? 0 : JOURNAL_ENTRY_BYTES + this.#first.length
@@ -253,11 +287,14 @@ export class Journal {
     while (batch !== null && this.#add(batch)) {
       batch.sequence = sequence
       count++
-      if (batch.waiter !== null) wantsWritten = true
+      if (batch.isWriteAwaited) wantsWritten = true
       last = batch
       batch = batch.next
     }
-    if (this.#entries === 0) return
+    const isSealWanted = this.#isSealWanted
+    this.#isSealWanted = false
+    if (this.#entries === 0 && !isSealWanted) return
+    if (this.#unitBytes > WRITE_ALIGNMENT) this.#padToUnit()
     if (!this.#findRoom(paddedLength(this.#bytes))) {
       carried.onNoRoom()
       return
@@ -272,6 +309,7 @@ export class Journal {
     this.#slices[1] = this.#tableStart
     this.#slices[2] = WRITE_HEADER_BYTES + this.#entries * JOURNAL_ENTRY_BYTES
     this.#isInFlight = true
+    this.#needsSeal = this.#entries > 0
     this.#firstInFlight = this.#first
     this.#inFlightCount = count
     this.#isWritten = false
@@ -291,9 +329,11 @@ export class Journal {
     const descriptor = this.#descriptors[this.files.current]!
     const hasTime = spareTime?.isAvailable === true && this.#writer.canWait(this.#bytes)
     const followed = hasTime ? this.#followedCount() : 0
-    const waits = hasTime && followed === 0
-    // A follower's next fetch wakes the shard, and until then the fsync completes no request.
-    const isQuiet = followed > 0 && followed === this.#inFlightCount && !wantsWritten && !this.#hasBatchlessEntry()
+    // Nothing waits for a seal.
+    const waits = hasTime && followed === 0 && this.#entries > 0
+    // A follower's next fetch wakes the shard, and until then the fsync completes no request. No follower fetches an
+    // entry without a batch.
+    const isQuiet = followed > 0 && followed === this.#inFlightCount && !wantsWritten && !this.#hasBatchlessEntry
     const notifiesWritten = wantsWritten && !(waits && spareTime.isDiskQuick)
     const mode = waits ? DISK_WAIT : isQuiet ? DISK_QUIET : 0
     spareTime?.onWriteStarted()
@@ -318,11 +358,6 @@ export class Journal {
     return count
   }
 
-  /** Whether the write has an entry without a batch. No follower fetches those. */
-  #hasBatchlessEntry(): boolean {
-    return this.#sliceCount - 1 < this.#entries
-  }
-
   /** Returns false if the write that is being built has no room for the batch. */
   #add(batch: Batch): boolean {
     const bytes = this.#bytes + JOURNAL_ENTRY_BYTES + batch.length
@@ -331,14 +366,22 @@ export class Journal {
     encodeEntry(words, this.#tableStart + WRITE_HEADER_BYTES + this.#entries * JOURNAL_ENTRY_BYTES, batch)
     this.#entries++
     this.#bytes = bytes
-    // This entry has no batch.
-    if (batch.length === 0) return true
-    const slice = this.#sliceCount * SLICE_WORDS
-    this.#sliceCount++
-    this.#slices[slice] = batch.arena
-    this.#slices[slice + 1] = batch.offset
-    this.#slices[slice + 2] = batch.length
+    if (batch.length === 0) this.#hasBatchlessEntry = true
+    else this.#addSlice(batch.arena, batch.offset, batch.length)
     return true
+  }
+
+  #padToUnit(): void {
+    const padding = -this.#bytes & (this.#unitBytes - 1)
+    this.#addSlice(this.#options.shard, this.#tableStart + TABLE_BYTES, padding)
+    this.#bytes += padding
+  }
+
+  #addSlice(arena: number, offset: number, length: number): void {
+    const slice = this.#sliceCount++ * SLICE_WORDS
+    this.#slices[slice] = arena
+    this.#slices[slice + 1] = offset
+    this.#slices[slice + 2] = length
   }
 
   /**

@@ -1,8 +1,9 @@
 // Reads a journal back during recovery: the writes of one run, in sequence, to their end.
 //
 // The journal ends at a torn write, or at stale bytes from an earlier use of the file. A later valid write of the same
-// run proves that it is neither: then fsynced bytes are corrupt, and nothing may be truncated. Likewise the checkpoint
-// is corrupt if a write names a later one, because that later one has been relied on.
+// run proves that it is neither: then fsynced bytes are corrupt, and nothing may be truncated. An idle journal ends
+// with an empty write for that purpose (seal-timer.ts). Likewise the checkpoint is corrupt
+// if a write names a later one, because that later one has been relied on.
 //
 // Stragglers are carried forward (storage/checkpoint/carrier.ts), so a batch may appear more than once, and after
 // batches that follow it in its log. The caller takes the entries that continue the log, and has all of it in the end.
@@ -11,6 +12,7 @@ import type { Disk, DiskFile } from '../lib/env.ts'
 import { ENTRY_APPEND, ENTRY_KIND_MAX, isBatchEntry } from '../log/entry-kinds.ts'
 import type { Arena } from '../memory/arena.ts'
 import { journalPath } from './checkpoint.ts'
+import { CorruptJournalError } from './corrupt-journal-error.ts'
 import {
   decodeEntry,
   decodeWriteHeader,
@@ -27,10 +29,6 @@ import {
 /** A file is read in pieces. Each is as long as what was read before it, within these bounds. */
 const PIECE_BYTES = 256 * 1024
 const PIECE_BYTES_MAX = 4 << 20
-
-export class CorruptJournalError extends Error {
-  override name = 'CorruptJournalError'
-}
 
 export interface ReplayOptions {
   disk: Disk
@@ -54,6 +52,8 @@ export interface ReplayOptions {
   onEntry: (entry: JournalEntry, offset: number, block: number, sequence: number) => void
   /** Called after each file. Resolves when nothing needs the file's bytes any more. */
   onFileEnd: () => Promise<void>
+  /** Called if the journal ends at a write that has begun but is not intact. */
+  onTorn?: (path: string, position: number, bytes: number) => void
 }
 
 /** Replays the journal, and resolves to the sequence after its last write. */
@@ -168,6 +168,7 @@ async function replayFile(options: ReplayOptions, path: string, first: number, f
     let next = first
     let position = start
     let filled = start
+    let tornBytes = 0
     /** Reads the file up to `to` at least. Parts that no write needs are not read, and take no memory. */
     const fill = async (to: number): Promise<void> => {
       if (to <= filled) return
@@ -189,6 +190,7 @@ async function replayFile(options: ReplayOptions, path: string, first: number, f
         position += paddedLength(header.byteLength)
         continue
       }
+      if (isNext && next >= from) tornBytes = header.byteLength
       if (next < 0 || next >= from) break
       await fill(end)
       const resumed = nextWriteUpTo(options, position + WRITE_ALIGNMENT, end, next, from)
@@ -203,6 +205,7 @@ async function replayFile(options: ReplayOptions, path: string, first: number, f
         `${path}: corrupt at byte ${position - start}: journal write ${later} after it is intact`,
       )
     }
+    if (tornBytes > 0) options.onTorn?.(path, position - start, tornBytes)
     return Math.max(next, from)
   }
 }

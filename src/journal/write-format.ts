@@ -1,4 +1,5 @@
-// The format of a journal write: a header, a table of entries, then the batches, padded to 4 KiB.
+// The format of a journal write: a header, a table of entries, then the batches, padded to 4 KiB. Where the disk has
+// a larger unit, the write is padded to that, and the padding counts among its bytes. A write without entries is a seal.
 //
 //   header   64 bytes, little-endian          entry   48 bytes, little-endian
 //     0  u32  magic "MJG1"                      0  16 bytes  topic id
@@ -12,13 +13,13 @@
 //    36  u32  total bytes, unpadded
 //    40  u64  generation of the last durable checkpoint; 0 in writes of older releases
 //
-// Some entries have no batch: a new log start, a truncation and the like. The base offset is their argument. Their
+// Some entries have no batch: a reference, a truncation and the like. The base offset is their argument. Their
 // other fields are 0, except for the epoch of ENTRY_LEADER_EPOCH.
 //
 // ENTRY_APPEND_SPARSE is a batch that a follower fetched from the leader of a compacted topic. Its entry has no offset
 // count, which the batch has anyway, but the gap: the number of offsets missing between the previous batch and this
 // one. The low 32 bits are at 36, and the rest is in the upper 24 bits of the kind. Releases that do not know this
-// kind, or ENTRY_LEADER_EPOCH, fail to start with such a journal, and change nothing.
+// kind, or a later one, fail to start with such a journal, and change nothing.
 //
 // The write's CRC covers header and table, and each batch's CRC covers its body. Together they cover every byte that
 // matters, and no payload is read twice. A write is intact only if every batch in it matches its entry.
@@ -31,6 +32,8 @@ export const WRITE_MAGIC = 0x31474a4d
 export const WRITE_HEADER_BYTES = 64
 export const JOURNAL_ENTRY_BYTES = 48
 export const WRITE_ALIGNMENT = 4096
+/** The largest unit of a disk that writes are padded to: see `Native.directUnitOf`. */
+export const UNIT_BYTES_MAX = 65_536
 /** The lower bits of the kind word; in a sparse entry the upper ones are the high part of its gap. */
 const KIND_BITS = 8
 const KIND_MASK = 0xff
@@ -102,7 +105,7 @@ export function decodeWriteHeader(words: Int32Array, start: number, end: number)
   const entries = words[at + 8]!
   const byteLength = words[at + 9]!
   const tableBytes = WRITE_HEADER_BYTES + entries * JOURNAL_ENTRY_BYTES
-  if (entries < 1 || byteLength < tableBytes || start + byteLength > end) return null
+  if (entries < 0 || byteLength < tableBytes || start + byteLength > end) return null
   return {
     sequence: fromWords(words[at + 2]!, words[at + 3]!),
     syncedBefore: fromWords(words[at + 4]!, words[at + 5]!),

@@ -1,19 +1,13 @@
 // A record batch that was appended and is not yet in its segment file: where its bytes are, and who waits for it.
 //
 // Owner: the shard of its partition. Objects are pooled: one per batch, reused once the batch is drained.
-// Life:  appended -> written to the journal -> fsynced (durable) -> drained to its segment -> back to the pool. Its block is held
-//        all that time; a batch that is carried forward moves to another block (see storage/checkpoint/carrier.ts).
+// Life:  appended -> waiting -> written to the journal -> fsynced (durable) -> drained to its segment -> back to the pool. A batch
+//        that is written once, or directly, goes from waiting to its segment. Its block is held all that time; a batch
+//        that is carried forward moves to another block (see storage/checkpoint/carrier.ts).
 //
 // A journal entry that holds no records, such as a truncation, travels as a batch without bytes.
 import { ENTRY_APPEND } from './entry-kinds.ts'
 import type { Segment } from './segment/segment.ts'
-
-export interface AppendWaiter {
-  /** The batch is written, and survives a crash of this process (acks=1). */
-  onWritten(): void
-  /** The batch will never be written, because the disk has failed. */
-  onGone(error: number): void
-}
 
 export class AppendedBatch<Log> {
   log!: Log
@@ -37,11 +31,11 @@ export class AppendedBatch<Log> {
   crc = 0
   /** A reading of the shard's TickClock. */
   acceptedAt = 0
-  /** The waiter is notified once, when the journal has written the batch. The field is null afterwards. */
-  waiter: AppendWaiter | null = null
+  /** A producer with acks=1 waits for the write, and not for the fsync after it. */
+  isWriteAwaited = false
   /** The callback of a journal entry without records. It runs once, in journal order, when the entry is durable. */
   onDurable: (() => void) | null = null
-  /** The next batch of the shard, in append order: the journal's queue. */
+  /** The next of its log's waiting batches, and later the next in the journal's queue. */
   next: AppendedBatch<Log> | null = null
 
   /** The position of the next batch in the segment. */
@@ -54,7 +48,7 @@ export class AppendedBatch<Log> {
     this.sequence = 0
     this.gap = 0
     this.onDurable = null
-    this.waiter = null
+    this.isWriteAwaited = false
     this.next = null
   }
 }

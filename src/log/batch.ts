@@ -2,7 +2,6 @@
 import { AppendedBatch } from './appended-batch.ts'
 import type { PartitionLog } from './partition-log.ts'
 
-export type { AppendWaiter } from './appended-batch.ts'
 export type Batch = AppendedBatch<PartitionLog>
 export const Batch = AppendedBatch<PartitionLog>
 

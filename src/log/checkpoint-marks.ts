@@ -11,7 +11,10 @@ export class CheckpointMarks {
   #snapshotBeforeSparse = -1
   #rowOffset = 0
   #durableOffset = 0
-  #hasRow = false
+  /** A row was taken, and the log was not truncated since. The second field says the same of the durable row. */
+  #isTakenRowValid = false
+  #hasValidRow = false
+  #isRowRequested = false
   #hasSparseRow = false
   /** The row that was taken last is walked, and the log was not truncated since. */
   #isRowWalked = false
@@ -23,20 +26,12 @@ export class CheckpointMarks {
     return this.#durableOffset
   }
 
-  /** A durable checkpoint has a row of the log. */
-  get hasRow(): boolean {
-    return this.#hasRow
-  }
-
   /** A durable row says that offsets may be missing, so recovery accepts gaps in the log's segments. */
   get hasSparseRow(): boolean {
     return this.#hasSparseRow
   }
 
-  /**
-   * Recovery would keep what the log's segments have, by the durable row and by one in flight. With a row from before a truncation it
-   * would not: it truncates again, and takes the later batches from the journal.
-   */
+  /** Recovery would keep all intact batches of the log's segments, by the durable row and by one in flight. */
   get hasWalkedRow(): boolean {
     return this.#hasWalkedRow
   }
@@ -51,12 +46,28 @@ export class CheckpointMarks {
     return this.#logStart
   }
 
+  /**
+   * Whether recovery could walk the log's segments from its durable row on. With a row from before a truncation it would truncate them
+   * again, and with one from before the first gap it would stop there.
+   */
+  isRowCurrent(isSparse: boolean): boolean {
+    return this.#hasValidRow && this.#hasSparseRow === isSparse
+  }
+
+  /** Notes that the log needs a new row. Returns false if that is known already. */
+  requestRow(): boolean {
+    if (this.#isRowRequested) return false
+    this.#isRowRequested = true
+    return true
+  }
+
   isIn(snapshot: number): boolean {
     return this.#snapshot === snapshot
   }
 
   /** A snapshot has taken the log's row, which ends in the segment that begins at `segmentBaseOffset`. */
   onRowTaken(snapshot: number, segmentBaseOffset: number, isWalked: boolean): void {
+    this.#isTakenRowValid = true
     this.#isRowWalked = isWalked
     this.#hasWalkedRow &&= isWalked
     this.#snapshot = snapshot
@@ -65,7 +76,8 @@ export class CheckpointMarks {
 
   /** The row that was taken last is durable. */
   onRowDurable(isSparse: boolean): void {
-    this.#hasRow = true
+    this.#hasValidRow = this.#isTakenRowValid
+    this.#isRowRequested = false
     this.#hasWalkedRow = this.#isRowWalked
     this.#durableOffset = this.#rowOffset
     if (isSparse && this.#snapshot !== this.#snapshotBeforeSparse) this.#hasSparseRow = true
@@ -78,7 +90,10 @@ export class CheckpointMarks {
   /** The log was truncated, and its last segment now begins at `segmentBaseOffset`. */
   onTruncated(segmentBaseOffset: number): void {
     this.#wasTruncated = true
-    this.#isRowWalked = this.#hasWalkedRow = false
+    this.#isTakenRowValid = false
+    this.#hasValidRow = false
+    this.#isRowWalked = false
+    this.#hasWalkedRow = false
     this.#rowOffset = Math.min(this.#rowOffset, segmentBaseOffset)
     this.#durableOffset = Math.min(this.#durableOffset, segmentBaseOffset)
   }

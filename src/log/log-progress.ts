@@ -80,11 +80,11 @@ export abstract class LogProgress {
     return this.#isDirect
   }
 
-  /** Whether the log should be direct. It switches as soon as its checkpoint row allows. */
+  /** Whether the log should be direct. It switches as soon as it can: see storage/write/direct-writes.ts. */
   get wantsDirect(): boolean {
     // A truncation is a journal entry, and the first batches after it go to the journal too.
     if (this.isTruncating) return false
-    return !this.config.durable || this.writes.isStreaming || this.writes.takesLongBatches
+    return !this.config.durable
   }
 
   /** Records before this offset go through the journal. */
@@ -155,7 +155,7 @@ export abstract class LogProgress {
     this.#writtenOffset = offset
     this.#durableOffset = offset
     this.partition.stepBackTo(offset)
-    this.writes.allSynced()
+    this.writes.forgetPositions()
   }
 
   /** Records before this offset are as durable on this broker as the topic's `millrace.durability` promises. */

@@ -21,7 +21,7 @@ export class LogWaits {
   #followers: GrowthWatchers | null = null
   /** Followers that serve consumers (KIP-392), and so wait for the high watermark too. Null until there is one. */
   #promptFollowers: GrowthWatchers | null = null
-  /** Producers with acks=1 of a direct log, until the kernel has their batch. Null until there is one. */
+  /** Producers with acks=1, until the kernel has their batch. Null until there is one. */
   #writes: CommitQueue | null = null
   /** Callers that wait for durability alone. Null until there is one. */
   #syncs: OffsetPromises | null = null
@@ -40,11 +40,6 @@ export class LogWaits {
   awaitWritten(waiter: AwaitsOffset): void {
     this.#writes ??= new CommitQueue()
     this.#writes.add(waiter)
-  }
-
-  /** Some producers wait for an fsync, and none only for the write before it. */
-  get awaitOnlyFsync(): boolean {
-    return !this.commits.isEmpty && (this.#writes === null || this.#writes.isEmpty)
   }
 
   /** Resolves when everything before `offset` is durable. */
@@ -88,7 +83,7 @@ export class LogWaits {
     if (this.#promptFollowers !== null) this.#promptFollowers.wake()
   }
 
-  /** Fails the waiting producers with the error, except those that wait for a journal write. */
+  /** Fails the waiting producers with the error. */
   dismissProducers(error: number): void {
     this.#writes?.dismiss(error)
     this.commits.dismiss(error)

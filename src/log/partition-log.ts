@@ -2,15 +2,14 @@
 // and replication/partition.ts its leader epoch, ISR and high watermark.
 //
 // Owner: the one shard that owns the partition; no other thread touches it. Other files read its fields, and change them by its
-// methods only. `writes` is changed by storage/, `checkpoint` by the checkpointer.
+// methods only. `writes` and `waiting` are changed by storage/, `checkpoint` by the checkpointer.
 //
-// A journaled log makes its batches durable in the journal, and drains them to their segment later. A direct log writes them to its segment
-// only, because its topic has `millrace.durability=os` or because a second copy of so much would cost too much.
-// storage/write/direct-writes.ts switches a log between the two.
+// A journaled log commits its batches by a journal write: see storage/write/commits.ts. A direct log writes them to its segment only,
+// because its topic has `millrace.durability=os`.
 //
 // Offsets have no gaps, except where compaction left some out, here or at the leader that this log follows.
 //
-// Invariants: localStartOffset <= drainedOffset <= endOffset. Journaled: drainedOffset <= durableOffset.
+// Invariants: localStartOffset <= drainedOffset <= endOffset.
 
 import type { TopicSettings } from '../config/topic-configs.ts'
 import { assert, broken } from '../lib/assert.ts'
@@ -33,6 +32,7 @@ import { SEGMENT_GAP_MAX, type Segment } from './segment/segment.ts'
 import { type RollSource, SegmentList } from './segment/segment-list.ts'
 import { Tail } from './tail.ts'
 import { type Retained, type StoredTier, seedAt, TierState } from './tier-state.ts'
+import { WaitingBatches } from './waiting-batches.ts'
 
 type Batch = AppendedBatch<PartitionLog>
 
@@ -51,6 +51,7 @@ export class PartitionLog extends LogProgress {
   readonly #rolls: RollSource
   /** The batches that are not drained to a segment yet. Null while there are none. */
   tail: Tail<Batch> | null = null
+  readonly waiting = new WaitingBatches<PartitionLog>()
   readonly leaderEpochs: LeaderEpochs
   /** Null until an idempotent producer writes. */
   producers: ProducerState | null
@@ -417,7 +418,7 @@ export class PartitionLog extends LogProgress {
   }
 
   endTruncation(): void {
-    // The next checkpoint must write a new row: the last one may forbid the log to bypass the journal.
+    // The next checkpoint must write a new row: until then the log can be neither direct nor written once.
     this.beforeRowChange()
     this.isTruncating = false
     this.#notifyStable()

@@ -1,4 +1,4 @@
-// Remembers where the latest direct writes of a log begin. A consumer near the log end fetches from where a write ended, so its position is
+// Remembers where a log's latest writes straight to its segment begin. A consumer near the log end fetches from where a write ended, so its position is
 // found without reading the file.
 //
 // Owner: the shard of the partition.

@@ -11,6 +11,7 @@
 // Pure, and free of allocations unless segments are evicted, because every log is checked in turn and most are idle.
 
 import type { PartitionLog } from './partition-log.ts'
+import { positionOf } from './read/commit-limit.ts'
 import type { Segment } from './segment/segment.ts'
 import type { Retained } from './tier-state.ts'
 
@@ -69,16 +70,19 @@ function expiredBySize(log: PartitionLog, segments: readonly Retained[], first: 
 }
 
 /** Counts the bytes beyond the high watermark, in memory and in files. */
-function uncommittedBytes({ tail, segments, writes, highWatermark }: PartitionLog): number {
-  const end = writes.syncedEnd
+function uncommittedBytes(log: PartitionLog): number {
+  const { tail, segments, highWatermark, promisedOffset } = log
   let bytes = 0
   for (let i = (tail?.count ?? 0) - 1; i >= 0 && tail!.at(i).nextOffset > highWatermark; i--)
     bytes += tail!.at(i).length
-  if (end === null) return bytes
-  for (let i = segments.length - 1; i >= 0 && segments[i]!.baseOffset >= end.segment.baseOffset; i--) {
+  if (promisedOffset >= log.drainedOffset) return bytes
+
+  // These batches were written once, and wait for their reference. If their position is unknown, the whole segment counts.
+  const first = log.segmentOf(promisedOffset)
+  for (let i = segments.length - 1; i >= 0 && segments[i]!.baseOffset >= first.baseOffset; i--) {
     bytes += segments[i]!.drainedBytes
   }
-  return bytes - end.bytes
+  return bytes - Math.max(0, positionOf(log, first, promisedOffset))
 }
 
 /** Whether the segment at `index` exists, has records, and lies entirely below the high watermark. */

@@ -36,6 +36,8 @@ export interface Addon
     | 'pinThread'
     | 'nameThread'
     | 'lockFile'
+    | 'evictFile'
+    | 'directUnitOf'
     | 'isAbandoned'
     | 'scanFile'
     | 'resolveName'
@@ -121,6 +123,8 @@ function fromAddon(addon: Addon): Native {
     pinThread: addon.pinThread,
     nameThread: addon.nameThread,
     lockFile: addon.lockFile,
+    evictFile: addon.evictFile,
+    directUnitOf: addon.directUnitOf,
     socketPair() {
       const [fd, descriptor] = addon.socketPair()
       return { client: new Socket({ fd, readable: true, writable: true }), descriptor }

@@ -50,7 +50,7 @@ export const COUNTER_NAMES = [
   'drainedBytes',
   /** The bytes written to segments bypassing the page cache. */
   'uncachedBytes',
-  /** The bytes written straight to segments, bypassing the journal, and the fsyncs of such segments for durable topics. */
+  /** The bytes written straight to segments, without a copy in the journal, and how often a durable log was written once. */
   'directBytes',
   'streamSyncs',
   'carriedBatches',

@@ -73,6 +73,7 @@ export class LocalLogs {
       isOnlyMemory: shard.isOnlyMemory,
       journalBytes: settings['millrace.journal.bytes'],
       journalBytesMax: settings['millrace.journal.bytes.max'],
+      onceBytes: settings['millrace.write.once.bytes'],
       segmentFilesMax: shared.segmentFilesMax,
       indexBytesMax: settings['millrace.shard.index.bytes.max'],
       isRingWanted: settings['millrace.io.uring.enable'],
@@ -103,15 +104,15 @@ export class LocalLogs {
       isOpen: () => this.storage.isOpen,
       forget: (log) => this.storage.forget(log),
       checkpoint: () => this.storage.checkpointAgain(),
-      onRouteChanged: () => this.storage.onRouteChanged(),
+      reroute: (log) => this.storage.reroute(log),
       beginEpoch: (log) => this.storage.beginEpoch(log),
       onLed: options.onLed,
       claimTier: (log, lead) => this.tier.get().replicas.claim(log, lead),
       onTiered: () => this.tier.get(),
     })
     const wallMs = () => this.rolls.wallMs
-    const journal = () => this.storage.journal
-    const followerAppends = new FollowerAppends({ ...core, journal, drainer, directWrites, batches, wallMs })
+    const { commits } = this.storage
+    const followerAppends = new FollowerAppends({ ...core, commits, drainer, directWrites, batches, wallMs })
     const truncations = new Truncations({
       ...core,
       wallMs,
@@ -120,7 +121,7 @@ export class LocalLogs {
       fileChanges,
       entries,
       journaled: (log) => this.storage.journaled(log),
-      onRouteChanged: () => this.storage.onRouteChanged(),
+      reroute: (log) => this.storage.reroute(log),
     })
     this.moves = new LogMoves({
       ...core,
@@ -208,6 +209,11 @@ export class LocalLogs {
       recoveryPoints,
       ignoresForeignTier: this.#options.shard.settings['millrace.metadata.ignore'].includes('tiering'),
       nowMs: env.clock.wallMs(),
+      onDiscarded: (path, position, bytes) =>
+        this.#options.shard.log.warn(
+          { path, position, bytes },
+          'the end of a file is not intact, and is discarded: a crash has interrupted its last write, or it is damaged',
+        ),
     }
   }
 

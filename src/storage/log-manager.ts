@@ -4,7 +4,6 @@
 // Owner: the shard. An idle partition with nothing on disk is only a route. Its first request creates its log, and the first drain its
 // directory and files. After startup, small logs may sleep in the same way: see recovery/sleeping-logs.ts.
 
-import { journalBatchBytesMax } from '../config/limits.ts'
 import type { Settings } from '../config/settings.ts'
 import { type ServerProperty, type TopicSettings, topicSettings } from '../config/topic-configs.ts'
 import { isInternalTopic } from '../controller/topic-names.ts'
@@ -66,8 +65,8 @@ export interface LogManagerOptions extends ReplicaRolesOptions {
   isOpen: () => boolean
   forget: (log: PartitionLog) => Promise<void>
   checkpoint: () => Promise<void>
-  /** Called when a log should switch between journaled and direct, which it can at the next checkpoint. */
-  onRouteChanged: () => void
+  /** Switches the log between journaled and direct, if its settings call for that. */
+  reroute: (log: PartitionLog) => void
   onFailure: (error: Error) => void
 }
 
@@ -191,7 +190,7 @@ export class LogManager implements ImageListener {
     const route = routes.topicById(topicId)?.partitions[partition]
     if (hasFollowers || !this.#isLocal(route) || route.log !== null || !this.leads(route)) return null
     const config = this.configOf(route.topic.image.name)
-    return maySleep(route, config) && !this.#takesLongBatches(config) ? route : null
+    return maySleep(route, config) ? route : null
   }
 
   /** Records where the current epoch begins in each log that this broker leads. It runs after recovery, before the first checkpoint. */
@@ -382,21 +381,16 @@ export class LogManager implements ImageListener {
     this.#wake(topic?.partitions)
     this.#configs.delete(name)
     const config = this.configOf(name)
-    let isChanged = false
     for (const { log, partition } of topic?.partitions ?? []) {
       if (log === null) continue
       // The log's checkpoint row says how it is recovered.
-      const changesRow =
-        log.config.durable !== config.durable || log.writes.takesLongBatches !== this.#takesLongBatches(config)
-      if (changesRow) log.beforeRowChange()
-      if (!config.durable) log.writes.stream(false)
+      if (log.config.durable !== config.durable) log.beforeRowChange()
       log.configure(config)
       this.#classify(log)
       // min.insync.replicas may have changed.
       if (log.partition.isLeader) this.#roles.updateIsr(log, topic!.image.partitions[partition]!)
-      if (log.isDirect !== log.wantsDirect) isChanged = true
+      this.#options.reroute(log)
     }
-    if (isChanged) this.#options.onRouteChanged()
   }
 
   /** Drops a partition that has left this broker: waiting requests get the error, and its files are removed. */
@@ -435,13 +429,8 @@ export class LogManager implements ImageListener {
     else partitions.add(partition)
   }
 
-  #takesLongBatches({ maxMessageBytes }: TopicSettings): boolean {
-    return maxMessageBytes > journalBatchBytesMax(this.#options.settings['millrace.journal.bytes'])
-  }
-
   /** Puts the log into the sets of logs that its topic's settings call for. */
   #classify(log: PartitionLog): void {
-    log.writes.takeLongBatches(this.#takesLongBatches(log.config))
     if (log.config.cleanupPolicy.compact) this.#compacted.add(log)
     else this.#compacted.delete(log)
     if (log.config.tiering.isOn && this.#options.settings.tier !== null) log.tier ??= new TierState(null)

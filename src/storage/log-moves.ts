@@ -45,7 +45,7 @@ export interface LogMovesOptions {
   /** See `ShardOptions`. */
   hasFollowers: boolean
   disk: Disk
-  native: Pick<Native, 'crc32c'>
+  native: Pick<Native, 'crc32c' | 'evictFile'>
   arenas: readonly ArenaView[]
   manager: LogManager
   drainer: Drainer
@@ -142,7 +142,6 @@ export class LogMoves {
     if (!log.isDirect) await log.durable(endOffset)
     await drainer.drainTo(log, endOffset)
     await drainer.syncLog(log)
-    log.writes.allSynced()
     log.advanceDurable(endOffset)
     log.commit()
   }
@@ -163,6 +162,7 @@ export class LogMoves {
       truncationOffset: Number.POSITIVE_INFINITY,
       fullTruncationOffset: null,
       syncedOffset: 0,
+      evictFile: native.evictFile,
       crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, crc32c),
       nowMs: wallMs(),

@@ -21,6 +21,8 @@ export interface StorageOptions {
   journalBytes: number
   /** The size to which the journal may grow under load. */
   journalBytesMax: number
+  /** The setting `millrace.write.once.bytes`. */
+  onceBytes: number | null
   /** The most segment files that are open at a time. */
   segmentFilesMax: number
   /** The memory for the indexes of sealed segments. */

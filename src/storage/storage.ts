@@ -11,11 +11,11 @@ import {
   journalFileBytes,
   journalWriteBytesMax,
   LIMITS,
-  streamBounds,
 } from '../config/limits.ts'
 import { CheckpointWriter } from '../journal/checkpoint-writer.ts'
 import { JournalFiles } from '../journal/files.ts'
 import { Journal } from '../journal/journal.ts'
+import { SealTimer } from '../journal/seal-timer.ts'
 import { SpareTime } from '../journal/spare-time.ts'
 import { forEachLimited } from '../lib/limited.ts'
 import { MORE_MEMORY_FILES } from '../lib/memory-files.ts'
@@ -29,6 +29,7 @@ import { SegmentFiles } from '../log/segment/segment-files.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { COUNTER } from '../observe/counters.ts'
 import { Carrier } from './checkpoint/carrier.ts'
+import { CheckpointPace } from './checkpoint/checkpoint-pace.ts'
 import { Checkpointer } from './checkpoint/checkpointer.ts'
 import { JournalClearer } from './checkpoint/journal-clearer.ts'
 import { JournalGrowth } from './checkpoint/journal-growth.ts'
@@ -39,14 +40,14 @@ import { FileChanges } from './disk/file-changes.ts'
 import { LogDirectories } from './disk/log-directories.ts'
 import { SleepingLogs } from './recovery/sleeping-logs.ts'
 import type { StorageOptions } from './storage-options.ts'
+import { Commits } from './write/commits.ts'
 import { DirectWrites } from './write/direct-writes.ts'
 import { Drainer } from './write/drainer.ts'
-import { JournalBypass } from './write/journal-bypass.ts'
 import { JournalEntryWriter } from './write/journal-entry-writer.ts'
 import { JournalProgress } from './write/journal-progress.ts'
+import { OnceThreshold } from './write/once-threshold.ts'
 import { PageCacheUse } from './write/page-cache-use.ts'
 import { SegmentSyncs } from './write/segment-syncs.ts'
-import { StreamSyncs } from './write/stream-syncs.ts'
 
 const SNAPSHOTS_AT_ONCE = 16
 /** The poll interval for a journal write whose completion may not ring the doorbell. */
@@ -62,6 +63,7 @@ export class Storage {
   readonly directories: LogDirectories
   readonly files: SegmentFiles
   readonly drainer: Drainer
+  readonly commits: Commits
   readonly directWrites: DirectWrites
   readonly batches = new Pool(() => new Batch())
   readonly entries: JournalEntryWriter
@@ -73,7 +75,10 @@ export class Storage {
   readonly #options: StorageOptions
   readonly #queues: DiskQueues
   readonly #carrier: Carrier
-  readonly #bypass: JournalBypass
+  readonly #threshold: OnceThreshold
+  readonly #checkpointPace = new CheckpointPace()
+  /** It is null once a shutdown has begun, whose last checkpoint does what a seal would. */
+  #sealTimer: SealTimer | null = new SealTimer()
   readonly #space: DiskSpace
   #journal: Journal | null = null
   #journalFiles: JournalFiles | null = null
@@ -152,38 +157,44 @@ export class Storage {
       bytesMax: journalFileBytes(options.journalBytes),
     })
     this.entries = new JournalEntryWriter({ journal: () => this.journal, batches: this.batches, wake })
-    this.#bypass = new JournalBypass((log) => {
-      if (!this.#isClosing && !this.directWrites.reroute(log)) this.onRouteChanged()
-    })
-    const streamSyncs = new StreamSyncs({
-      syncs,
-      bypass: this.#bypass,
+    this.#threshold = new OnceThreshold(options.onceBytes)
+    const onCheckpointDue = () => this.#checkpointer!.startDue()
+    this.commits = new Commits({
       entries: this.entries,
-      bounds: streamBounds(options.journalBytes),
-      onSynced: () => counters.add(COUNTER.streamSyncs, 1),
-      onResumed: (log) => this.directWrites.onResumed(log),
+      drainer: this.drainer,
+      syncs,
+      threshold: this.#threshold,
+      inlineBytesMax: journalBatchBytesMax(options.journalBytes),
+      largeWriteBytes: drainBounds(options.journalBytes).largeOnceBytes,
+      // Each write holds an open file, and responses may hold half of those.
+      writesMax: Math.min(LIMITS.diskTicketsMax, Math.ceil(slots / 4)),
+      histograms,
+      tick,
+      onWrittenOnce: (bytes) => {
+        counters.add(COUNTER.directBytes, bytes)
+        counters.add(COUNTER.streamSyncs, 1)
+        this.#checkpointPace.onWritten(bytes, true, this.#nowMs)
+      },
+      onCheckpointDue,
+      onAbandoned: options.onWriteDurable,
       onFailure,
       wake,
     })
     this.directWrites = new DirectWrites({
-      choice: this.#bypass.choice,
       writer,
       syncs,
-      streamSyncs,
       files: this.files,
       holds,
       drainer: this.drainer,
-      pageCache,
+      commits: this.commits,
       histograms,
       tick,
       readClock: () => tick.read(env.clock.nowMs()),
-      checkpointBytes: LIMITS.directCheckpointBytes,
-      cachedCheckpointBytes: LIMITS.cachedCheckpointBytes,
-      checkpointMs: LIMITS.directCheckpointMs,
-      onWritten: (bytes) => counters.add(COUNTER.directBytes, bytes),
-      onCheckpointDue: () => this.#checkpointer!.startDue(),
-      journalBatchBytesMax: journalBatchBytesMax(options.journalBytes),
-      toJournal: (batch) => this.#journal!.enqueue(batch),
+      onWritten: (bytes) => {
+        counters.add(COUNTER.directBytes, bytes)
+        this.#checkpointPace.onWritten(bytes, false, this.#nowMs)
+      },
+      onCheckpointDue,
       onFailure,
       wake,
     })
@@ -234,7 +245,7 @@ export class Storage {
   /** No batch waits for the disk. */
   get isIdle(): boolean {
     if (this.#isLost) return true
-    return this.#journal === null || (this.#journal.isIdle && this.directWrites.isIdle)
+    return this.#journal === null || (this.#journal.isIdle && this.commits.isIdle && this.directWrites.isIdle)
   }
 
   /** Recovery only. Keeps a log's replayed batches in memory. Returns false if they must be drained instead. */
@@ -248,7 +259,16 @@ export class Storage {
     if (this.#isLost) return Number.POSITIVE_INFINITY
     const pollAtMs = this.#journal?.mustPoll ? this.#nowMs + POLL_MS : Number.POSITIVE_INFINITY
     const shrinkAtMs = this.#growth?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY
-    return Math.min(pollAtMs, shrinkAtMs, this.directWrites.nextDeadlineMs(), this.#space.nextDeadlineMs())
+    const sealAtMs = this.#sealTimer?.dueAtMs ?? Number.POSITIVE_INFINITY
+    const checkpointAtMs = this.#checkpointPace.dueAtMs
+    return Math.min(
+      pollAtMs,
+      shrinkAtMs,
+      sealAtMs,
+      checkpointAtMs,
+      this.directWrites.nextDeadlineMs(),
+      this.#space.nextDeadlineMs(),
+    )
   }
 
   /** Writes the first checkpoint of this run. Every shard must have recovered by now, because each reads the last run's checkpoints. */
@@ -279,7 +299,7 @@ export class Storage {
       storeLogStarts,
       storeLeaderEpochs: (log) => this.directories.storeLeaderEpochs(log),
       onRow: (log) => {
-        if (!this.#isClosing) this.directWrites.reroute(log)
+        if (!this.#isClosing && this.#journal !== null) this.directWrites.reroute(log)
       },
       onCheckpoint: (sequence, segments) => {
         counters.add(COUNTER.checkpoints, 1)
@@ -290,6 +310,8 @@ export class Storage {
         this.#journal?.release(sequence)
         this.#growth?.onCheckpoint(segments)
         this.#clearer?.start()
+        // A batch that is too long for the journal may have waited for its log's row.
+        if (!this.commits.isIdle) this.#options.wake()
       },
       onFailure: (error) => this.onFailure(error),
     })
@@ -315,10 +337,11 @@ export class Storage {
       checksum: native.crc32c,
       checkpointGeneration: () => this.#checkpointWriter!.generation,
       oldestSequence: () => this.drainer.oldestSequence,
+      supply: (journal) => this.commits.supply(journal),
       listener: new JournalProgress({
         journal: () => this.journal,
         drainer: this.drainer,
-        bypass: this.#bypass,
+        threshold: this.#threshold,
         counters,
         histograms,
         tick,
@@ -340,10 +363,13 @@ export class Storage {
       disk: env.disk,
       directory,
       shard: shardIndex,
+      checksum: native.crc32c,
+      runEpoch,
       fileBytes,
       isOnlyMemory: this.#options.isOnlyMemory,
-      onOpened: (file) => {
-        this.#journal!.addFile(file)
+      directUnitOf: native.directUnitOf,
+      onOpened: (file, unitBytes) => {
+        this.#journal!.addFile(file, unitBytes)
         onResized()
       },
       onFailure: (error) => this.onFailure(error),
@@ -365,8 +391,7 @@ export class Storage {
       this.#growth = new JournalGrowth({ ...parts, fileBytes, filesMax, onRetiring, onResized })
     }
     this.#space.setPatient(true)
-    // Settings may have changed since the first checkpoint.
-    for (const log of logs()) if (log.isDirect !== log.wantsDirect) this.onRouteChanged()
+    for (const log of logs()) this.reroute(log)
   }
 
   /** Runs once a tick, after the tick's appends. */
@@ -382,17 +407,23 @@ export class Storage {
     if (this.#isLost) return
     if (!this.#isClosing) this.#growth?.run(nowMs)
     this.#queues.poll()
+    if (this.#journal === null) return
+    this.#threshold.run(nowMs)
+    this.commits.run()
     this.directWrites.run(nowMs)
-    this.#bypass.choice.run(nowMs, this.#journal?.isIdle === false || !this.directWrites.isIdle)
-    if (this.#journal !== null) this.#space.run(nowMs, this.drainer.appendedBytes)
+    this.#sealTimer?.run(this.#journal, nowMs)
+    if (this.#checkpointPace.takeDue(nowMs)) this.#checkpointer!.startDue()
+    this.#space.run(nowMs, this.drainer.appendedBytes)
   }
 
-  /**
-   * Starts a checkpoint, at which a log can switch between journaled and direct. Before there is a journal, the first checkpoint or `open`
-   * does that.
-   */
-  onRouteChanged(): void {
-    if (this.#journal !== null && !this.#isLost) this.#checkpointer!.startDue()
+  /** Switches the log between journaled and direct, if it wants to. Before there is a journal, `open` does that. */
+  reroute(log: PartitionLog): void {
+    if (this.#journal === null || this.#isLost || log.isDirect === log.wantsDirect) return
+    this.directWrites.reroute(log)
+    if (log.isDirect) return
+    // The log becomes direct when it has a row that allows it.
+    log.beforeRowChange()
+    this.#checkpointer!.startDue()
   }
 
   /** Makes durable that this new leader's epoch begins at the log end. */
@@ -417,12 +448,7 @@ export class Storage {
 
   /** Resolves when a log that is about to be truncated is journaled. Nothing is appended to it meanwhile. */
   async journaled(log: PartitionLog): Promise<void> {
-    while (log.isDirect && !log.isClosed) {
-      log.beforeRowChange()
-      // After the checkpoint the log leaves the direct writes, which takes an fsync.
-      await this.checkpointAgain()
-      await this.directWrites.whenWritten(log)
-    }
+    this.directWrites.reroute(log)
     await this.directWrites.whenIdle(log)
   }
 
@@ -439,6 +465,7 @@ export class Storage {
 
   /** Makes writes fail on a full disk instead of waiting, because a shutdown cannot wait for space that may never come. */
   endPatience(): void {
+    this.#sealTimer = null
     this.#space.setPatient(false)
   }
 
@@ -474,11 +501,7 @@ export class Storage {
     this.endPatience()
     this.#closeQueues()
     for (const log of this.#options.logs()) {
-      while (log.tail !== null && log.tail.count > 0) {
-        const batch = log.tail.shift()
-        batch.waiter?.onGone(ErrorCode.KafkaStorageError)
-        this.drainer.recycle(batch)
-      }
+      while (log.tail !== null && log.tail.count > 0) this.drainer.recycle(log.tail.shift())
       for (const segment of log.segments) this.files.forget(segment).catch(() => undefined)
     }
     this.#journalFiles?.close().catch(() => undefined)
@@ -508,7 +531,7 @@ export class Storage {
 
   #onDrained(bytes: number): void {
     this.#options.counters.add(COUNTER.drainedBytes, bytes)
-    this.#bypass.choice.onDrained(bytes)
+    this.#threshold.onSegmentWrite(bytes)
     if (this.drainer.unsyncedSegments >= LIMITS.checkpointSegmentsMax) this.#checkpointer?.start()
   }
 

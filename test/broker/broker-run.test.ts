@@ -32,14 +32,14 @@ beforeEach(async () => {
   image = new MetadataImage()
   aheadMs = 0
   // The nodes of a cluster need formatted directories.
-  const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative().lockFile)
+  const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative())
   directories.unlock()
 })
 afterEach(() => rm(base, { recursive: true }))
 
 /** Returns what the run reports about the previous one. `logsLeft` is null for a run that is killed. */
 async function run(brokerEpoch: number, logsLeft: number | null, ...meanwhile: MetadataRecord[]) {
-  const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative().lockFile, false)
+  const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative(), false)
   const clock = { ...realEnv().clock, wallMs: () => Date.now() + aheadMs }
   const one = new BrokerRun({ ...realEnv(), clock }, { 'node.id': 1, given: {} }, directories, log)
   latest = one
@@ -91,7 +91,7 @@ test('a power cut may have lost records of topics that are not durable, and of n
 
 test('a run that ended before it opened a log lost nothing', async () => {
   await run(10, null)
-  const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative().lockFile, false)
+  const directories = await DataDirectories.open(realEnv(), paths, 1, loadNative(), false)
   const idle = new BrokerRun(realEnv(), { 'node.id': 1, given: {} }, directories, log)
   await idle.announce()
   directories.unlock()

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -15,17 +15,35 @@ test('the data of another broker is taken over with all directories, or not at a
   try {
     // A file in place of the directory cannot be opened, like a directory on a missing disk.
     await writeFile(second, '')
-    const without = await DataDirectories.open(realEnv(), [first, second], 1, loadNative().lockFile)
+    const without = await DataDirectories.open(realEnv(), [first, second], 1, loadNative())
     expect(without.all.map(({ failure }) => failure === null)).toEqual([true, false])
     await expect(without.beginRun(another, current)).rejects.toThrow(`needs ${second} too`)
     without.unlock()
     await rm(second)
     await mkdir(second)
-    const whole = await DataDirectories.open(realEnv(), [first, second], 1, loadNative().lockFile)
+    const whole = await DataDirectories.open(realEnv(), [first, second], 1, loadNative())
     expect(await whole.beginRun(another, current)).toEqual([])
     whole.unlock()
   } finally {
     await rm(base, { recursive: true })
+  }
+})
+
+test('a directory records its format, and one of a later format is refused unchanged', async () => {
+  const path = await mkdtemp(join(tmpdir(), 'millrace-directories-'))
+  const open = () => DataDirectories.open(realEnv(), [path], 1, loadNative())
+  const file = join(path, 'millrace.format')
+  try {
+    ;(await open()).unlock()
+    expect(await readFile(file, 'utf8')).toBe('5\n')
+    await writeFile(file, '6\r\n')
+    const names = await readdir(path)
+    await expect(open()).rejects.toThrow(`${path} has format 6, and this release knows formats up to 5`)
+    expect([await readdir(path), await readFile(file, 'utf8')]).toEqual([names, '6\r\n'])
+    await writeFile(file, 'five')
+    await expect(open()).rejects.toThrow(`${file} is damaged`)
+  } finally {
+    await rm(path, { recursive: true })
   }
 })
 

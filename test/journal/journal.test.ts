@@ -3,8 +3,9 @@
 
 import { beforeEach, describe, expect, test } from 'vitest'
 import { journalPath } from '../../src/journal/checkpoint.ts'
+import { CorruptJournalError } from '../../src/journal/corrupt-journal-error.ts'
 import { Journal } from '../../src/journal/journal.ts'
-import { CorruptJournalError, checkHeadlessFiles, type ReplayOptions, replayJournal } from '../../src/journal/replay.ts'
+import { checkHeadlessFiles, type ReplayOptions, replayJournal } from '../../src/journal/replay.ts'
 import type { SpareTime } from '../../src/journal/spare-time.ts'
 import { decodeEntry, decodeWriteHeader, type JournalEntry, paddedLength } from '../../src/journal/write-format.ts'
 import type { Crc32c } from '../../src/lib/crc32c.ts'
@@ -105,6 +106,7 @@ class World {
       checksum,
       checkpointGeneration: () => this.generation,
       oldestSequence: () => Number.POSITIVE_INFINITY,
+      supply: () => undefined,
       listener: {
         onWritten: (batch) => this.events.push(`written ${batch.baseOffset}`),
         onDurable: (batch) => this.events.push(`durable ${batch.baseOffset}`),
@@ -148,7 +150,7 @@ class World {
     // The body repeats the batch's offset, and the CRC covers all of it.
     this.arena.bytes.fill(batch.baseOffset & 0xff, batch.offset, batch.offset + length)
     batch.crc = crc32c(this.arena.bytes, batch.offset, length, 0) | 0
-    if (waits) batch.waiter = { onWritten: () => undefined, onGone: () => undefined }
+    batch.isWriteAwaited = waits
     this.used += Math.ceil(length / 8) * 8
     this.journal.enqueue(batch)
     return batch
@@ -329,6 +331,20 @@ describe('files', () => {
     world.flush()
     expect(world.events.at(-2)).toBe('durable 9')
   })
+})
+
+test('on a disk with larger sectors, writes and seals fill whole ones, and are replayed', async () => {
+  const world = await World.open()
+  for (const file of world.files) world.journal.addFile(file, 16_384)
+  for (const length of [100, 9000]) {
+    world.enqueue(length)
+    world.flush()
+    world.journal.seal()
+    world.flush()
+  }
+  const extents = world.submitted.map(({ position, bytes }) => [position / 16_384, bytes.length / 16_384])
+  expect(extents).toEqual([0, 1, 2, 3].map((sector) => [sector, 1]))
+  expect(await world.replay()).toEqual({ offsets: [0, 1], next: 5 })
 })
 
 describe('carried batches', () => {
@@ -525,7 +541,7 @@ describe('replay', () => {
     const words = new Int32Array(1024)
     words[0] = 0x31474a4d
     for (const [entries, byteLength] of [
-      [0, 64],
+      [0, 63],
       [-1, 100],
       [1, 111],
       [1, -1],

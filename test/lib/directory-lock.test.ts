@@ -46,7 +46,7 @@ test("is not granted while Kafka's lock file is locked, perhaps from another net
 
 test('a new one belongs to one of two who come at once, and keeps its id', async () => {
   const path = join(directory, 'new')
-  const open = () => DataDirectories.open(realEnv(), [path], 1, lockFile)
+  const open = () => DataDirectories.open(realEnv(), [path], 1, loadNative())
   const opened = await Promise.allSettled(Array.from({ length: 5 }, open))
   const [first, ...others] = opened.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []))
   expect(others).toEqual([])

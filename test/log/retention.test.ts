@@ -1,5 +1,5 @@
 // Which segments retention deletes.
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import type { TopicSettings } from '../../src/config/topic-configs.ts'
 import { expiredCount, undatedSegment } from '../../src/log/retention.ts'
 import { append, DELETE, logOf, NEVER } from './segmented-log.ts'
@@ -113,9 +113,10 @@ describe('by size', () => {
     ])
     for (const segment of log.segments) segment.drainedBytes = segment.appendedBytes
     expect(expiredCount(log, 0)).toBe(2)
-    log.writes.syncedTo({ offset: 20, segment: log.segments[2]!, bytes: 5 })
+    // The last batches were written once, and the journal does not refer to them yet.
+    vi.spyOn(log, 'promisedOffset', 'get').mockReturnValue(log.segments[2]!.baseOffset)
     expect(expiredCount(log, 0)).toBe(0)
-    log.writes.syncedTo({ offset: 20, segment: log.segments[3]!, bytes: 0 })
+    vi.spyOn(log, 'promisedOffset', 'get').mockReturnValue(log.segments[3]!.baseOffset)
     expect(expiredCount(log, 0)).toBe(1)
   })
 

@@ -60,6 +60,8 @@ export class FakeDisk implements Disk {
   conflict: WriteConflict | null = null
   /** Says with which error an operation fails, if it does. */
   fault: ((operation: DiskOperation, path: string) => string | null) | null = null
+  /** Says whether a read of this range of a file fails. */
+  isUnreadable: ((path: string, from: number, to: number) => boolean) | null = null
   /** Called before each operation: the power could go now. */
   watch: (() => void) | null = null
   /** By descriptor, for a fake disk queue. */
@@ -212,6 +214,9 @@ export class FakeDisk implements Disk {
     return next
   }
 
+  /** As `Native.evictFile`. */
+  readonly evictFile = (descriptor: number): void => this.files[descriptor]!.evict()
+
   /** Files by path. */
   get names(): ReadonlyMap<string, Inode> {
     return filesIn(this.#root, 'live')
@@ -351,6 +356,8 @@ export class FakeFile implements DiskFile {
 
   async read(into: Uint8Array, position: number): Promise<number> {
     this.disk.begin('read', this.path)
+    if (this.disk.isUnreadable?.(this.path, position, position + into.length))
+      throw new DiskError('read', this.path, 'EIO')
     const part = this.inode.live.subarray(position, position + into.length)
     into.set(part)
     return part.length
@@ -393,6 +400,10 @@ export class FakeFile implements DiskFile {
     }
     this.disk.syncs++
     this.inode.sync()
+  }
+
+  evict(): void {
+    this.inode.evict()
   }
 
   async truncate(size: number): Promise<void> {

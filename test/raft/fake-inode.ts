@@ -11,8 +11,8 @@ export class Inode {
   live: Uint8Array<ArrayBuffer>
   durable: Uint8Array<ArrayBuffer>
   #writers: Writers | null = null
-  /** As it was when an fsync failed: the kernel takes what it had not written then for written. */
-  #given: Uint8Array | null = null
+  /** The positions of the sectors that a failed fsync has not written. The page cache keeps them, marked as clean. */
+  #lost: Set<number> | null = null
   #ownsLive = false
   #ownsDurable = false
   /** The file was written or truncated since the last sync. */
@@ -40,6 +40,7 @@ export class Inode {
     const end = position + bytes.length
     this.#own(Math.max(this.live.length, end))
     this.live.set(bytes, position)
+    this.#makeDirty(position, end)
     this.#from = Math.min(this.#from, position)
     this.#to = Math.max(this.#to, end)
   }
@@ -53,19 +54,12 @@ export class Inode {
     this.#isChanged = true
     this.#from = 0
     this.#to = Number.POSITIVE_INFINITY
+    this.#makeDirty(size, Number.POSITIVE_INFINITY)
   }
 
   sync(): void {
-    const given = this.#given
-    if (given !== null) {
-      // Only what has changed since is written.
-      const next = this.live.slice()
-      forEachSector(next.length, (from, to) => {
-        if (from < given.length && isSame(next.subarray(from, to), given.subarray(from, to))) {
-          next.fill(0, from, to).set(this.durable.subarray(from, to), from)
-        }
-      })
-      this.durable = next
+    if (this.#lost !== null) {
+      this.durable = this.#withoutLost()
       return
     }
     if (this.live === this.durable) return
@@ -81,15 +75,33 @@ export class Inode {
     this.#to = 0
   }
 
+  /** Two of three dirty sectors do not reach the disk, and no later fsync tries them again. */
   failSync(): void {
-    this.#given = this.live.slice()
+    const { live, durable } = this
+    const lost = new Set(this.#lost)
+    let dirtyCount = live.length
+    forEachSector(live.length, (from, to) => {
+      if (!isSame(live.subarray(from, to), durable.subarray(from, to)) && dirtyCount++ % 3 > 0) lost.add(from)
+    })
+    this.#lost = lost.size > 0 ? lost : null
+  }
+
+  /** Drops the clean pages, so that reads return what the disk has there. */
+  evict(): void {
+    if (this.#lost === null) return
+    this.live = this.#withoutLost()
+    this.#lost = null
+    this.#share()
+    this.#from = 0
+    this.#to = Number.POSITIVE_INFINITY
+    if (isSame(this.live, this.durable)) this.live = this.durable
   }
 
   copy(): Inode {
     this.#share()
     const copy = new Inode(this.live)
     copy.durable = this.durable
-    copy.#given = this.#given
+    copy.#lost = this.#lost && new Set(this.#lost)
     copy.#isChanged = this.#isChanged
     return copy
   }
@@ -111,7 +123,7 @@ export class Inode {
     result.set(durable.subarray(0, result.length))
     forEachSector(result.length, (from, to) => {
       const fresh = live.subarray(from, to)
-      if (isSame(result.subarray(from, from + fresh.length), fresh)) return
+      if (this.#lost?.has(from) || isSame(result.subarray(from, from + fresh.length), fresh)) return
       const fate = random() % 4
       for (let at = from; at < to && fate > 0; at++) {
         if (at < low && live[at] === durable[at]) continue
@@ -123,6 +135,24 @@ export class Inode {
 
   get #isAsSynced(): boolean {
     return this.live === this.durable || !this.#isChanged
+  }
+
+  #withoutLost(): Uint8Array<ArrayBuffer> {
+    const bytes = this.live.slice()
+    for (const from of this.#lost!) {
+      const to = Math.min(from + SECTOR, bytes.length)
+      bytes.fill(0, from, to).set(this.durable.subarray(from, to), from)
+    }
+    return bytes
+  }
+
+  #makeDirty(from: number, to: number): void {
+    if (this.#lost === null) return
+    for (const sector of this.#lost) if (sector + SECTOR > from && sector < to) this.#lost.delete(sector)
+    if (this.#lost.size > 0) return
+    this.#lost = null
+    this.#from = 0
+    this.#to = Number.POSITIVE_INFINITY
   }
 
   #share(): void {

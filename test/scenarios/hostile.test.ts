@@ -398,7 +398,7 @@ describe.each([1, 2])('memory held by responses, with %d shards', (shards) => {
     await createTopic(healthy, 'long', 2)
     const long = batchOf(['v'.repeat(1_000_000)])
     for (let i = 0; i < 8; i++) expect((await produce(healthy, 'long', 0, long)).errorCode).toBe(0)
-    // On a busy disk, 36 KB for each fsync would bypass the journal and be served from a file: see bypass-choice.ts.
+    // On a busy disk, a batch of 30 KiB may be written once, and then is served from a file: see once-threshold.ts.
     const journaled = batchOf(['v'.repeat(20_000)])
     const batch = batchOf(['v'.repeat(60_000)])
     const pattern = /memory is short, and the client does not read the responses that hold it/

@@ -23,7 +23,6 @@ function world(highWatermark: number) {
   let nowMs = 5000
   const commits = new CommitWaits({
     clock: { nowMs: () => nowMs, wallMs: () => 0, sleep: async () => undefined },
-    syncSoon: () => told.push('sync'),
     wake: () => told.push('tick'),
   })
   return {
@@ -58,13 +57,13 @@ test('no request waits for other replicas, and a wait ends when they come to dec
   waitForEnd()
   log.partition.isAlone = false
   await commit(7)
-  expect([told, waitForEnd()]).toEqual([['sync', 'tick', 'over at 7'], null])
+  expect([told, waitForEnd()]).toEqual([['tick', 'over at 7'], null])
 })
 
-test('a wait starts the fsync, and ends at the original log end although more is appended', async () => {
+test('a wait ends at the original log end although more is appended', async () => {
   const { waitForEnd, told, log, commits, commit } = world(7)
   waitForEnd()
-  expect(told.splice(0)).toEqual(['sync', 'tick'])
+  expect(told.splice(0)).toEqual(['tick'])
   log.endOffset = 20
   await commit(9)
   expect(told).toEqual([])

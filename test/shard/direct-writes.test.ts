@@ -1,9 +1,8 @@
 // Topics with millrace.durability=os, on a shard whose disk does a step a tick: when they are acknowledged, what they leave on
 // the disk, and how they become durable and back.
-import { beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { uuid } from '../metadata/records.ts'
-import { forceBypass } from '../simulation/forced-bypass.ts'
 import { World } from './world.ts'
 
 const CHECKPOINT_MS = 60_000
@@ -216,7 +215,7 @@ describe('durability is changed', () => {
     expect([world.log.isDirect, world.offsets]).toEqual([true, [4, 4, 4]])
   })
 
-  test('to durable: fsynced before the next response, then journaled', async () => {
+  test('to durable: committed by the journal before the next response', async () => {
     const world = await new World(OS).start()
     await world.sent('a')
     await world.sent('b')
@@ -245,128 +244,6 @@ describe('durability is changed', () => {
     await world.until(() => world.log.isDirect)
     await world.sent('b')
     expect(world.offsets).toEqual([1, 2, 2])
-  })
-})
-
-describe('a durable topic with many bytes for each fsync', () => {
-  const LONG = 'x'.repeat(100_000)
-  beforeEach(() => forceBypass(16 << 10))
-
-  /** It goes straight to its segment. */
-  async function streaming(): Promise<World> {
-    const world = await new World({}).start()
-    for (let i = 0; !world.log.isDirect; i++) {
-      expect(i).toBeLessThan(100)
-      await world.sent(LONG, -1)
-    }
-    await world.sent(LONG, -1)
-    return world
-  }
-
-  test('is written once: acks=1 is acknowledged then, acks=all and readers wait for the fsync', async () => {
-    const world = await streaming()
-    const groups = world.journalWrites
-    const end = world.log.endOffset
-    await world.sent('a', 1)
-    expect([world.log.writtenOffset, ...world.offsets]).toEqual([end + 1, end, end, end + 1])
-    await world.sent('b', -1)
-    expect([world.journalWrites, ...world.offsets]).toEqual([groups, end + 2, end + 2, end + 2])
-    const values = world.values()
-    await world.restart()
-    expect([world.log.isDirect, ...world.offsets]).toEqual([false, end + 2, end + 2, end + 2])
-    expect(world.values()).toEqual(values)
-  })
-
-  test('uses the journal again when its fsyncs cover few bytes', async () => {
-    const world = await streaming()
-    while (world.log.isDirect) await world.sent('little', -1)
-    const groups = world.journalWrites
-    await world.sent('more', -1)
-    expect(world.journalWrites).toBe(groups + 1)
-    const { endOffset } = world.log
-    await world.restart()
-    expect(world.log.endOffset).toBe(endOffset)
-  })
-
-  test('corrupt fsynced data stops the start; a tail torn by a power cut is truncated', async () => {
-    const world = await streaming()
-    const groups = world.journalWrites
-    // Until the journal knows of all but the last.
-    while (world.journalWrites === groups) await world.sent(LONG, -1)
-    const { endOffset } = world.log
-    const { length } = world.node.disk.bytesOf(FIRST_SEGMENT)
-    await world.sent('torn', 1)
-    const { disk } = world.node
-    const startWithDamageAt = async (position: number) => {
-      const copy = disk.afterProcessKill()
-      copy.bytesOf(FIRST_SEGMENT)[position]! ^= 1
-      await world.start(copy)
-      return world.log.endOffset
-    }
-    expect(await startWithDamageAt(length + 70)).toBe(endOffset)
-    await expect(startWithDamageAt(length - 1.5 * LONG.length)).rejects.toThrow(`synced up to ${endOffset - 1}`)
-  })
-
-  test('is truncated, and later appends are kept', async () => {
-    const world = await streaming()
-    await world.sent('a', -1)
-    const { endOffset } = world.log
-    await world.sent('gone', 1)
-    expect(await world.node.settle(world.node.truncate('t', 0, endOffset))).toBe(endOffset)
-    await world.sent('b', -1)
-    await world.restart()
-    expect(world.values().slice(-2)).toEqual(['a', 'b'])
-  })
-})
-
-describe('a durable topic with batches that are too long for the journal', () => {
-  const LONG = 'x'.repeat(3_000_000)
-  const SIZE = 'max.message.bytes'
-  const lengths = (world: World) => world.values().map(({ length }) => length)
-
-  test('goes straight to its segment from the first one on: acks=all survives a power cut', async () => {
-    const world = await new World({ [SIZE]: '4000000' }).start()
-    await world.sent(LONG, -1)
-    await world.sent('short', -1)
-    expect([world.log.isDirect, ...world.offsets]).toEqual([true, 2, 2, 2])
-    await world.start(world.node.disk.afterPowerCut(() => 0))
-    // At once.
-    await world.sent(LONG, -1)
-    await world.start(world.node.disk.afterPowerCut(() => 0))
-    expect(lengths(world)).toEqual([LONG.length, 5, LONG.length])
-  })
-
-  test('that has only just allowed them returns a retriable error', async () => {
-    const world = await new World({}).start()
-    await world.sent('short', -1)
-    expect((await world.node.settle(world.send(LONG, -1))).error).toBe(ErrorCode.MessageTooLarge)
-    world.configure(SIZE, '4000000')
-    expect((await world.node.settle(world.send(LONG, -1))).error).toBe(ErrorCode.NotLeaderOrFollower)
-    await world.until(() => world.log.isDirect)
-    expect(await world.sent(LONG, -1)).toBe(1)
-  })
-
-  test('that no longer allows them writes those that it has, and then uses the journal', async () => {
-    const world = await new World({ [SIZE]: '4000000' }).start()
-    await world.sent('short', -1)
-    await world.node.pass(CHECKPOINT_MS)
-    await world.until(() => world.log.checkpoint.hasRow)
-    // A write takes its time.
-    const { disk } = world.node
-    disk.fault = (operation, path) => (operation === 'write' && path === FIRST_SEGMENT ? 'ENOSPC' : null)
-    const results = [world.send('slow', -1)]
-    await world.node.tick()
-    results.push(world.send(LONG, -1))
-    await world.node.tick()
-    world.configure(SIZE, '1000000')
-    disk.fault = null
-    await world.node.settle(Promise.all(results))
-    await world.until(() => !world.log.isDirect)
-    const groups = world.journalWrites
-    await world.sent('last', -1)
-    expect(world.journalWrites).toBe(groups + 1)
-    await world.start(world.node.disk.afterPowerCut(() => 0))
-    expect(lengths(world)).toEqual([5, 4, LONG.length, 4])
   })
 })
 

@@ -171,6 +171,7 @@ export class SmallNode {
         return queue
       },
       ringDoorbell: () => undefined,
+      evictFile: disk.evictFile,
     }
     this.shards = this.arenas.map((arena, shardIndex) => {
       const loop = place === null ? null : this.#openLoop(place, arena, shardIndex, settings, native)

@@ -1,14 +1,17 @@
 // Stragglers are logs with little in memory while the journal wraps around. The tests run real shards over a fake disk.
-import { describe, expect, test } from 'vitest'
+
+import { beforeEach, describe, expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
 import { journalPath } from '../../src/journal/checkpoint.ts'
-import { CorruptJournalError } from '../../src/journal/replay.ts'
+import { CorruptJournalError } from '../../src/journal/corrupt-journal-error.ts'
+import { Journal } from '../../src/journal/journal.ts'
 import { decodeWriteHeader, type WriteHeader } from '../../src/journal/write-format.ts'
 import { batchOf } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
+import { replaceMethod } from '../simulation/replace-method.ts'
 import { type EventCounts, noEvents, SmallNode } from '../simulation/small-node.ts'
 
 const STRAGGLERS = 8
@@ -123,6 +126,8 @@ describe('recovery fails if the last journal write, which carried batches, is co
     view.setUint32(at + 4, 0, true)
     view.setUint32(at + 4, crc32c(bytes, at, 64 + entries * 48, 0), true)
   }
+  // A seal would prove the corruption too.
+  beforeEach(() => replaceMethod(Journal.prototype, 'seal', () => () => undefined))
   const tear = (bytes: Uint8Array, at: number) => {
     bytes[at + 64]! ^= 1
   }

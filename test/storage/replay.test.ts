@@ -16,13 +16,15 @@ async function startOn(disk: FakeDisk, run: number, durability: string): Promise
 
 test('a log that starts within a batch recovers all of that batch, if its file was not durable', async () => {
   const disk = new FakeDisk()
-  const node = await startOn(disk, 1, 'durable')
-  // A log that has streamed has a row that is walked, and uses the journal again.
-  const log = node.logOf('t', 0)
-  log.beforeRowChange()
-  log.writes.stream(true)
-  log.writes.stream(false)
+  const node = await startOn(disk, 1, 'os')
+  // A log that was direct a moment ago has a row that is walked, and uses the journal again.
+  node.logOf('t', 0).beforeRowChange()
   await node.settle(node.shards[0]!.logs.storage.checkpointAgain())
+  node.shards[0]!.applyMetadata({
+    offset: 11,
+    epoch: 1,
+    records: [configRecord('t', 'millrace.durability', 'durable')],
+  })
   await node.settle(node.append(0, 't', 0, batchOf(['one', 'two'])))
   // The batch is drained to a file that is not fsynced yet.
   await node.settle(node.deleteBefore(0, 't', 0, 1))

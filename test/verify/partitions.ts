@@ -20,7 +20,7 @@ import { megabytes, type Report, verify } from './lib/verify.ts'
 const PARTITIONS = Array.from({ length: 100 }, (_, partition) => partition)
 const SHARDS = 2
 const BUSY_BYTES_PER_SECOND = 50e6
-/** The busy topic has this many partitions, because one with much data in one fsync would bypass the journal. */
+/** The busy topic has this many partitions, because one with many bytes waiting would be written once. */
 const BUSY_PARTITIONS = 16
 /** The busy topic wraps each journal of 64 MiB three times within this time. */
 const BUSY_SECONDS = 12

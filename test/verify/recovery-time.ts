@@ -11,7 +11,7 @@ import { connectMany } from './crashes/crash-loop.ts'
 import { BATCH_RECORDS, Producers } from './crashes/producers.ts'
 import { megabytes, verify } from './lib/verify.ts'
 
-/** The records are small, because a partition with much data in one fsync would bypass the journal. */
+/** The records are small, because a partition with many bytes waiting would be written once. */
 const RECORD_BYTES = 1000
 const JOURNAL_FILES = 4
 const WRAPS_MIN = 50

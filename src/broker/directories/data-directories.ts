@@ -3,13 +3,14 @@
 // directory. The broker cannot run without those. Any other directory may fail, at a start or later, and takes only its partitions offline.
 
 import type { LogDirDescription, LogSize } from '../../api/define-api.ts'
-import { removeOldJournals, syncLastRun } from '../../journal/files.ts'
+import { removeOldJournals, settleLastRun } from '../../journal/files.ts'
 import { Incarnations } from '../../journal/incarnations.ts'
-import { type LockFile, lockDirectory } from '../../lib/directory-lock.ts'
+import { lockDirectory } from '../../lib/directory-lock.ts'
 import { type Disk, DiskError, type Env } from '../../lib/env.ts'
 import { statfs } from '../../lib/node-files.ts'
 import type { TopicsImage } from '../../metadata/topics.ts'
 import type { Uuid } from '../../model/uuid.ts'
+import type { Native } from '../../native/contract.ts'
 import {
   type LogDirectory,
   LogDirectoryError,
@@ -18,12 +19,14 @@ import {
   readLogDirectory,
 } from '../../raft/store/log-directory.ts'
 import { hasMetadataLog, locateMetadata, requireNoPartitions } from '../../raft/store/metadata-location.ts'
+import { settleMetadataLog } from '../../raft/store/recovery.ts'
 import {
   readRecoveryPoints,
   removeCleanShutdown,
   writeCleanShutdown,
   writeCleanStop,
 } from '../../storage/checkpoint/clean-shutdown.ts'
+import { claimFormat } from '../../storage/disk/format-version.ts'
 import { LogStartCheckpoint } from '../../storage/disk/log-start-checkpoint.ts'
 import {
   CLEAN_OFFSETS_FILE,
@@ -88,7 +91,7 @@ export class DataDirectories {
     env: Env,
     paths: readonly string[],
     nodeId: number,
-    lockFile: LockFile,
+    { lockFile, evictFile }: Pick<Native, 'lockFile' | 'evictFile'>,
     isAlone = true,
     metadataLogDir: string | null = null,
   ): Promise<DataDirectories> {
@@ -111,8 +114,9 @@ export class DataDirectories {
           await makeLogDirectory(env.disk, path)
           unlock.push(await lockDirectory(path, lockFile))
           const identity = await openLogDirectory(env, path, nodeId, clusterId)
+          await claimFormat(env.disk, path)
           await removeDeletedDirectories(env.disk, path)
-          await syncLastRun(env.disk, path)
+          await settleLastRun(env.disk, path, evictFile)
           all.push({ path, identity, isNew, failure: null, logStarts: null, cleanOffsets: null })
         } catch (error) {
           const isOffline = error instanceof DiskError || error instanceof MissingDiskError
@@ -126,6 +130,8 @@ export class DataDirectories {
       }
       const first = all[0]!.identity!
       const metadata = isElsewhere ? await openLogDirectory(env, metadataPath, nodeId, first.clusterId) : first
+      if (isElsewhere) await claimFormat(env.disk, metadataPath)
+      await settleMetadataLog(env.disk, metadataPath, evictFile)
       return new DataDirectories(env.disk, all, metadata, known, unlock, isAlone)
     } catch (error) {
       for (const each of unlock) each()

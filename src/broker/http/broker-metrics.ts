@@ -104,13 +104,13 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   [
     'directBytes',
     'direct_bytes_total',
-    'Bytes written straight to segment files, bypassing the journal: topics with millrace.durability=os, and streaming partitions.',
+    'Bytes written straight to segment files, without a copy in the journal: topics with millrace.durability=os, and batches that are written once.',
   ],
   ['uncachedBytes', 'uncached_bytes_total', 'Bytes written to segment files bypassing the page cache.'],
   [
     'streamSyncs',
     'stream_syncs_total',
-    'Fsyncs of segment files for durable partitions that stream, bypassing the journal.',
+    'Times that the batches of a durable partition were written once, each with an fsync of its segment.',
   ],
   [
     'carriedBytes',

@@ -24,6 +24,7 @@ import { readLogDirectory } from '../../raft/store/log-directory.ts'
 import { metadataDirectory } from '../../raft/store/metadata-log.ts'
 import { recoverMetadata } from '../../raft/store/recovery.ts'
 import { readRecoveryPoints } from '../../storage/checkpoint/clean-shutdown.ts'
+import { requireKnownFormat } from '../../storage/disk/format-version.ts'
 import { LogStartCheckpoint } from '../../storage/disk/log-start-checkpoint.ts'
 import { CLEAN_OFFSETS_FILE, OffsetCheckpoint } from '../../storage/disk/offset-checkpoint.ts'
 import { topicIdIn } from '../../storage/disk/renamed-directories.ts'
@@ -68,6 +69,7 @@ export async function checkDirectory(options: CheckOptions): Promise<void> {
       `${metadataLogDir} has no metadata log: name the first of log.dirs with --first, and metadata.log.dir with --metadata`,
     )
   }
+  await requireKnownFormat(disk, options.directory)
   await new DirectoryCheck(options).run()
 }
 
@@ -106,7 +108,7 @@ class DirectoryCheck {
     if (!(await this.#attempt(METADATA_TOPIC, () => this.#readMetadata()))) return
     let checkpoints: Checkpoint[] = []
     const arena = await this.#arena()
-    const journal = new JournalCheck(arena, this.#native, this.#disk, this.#directory, this.#logs)
+    const journal = new JournalCheck(arena, this.#native, this.#disk, this.#directory, this.#logs, this.#report)
     let controls: EntriesByPartition = new PartitionMap()
     const isJournalReadable = await this.#attempt('journal', async () => {
       const broker = this.#image.brokers.get(this.#nodeId)
@@ -228,6 +230,7 @@ class DirectoryCheck {
       truncationOffset,
       fullTruncationOffset,
       syncedOffset: Math.max(syncedOffset, this.#recoveryPoints.get(`${name} ${partition}`) ?? 0),
+      evictFile: this.#native.evictFile,
       crc32c: this.#native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, this.#native.crc32c),
       nowMs: 0,
@@ -318,7 +321,14 @@ class JournalCheck {
   readonly #logs: PartitionMap<PartitionLog>
   readonly #arena: Arena
 
-  constructor(arena: Arena, native: Native, disk: Disk, directory: string, logs: PartitionMap<PartitionLog>) {
+  constructor(
+    arena: Arena,
+    native: Native,
+    disk: Disk,
+    directory: string,
+    logs: PartitionMap<PartitionLog>,
+    report: CheckOptions['report'],
+  ) {
     this.#arena = arena
     this.#logs = logs
     this.replay = new Replay({
@@ -332,6 +342,10 @@ class JournalCheck {
       makeRoom: () => this.#releaseWrite(),
       batches: new Pool(() => new Batch()),
       nowMs: 0,
+      onDiscarded: (path, position, bytes) => {
+        const detail = `the next start ignores its last write, of ${bytes} bytes from byte ${position} on`
+        report({ log: path.slice(directory.length + 1), verdict: 'torn', detail })
+      },
     })
   }
 

@@ -17,6 +17,7 @@ import {
   ENTRY_APPEND_SPARSE,
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
+  ENTRY_REFERENCE,
   ENTRY_SYNCED,
   ENTRY_TIERED,
   ENTRY_TRUNCATE,
@@ -37,6 +38,7 @@ const KINDS: Readonly<Record<number, string>> = {
   [ENTRY_LEADER_EPOCH]: 'leader epoch',
   [ENTRY_TRUNCATE_FULLY]: 'restart',
   [ENTRY_TIERED]: 'tiered',
+  [ENTRY_REFERENCE]: 'reference',
 }
 
 /**

@@ -58,8 +58,6 @@ export function fileLimitOf(log: PartitionLog, segment: Segment, limit: number):
   if (limit >= log.drainedOffset) return segment.drainedBytes
   const last = log.segmentOf(limit)
   if (last !== segment) return segment.baseOffset < last.baseOffset ? segment.drainedBytes : 0
-  const { syncedEnd } = log.writes
-  if (syncedEnd !== null && syncedEnd.offset === limit && syncedEnd.segment === segment) return syncedEnd.bytes
   return positionOf(log, segment, limit)
 }
 

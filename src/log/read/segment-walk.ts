@@ -1,9 +1,12 @@
-// Recovers a direct log, whose batches no journal has, by validating its segments batch by batch.
+// Recovers the batches that only a log's segments have, by validating them one by one.
 //
-// Used at startup only. The log is truncated at the first batch that is torn, or does not begin where the previous one ended. The remainder
-// is fsynced before it is served.
+// Used at startup only. A journaled log is walked up to its last reference, and must be intact that far. For a direct log, or one without a
+// checkpoint row, nothing says where it ends. It is truncated at the first batch that is torn, or does not begin where the previous one
+// ended. The remainder is fsynced before it is served.
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
+import { ReadablePart } from '../../lib/readable-part.ts'
+import { type EvictFile, settleFile } from '../../lib/settle-file.ts'
 import { localProducersFrom } from '../../model/mirror.ts'
 import type { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import {
@@ -49,6 +52,13 @@ export interface WalkOptions {
   isSparse?: boolean
   /** Everything before this offset is known to be fsynced, so a bad batch there is corrupt, not torn, and startup fails. 0 if unknown. */
   syncedOffset: number
+  /** The log ends at `syncedOffset`, whatever follows in its files: no later batch there was committed. */
+  isEndKnown?: boolean
+  /** The journal has every committed batch from `syncedOffset` on, so nothing is lost wherever the walk ends after that. */
+  isRestJournaled?: boolean
+  evictFile: EvictFile
+  /** Called before bytes of a log whose end is unknown are cut off, unless they are only the beginning of a batch. */
+  onDiscarded?: (path: string, position: number, bytes: number) => void
   /** The wall-clock time, for producers whose last activity is unknown. */
   nowMs: number
 }
@@ -85,6 +95,7 @@ export async function walkSegments(options: WalkOptions, walked: Walked, bases: 
     // Segments after the first bad batch or gap are removed.
     isIntact = false
     checkEnd(options, walked, segmentPath(identity.directory, base, 'log'))
+    await reportDiscarded(options, walked, segmentPath(identity.directory, base, 'log'), 0)
     await removeSegmentFiles(disk, identity.directory, base)
   }
   for (const segment of segments.slice(first)) await storeIndexes(disk, segment)
@@ -119,18 +130,40 @@ export function checkEnd({ syncedOffset, mayHaveGaps }: WalkOptions, { endOffset
 /** Whether a segment can begin at `base`. It may follow a gap only if the gap is too large for one segment. */
 function canBegin(options: WalkOptions, walked: Walked, base: number): boolean {
   if (continues(options, walked, base)) return true
-  return options.isSparse === true && base < options.truncationOffset && base - walked.endOffset > SEGMENT_GAP_MAX
+  return options.isSparse === true && base < limitOf(options) && base - walked.endOffset > SEGMENT_GAP_MAX
 }
 
 /** Whether a batch at `offset` can follow. */
 function canFollow(options: WalkOptions, walked: Walked, offset: number): boolean {
   if (continues(options, walked, offset)) return true
-  return options.isSparse === true && offset < options.truncationOffset && offset > walked.endOffset
+  return options.isSparse === true && offset < limitOf(options) && offset > walked.endOffset
 }
 
 /** Whether `offset` continues the log. */
-function continues({ mayHaveGaps, truncationOffset }: WalkOptions, { endOffset }: Walked, offset: number): boolean {
-  return offset < truncationOffset && (offset === endOffset || (mayHaveGaps && offset > endOffset))
+function continues(options: WalkOptions, { endOffset }: Walked, offset: number): boolean {
+  return offset < limitOf(options) && (offset === endOffset || (options.mayHaveGaps && offset > endOffset))
+}
+
+/** The walk takes no batch from this offset on. */
+function limitOf({ isEndKnown, syncedOffset, truncationOffset }: WalkOptions): number {
+  return isEndKnown ? Math.min(syncedOffset, truncationOffset) : truncationOffset
+}
+
+/** Reports the file's bytes from `position` on, unless they are known not to belong to the log. */
+async function reportDiscarded(options: WalkOptions, walked: Walked, path: string, position: number): Promise<void> {
+  if (options.onDiscarded === undefined || options.isRestJournaled || walked.endOffset >= limitOf(options)) return
+  const file = await options.disk.open(path, 'read')
+  try {
+    const bytes = (await file.size()) - position
+    const header = new Uint8Array(BATCH_HEADER_BYTES)
+    const hasHeader = (await file.read(header, position)) === BATCH_HEADER_BYTES
+    const view = new DataView(header.buffer)
+    // A killed process may leave the beginning of a write, which nobody was told about.
+    const isUnfinished = batchBaseOffset(view, 0) === walked.endOffset && batchBytes(view, 0) > bytes
+    if (hasHeader && !isUnfinished) options.onDiscarded(path, position, bytes)
+  } finally {
+    await file.close()
+  }
 }
 
 /** Applies every valid batch, and truncates the file after the last. Returns false if there was something to truncate. */
@@ -143,7 +176,11 @@ async function walkSegment(
   const file = await options.disk.open(segment.path, 'write')
   try {
     const size = await file.size()
-    await forEachBatch(file, segment.drainedBytes, size, {
+    // Up to a reference every fsync has succeeded. Beyond one, the page cache may have bytes that the disk lacks.
+    const isUnproven = !options.isEndKnown && size > segment.drainedBytes
+    if (isUnproven) await settleFile(file, options.evictFile)
+    const readable = new ReadablePart(file)
+    await forEachBatch(readable, segment.drainedBytes, size, {
       mayFollow: (view, at) => {
         const baseOffset = batchBaseOffset(view, at)
         const lastOffset = batchLastOffset(view, at)
@@ -156,12 +193,15 @@ async function walkSegment(
         return isIntact
       },
     })
+    // An unreadable block may be readable again later, so it ends only a log that needs nothing beyond it.
+    if (readable.error !== null && walked.endOffset < limitOf(options) && !options.isRestJournaled) throw readable.error
     segment.drainedBytes = segment.appendedBytes
     if (size > segment.appendedBytes) {
       checkEnd(options, walked, segment.path)
+      await reportDiscarded(options, walked, segment.path, segment.appendedBytes)
       await file.truncate(segment.appendedBytes)
     }
-    await file.sync()
+    if (!isUnproven || size > segment.appendedBytes) await file.sync()
     segment.syncedBytes = segment.appendedBytes
     return size === segment.appendedBytes
   } finally {
@@ -239,6 +279,8 @@ export async function forEachBatch(
     if (read < BATCH_HEADER_BYTES) return position
     position += at
     if (at > 0) continue
+    // The read has ended early, within the batch.
+    if (length <= bytes.length) return position
     // The batch is longer than the buffer.
     bytes = new Uint8Array(length)
     view = new DataView(bytes.buffer)

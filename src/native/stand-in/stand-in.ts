@@ -35,6 +35,8 @@ export const standIn: Native = {
   nameThread() {},
   scanFile: () => Promise.reject(systemError('pread', 'ENOSYS')),
   isAbandoned: () => false,
+  evictFile() {},
+  directUnitOf: () => 4096,
   socketPair,
   lockFile() {
     throw systemError('fcntl', 'ENOSYS')

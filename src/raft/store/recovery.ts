@@ -4,6 +4,7 @@
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { join } from '../../lib/paths.ts'
+import { type EvictFile, settleFile } from '../../lib/settle-file.ts'
 import type { MetadataBatch } from '../../metadata/image.ts'
 import type { MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
 import { batchBaseOffset } from '../../wire/record-batch.ts'
@@ -58,6 +59,20 @@ export interface RecoveredMetadata {
 /** Says whether the log or a snapshot names the voters. The settings are then ignored. */
 export function namesVoters({ firstVoters, voterSets }: RecoveredMetadata): boolean {
   return firstVoters !== null || voterSets.length > 0
+}
+
+/** Settles the newest segment, the only one whose last fsync may have failed. A start calls this before it recovers. */
+export async function settleMetadataLog(disk: Disk, logDirectory: string, evictFile: EvictFile): Promise<void> {
+  const directory = metadataDirectory(logDirectory)
+  const names = (await disk.exists(directory)) ? await disk.list(directory) : []
+  const newest = names.findLast((name) => /^\d{20}\.log$/.test(name))
+  if (newest === undefined) return
+  const file = await disk.open(join(directory, newest), 'read')
+  try {
+    await settleFile(file, evictFile)
+  } finally {
+    await file.close()
+  }
 }
 
 export async function recoverMetadata(options: MetadataRecoveryOptions): Promise<RecoveredMetadata> {

@@ -13,8 +13,6 @@ import { awaitsSync } from '../../log/read/commit-limit.ts'
 
 export interface CommitWaitsOptions {
   clock: Clock
-  /** Starts an fsync of the log, if the log would otherwise wait for more batches. */
-  syncSoon: (log: PartitionLog) => void
   /** Schedules a tick. */
   wake: () => void
 }
@@ -34,12 +32,11 @@ export class CommitWaits {
   committed(log: PartitionLog, offset = log.endOffset): Promise<void> | null {
     if (isSettled(log, offset)) return null
     return new Promise((resolve) => {
-      const { clock, syncSoon, wake } = this.#options
+      const { clock, wake } = this.#options
       const wait = new CommitWait(this, log, offset, resolve)
       wait.deadlineMs = clock.nowMs() + LIMITS.commitWaitMsMax
       this.#deadlines.add(wait)
       log.waits.consumers.add(wait)
-      syncSoon(log)
       wake()
     })
   }

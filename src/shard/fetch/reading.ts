@@ -47,7 +47,7 @@ export function assembleReading(
   })
   const crossShardFetches = new CrossShardFetches({ ...core, reads, wake })
 
-  const commits = new CommitWaits({ ...core, syncSoon: (log) => directWrites.syncSoon(log) })
+  const commits = new CommitWaits(core)
   const lookup = new TimeLookup(disk, files, arenas, holds, indexes, (search) => background.findRecord(search))
   const queries = new Queries({ ...core, lookup, tier, commits, sync: (log) => directWrites.sync(log), lossMs })
   const deletions = new RecordDeletions({ ...core, starts: logs.starts, commits, replication })

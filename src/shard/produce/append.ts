@@ -3,7 +3,6 @@
 // An append is queued during a tick, and validated with all others in one native call. Another thread may then decompress or recompress
 // it. It is rejected or appended. With acks=all its result waits for the high watermark. For acks=0 and 1, see `Appends`.
 
-import type { AppendWaiter } from '../../log/batch.ts'
 import type { AwaitsOffset } from '../../log/commit-queue.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { RequestedMarker } from '../../log/producers/transaction-marker.ts'
@@ -38,7 +37,7 @@ export interface InternalTransaction {
   readonly verification?: VerificationGuard | null
 }
 
-export class Append implements AppendWaiter, AwaitsOffset {
+export class Append implements AwaitsOffset {
   readonly #owner: AppendOwner
   /** Null until `enter` sets it. */
   log: PartitionLog | null = null
@@ -54,6 +53,8 @@ export class Append implements AppendWaiter, AwaitsOffset {
   expectedOffset = -1
   /** The log has ended elsewhere: at `baseOffset`. */
   isConflict = false
+  /** The append waits for the batch's write on this broker, as acks=1 does, and not for the high watermark. */
+  awaitsWriteOnly = false
   /** The high watermark has passed the batch. */
   isCommitted = false
   /** The version of the Produce request. */
@@ -82,7 +83,7 @@ export class Append implements AppendWaiter, AwaitsOffset {
   /** With acks=all, the time that replication may take. */
   timeoutMs = 0
   deadlineMs = 0
-  /** With acks=all, the append completes when the high watermark reaches this offset. */
+  /** The append completes when the high watermark, or the written offset, reaches this offset. */
   requiredOffset = 0
   baseOffset = -1
   /** The log append time, or -1 with CreateTime. If timestamps are out of range, the time that they were validated against. */
@@ -93,12 +94,8 @@ export class Append implements AppendWaiter, AwaitsOffset {
     this.#owner = owner
   }
 
-  onWritten(): void {
-    this.#owner.acknowledge(this)
-  }
-
   onReached(): void {
-    this.isCommitted = true
+    this.isCommitted = !this.awaitsWriteOnly
     if (this.isConflict) this.#owner.complete(this, ErrorCode.OffsetOutOfRange)
     else this.#owner.acknowledge(this)
   }
@@ -128,6 +125,7 @@ export class Append implements AppendWaiter, AwaitsOffset {
     this.decompressed = null
     this.expectedOffset = -1
     this.isConflict = false
+    this.awaitsWriteOnly = false
     this.isCommitted = false
     this.baseOffset = -1
     this.appendTimeMs = -1

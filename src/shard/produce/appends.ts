@@ -1,5 +1,4 @@
-// Appends the batches of produce requests: validates them, assigns their offsets, and hands them to the journal, or to the segment of a
-// direct log.
+// Appends the batches of produce requests: validates them, assigns their offsets, and hands them to storage/write/.
 //
 // Owner: the shard. Once a tick, one native call validates all batches that arrived by socket or ring. Then they are appended in order of
 // arrival. A batch that is slow to decompress first goes through `Decompressions`, and one whose topic has another codec through
@@ -8,7 +7,6 @@
 import { isRecordError, RECORDS_WITH_INVALID_TIMESTAMP, RECORDS_WITHOUT_KEY } from '../../api/record-errors.ts'
 import { LIMITS } from '../../config/limits.ts'
 import type { TopicSettings } from '../../config/topic-configs.ts'
-import type { Journal } from '../../journal/journal.ts'
 import { fromWords, highWord, lowWord } from '../../lib/int64.ts'
 import { Pool } from '../../lib/pool.ts'
 import type { Batch } from '../../log/batch.ts'
@@ -48,6 +46,7 @@ import {
   RUN_WORDS,
 } from '../../native/contract.ts'
 import { COUNTER } from '../../observe/counters.ts'
+import type { Commits } from '../../storage/write/commits.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import {
@@ -82,7 +81,7 @@ const RUN_ERRORS: Record<number, number> = {
 }
 
 export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick' | 'lease' | 'image'> {
-  journal: () => Journal
+  commits: Commits
   drainer: Drainer
   directWrites: DirectWrites
   batches: Pool<Batch>
@@ -232,14 +231,8 @@ export class Appends {
     if (append.acks === -1 && !log.partition.hasEnoughInSync) return ErrorCode.NotEnoughReplicas
     const length = rows[at + BATCH_LENGTH]!
     const { verifications } = this.#options
-    const journal = this.#options.journal()
     if (length > log.config.maxMessageBytes) return ErrorCode.MessageTooLarge
     if (length > log.config.segmentBytes) return ErrorCode.RecordListTooLarge
-    if (length > journal.batchBytesMax && !log.isDirect) {
-      this.#options.directWrites.onTooLong(log)
-      // Clients retry after this error.
-      return ErrorCode.NotLeaderOrFollower
-    }
     const attributes = rows[at + BATCH_ATTRIBUTES]!
     if ((attributes & COMPRESSION_MASK) === Codec.Zstd && append.apiVersion < ZSTD_FROM)
       return ErrorCode.UnsupportedCompressionType
@@ -321,7 +314,7 @@ export class Appends {
     this.#wait(append, batch)
     this.#options.drainer.onAppended(batch)
     if (log.isDirect) this.#options.directWrites.onAppended(log)
-    else journal.enqueue(batch)
+    else this.#options.commits.add(batch)
     return ErrorCode.None
   }
 
@@ -364,8 +357,11 @@ export class Appends {
     append.requiredOffset = nextOffset
     if (append.acks === 0) this.complete(append, ErrorCode.None)
     else if (append.acks === -1) this.#awaitCommit(append, log)
-    else if (log.isDirect) log.waits.awaitWritten(append)
-    else batch.waiter = append
+    else {
+      append.awaitsWriteOnly = true
+      batch.isWriteAwaited = true
+      log.waits.awaitWritten(append)
+    }
   }
 
   /** A retried batch gets the same result as the original, once that is as durable as the retry requires. */

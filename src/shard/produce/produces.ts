@@ -103,7 +103,7 @@ export class Produces implements ProduceContext {
     this.#appends = new Appends({
       native,
       arenas,
-      journal: () => storage.journal,
+      commits: storage.commits,
       drainer: storage.drainer,
       directWrites: storage.directWrites,
       batches: storage.batches,

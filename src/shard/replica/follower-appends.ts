@@ -2,7 +2,6 @@
 //
 // Owner: the shard of the log. A leader may send what producers may not: control batches, gaps, compacted batches. Each batch is still
 // validated, and is rejected if it begins before the log end.
-import type { Journal } from '../../journal/journal.ts'
 import { fromWords } from '../../lib/int64.ts'
 import type { Pool } from '../../lib/pool.ts'
 import type { Batch } from '../../log/batch.ts'
@@ -29,6 +28,7 @@ import {
   RUN_TOO_MANY,
   RUN_WORDS,
 } from '../../native/contract.ts'
+import type { Commits } from '../../storage/write/commits.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
@@ -38,9 +38,9 @@ import type { ShardCore } from '../shard-core.ts'
 const BATCHES_PER_CALL = 256
 
 export interface FollowerAppendsOptions extends Pick<ShardCore, 'shardIndex' | 'native' | 'arena' | 'tick'> {
-  journal: () => Journal
+  commits: Pick<Commits, 'add'>
   drainer: Pick<Drainer, 'onAppended'>
-  directWrites: Pick<DirectWrites, 'onAppended' | 'onSparse' | 'onTooLong'>
+  directWrites: Pick<DirectWrites, 'onAppended' | 'onSparse'>
   batches: Pool<Batch>
   /** The wall-clock time of this tick. */
   wallMs: () => number
@@ -93,8 +93,7 @@ export class FollowerAppends {
 
   /** Appends the batch whose row begins at `at`; returns the error that rejects it. */
   #append(log: PartitionLog, at: number, block: number): ErrorCode {
-    const { shardIndex, arena, batches, tick, wallMs, drainer, directWrites } = this.#options
-    const journal = this.#options.journal()
+    const { shardIndex, arena, batches, tick, wallMs, drainer, commits, directWrites } = this.#options
     const rows = this.#rows
     const baseOffset = fromWords(rows[at + BATCH_BASE_OFFSET]!, rows[at + BATCH_BASE_OFFSET + 1]!)
     const offsets = rows[at + BATCH_LAST_OFFSET_DELTA]! + 1
@@ -111,10 +110,6 @@ export class FollowerAppends {
         directWrites.onSparse(log)
         return ErrorCode.NotLeaderOrFollower
       }
-    } else if (length > journal.batchBytesMax) {
-      log.writes.takeLongBatches(true)
-      directWrites.onTooLong(log)
-      return ErrorCode.NotLeaderOrFollower
     }
     const batch = batches.take()
     arena.hold(block)
@@ -134,7 +129,7 @@ export class FollowerAppends {
     }
     drainer.onAppended(batch)
     if (log.isDirect) directWrites.onAppended(log)
-    else journal.enqueue(batch)
+    else commits.add(batch)
     return ErrorCode.None
   }
 }

@@ -152,7 +152,7 @@ export class Checkpointer {
     const isBase = writer.isBaseDue
     const snapshot = isBase ? rows.begin(logs(), this.#options.sleepingRows()) : rows.begin(null)
     const written = [...snapshot.changed]
-      // stream-syncs.ts fsyncs the direct logs of durable topics.
+      // A log that is about to be journaled becomes durable by a reference.
       .filter(({ isDirect, config }) => isDirect && !config.durable)
       .map((log) => [log, log.drainedOffset] as const)
     const segments = drainer.unsyncedSegments

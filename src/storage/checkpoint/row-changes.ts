@@ -101,12 +101,12 @@ export class RowSnapshot implements CheckpointRows {
 }
 
 /**
- * Whether recovery must keep what the log's segments have. It must if the log is direct or may become so
+ * Whether recovery must keep all intact batches of the log's segments. It must if the log is direct or may become so
  * (storage/write/direct-writes.ts). A truncation in flight rules that out, because the files may still have the
  * truncated records.
  */
 function isWalked(log: PartitionLog): boolean {
-  return log.isDirect || log.wantsDirect || (log.writes.hasStreamed && !log.isTruncating)
+  return log.isDirect || log.wantsDirect
 }
 
 /** The segment that the next drained batch goes to. */

@@ -70,7 +70,12 @@ export class DiskQueues {
     const { native, doorbell, directory } = this.#options
     const progress = progressWords()
     this.progress.push(progress)
-    const queue = native.createDiskQueue(this.#arenaBytes, progress, doorbell, LIMITS.uncachedPieceBytes)
+    const queue = native.createDiskQueue(
+      this.#arenaBytes,
+      progress,
+      doorbell,
+      operation === 'write' ? LIMITS.uncachedPieceBytes : 0,
+    )
     return new DiskWriter(queue, progress, directory, operation)
   }
 }

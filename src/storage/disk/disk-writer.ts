@@ -43,6 +43,11 @@ export class DiskWriter {
     this.#operation = operation
   }
 
+  /** The number of tasks that are not done. */
+  get taskCount(): number {
+    return this.#tasks.length + this.#waiting.length
+  }
+
   /**
    * Resolves when the slices are written, and fsynced if `flags` say so. Their bytes must not change until then; the
    * table may.
@@ -51,9 +56,9 @@ export class DiskWriter {
     return new Promise((resolve, reject) => {
       const callbacks = { ticket: 0, onDone: resolve, onFailed: reject }
       if (this.submit(descriptor, position, slices, sliceCount, flags, callbacks)) return
-      // The caller may reuse its table.
+      // The caller may reuse its table, and will have uncorked the queue before there is room.
       const table = slices.slice(0, sliceCount * SLICE_WORDS)
-      this.#waiting.push({ ...callbacks, descriptor, position, slices: table, sliceCount, flags })
+      this.#waiting.push({ ...callbacks, descriptor, position, slices: table, sliceCount, flags: flags & ~DISK_CORKED })
     })
   }
 

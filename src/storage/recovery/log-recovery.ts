@@ -3,7 +3,7 @@
 // With a row, the files are trusted up to `drainedOffset`, because everything before it was fsynced. The bytes beyond
 // are
 //
-// - truncated for a journaled log, since the journal has those batches;
+// - walked for a journaled log up to its last reference, and truncated there, since the journal has the later batches;
 // - walked for a direct log, and kept as far as the batches are intact;
 // - truncated to where the log was, if the journal has a truncation that is newer than the row. It has the later
 //   batches too.
@@ -82,9 +82,10 @@ async function recoverFiles(options: RecoveryOptions, names: readonly string[]):
     .map((name) => Number(name.slice(0, 20)))
     .sort((a, b) => a - b)
   if (checkpointRow === undefined) return recoverByWalking(options, bases)
-  if (checkpointRow.isWalked && options.truncationOffset >= checkpointRow.drainedOffset)
-    return recoverOnward(options, names, bases, checkpointRow)
   const wasTruncated = options.truncationOffset < checkpointRow.drainedOffset
+  if (checkpointRow.isWalked && !wasTruncated) return recoverOnward(options, names, bases, checkpointRow)
+  if (options.syncedOffset > checkpointRow.drainedOffset && !wasTruncated)
+    return recoverOnward({ ...options, isEndKnown: true }, names, bases, checkpointRow)
   const found = wasTruncated
     ? await recoverTruncated(options, bases, checkpointRow)
     : await recoverFromRow(options, bases, checkpointRow)
@@ -221,7 +222,7 @@ async function openActive(
   }
 }
 
-/** Recovers a direct log: the part that the row says is fsynced, and the intact batches after it. */
+/** Recovers the part of a log that its row says is fsynced, and walks the batches after it. */
 async function recoverOnward(
   options: RecoveryOptions,
   names: readonly string[],

@@ -10,12 +10,9 @@
 // the checkpoint knew as fsynced.
 import { BatchCheck } from '../../journal/batch-check.ts'
 import type { Checkpoint } from '../../journal/checkpoint.ts'
-import {
-  CorruptJournalError,
-  checkHeadlessFiles,
-  type ReplayOptions as JournalReplayOptions,
-  replayJournal,
-} from '../../journal/replay.ts'
+import { CorruptJournalError } from '../../journal/corrupt-journal-error.ts'
+import { requireJournalFiles } from '../../journal/manifest.ts'
+import { checkHeadlessFiles, type ReplayOptions as JournalReplayOptions, replayJournal } from '../../journal/replay.ts'
 import type { JournalEntry } from '../../journal/write-format.ts'
 import type { Disk } from '../../lib/env.ts'
 import {
@@ -45,6 +42,8 @@ import { type EntriesByPartition, EntryCollector } from '../write/journal-entrie
 import { appendReplayed, type ReplayTarget } from './replayed-batch.ts'
 import type { SleepingLogs } from './sleeping-logs.ts'
 
+export type OnDiscarded = (path: string, position: number, bytes: number) => void
+
 export interface ReplayOptions extends ReplayTarget {
   /** The number of shards in this run. */
   shards: number
@@ -53,6 +52,8 @@ export interface ReplayOptions extends ReplayTarget {
   native: Native
   /** Frees the arena blocks of replayed batches: the batches go to segments, or elsewhere in memory. */
   makeRoom: () => Promise<void>
+  /** Called for a journal's last write if it is there in part only. */
+  onDiscarded: OnDiscarded
 }
 
 /** Takes the batches of logs that are not opened. */
@@ -83,6 +84,7 @@ export class Replay {
    */
   async collectEntries(checkpoints: readonly Checkpoint[]): Promise<EntriesByPartition> {
     for (const checkpoint of checkpoints) {
+      await requireJournalFiles(this.#journalOf(checkpoint), checkpoint.runEpoch)
       let hasBatchless = false
       const detect = (entry: JournalEntry) => {
         if (!isBatchEntry(entry.kind)) hasBatchless = true
@@ -122,7 +124,7 @@ export class Replay {
     logOf: (topicId: Uuid, partition: number) => PartitionLog | null,
     sleepers: Sleepers | null = null,
   ): Promise<void> {
-    const { shardIndex, shards, makeRoom } = this.#options
+    const { shardIndex, shards, makeRoom, onDiscarded } = this.#options
     const truncations = this.#collector.pendingTruncations()
     const take = (entry: JournalEntry, offset: number, block: number): void => {
       const { topicIdWords, partition, kind, baseOffset } = entry
@@ -139,10 +141,12 @@ export class Replay {
     await makeRoom()
     for (const checkpoint of checkpoints) {
       const journal = this.#journalOf(checkpoint)
-      const next = await replayJournal({ ...journal, onEntry: take, onFileEnd: makeRoom })
       const { shard, unsyncedSequence } = checkpoint
-      // One shard is enough to check files that are usually empty.
-      if (shard % shards === shardIndex) await checkHeadlessFiles(journal, next)
+      // Every shard reads every journal. One is enough to report on it, and to check files that are usually empty.
+      const isInCharge = shard % shards === shardIndex
+      const onTorn = isInCharge ? onDiscarded : () => undefined
+      const next = await replayJournal({ ...journal, onEntry: take, onFileEnd: makeRoom, onTorn })
+      if (isInCharge) await checkHeadlessFiles(journal, next)
       if (next < unsyncedSequence) {
         throw new CorruptJournalError(`journal of shard ${shard}: write ${next} was fsynced, but is missing`)
       }

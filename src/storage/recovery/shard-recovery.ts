@@ -33,7 +33,7 @@ import {
   NO_ENTRIES,
 } from '../write/journal-entries.ts'
 import { recoverLog } from './log-recovery.ts'
-import { Replay } from './replay.ts'
+import { type OnDiscarded, Replay } from './replay.ts'
 import type { SleepingLogs } from './sleeping-logs.ts'
 
 const LOGS_AT_ONCE = 64
@@ -64,6 +64,8 @@ export interface ShardRecoveryOptions {
   /** The records that only another broker's remote tier has are given up. */
   ignoresForeignTier: boolean
   nowMs: number
+  /** Called for bytes that recovery cuts off without a proof that nobody was told about them. */
+  onDiscarded: OnDiscarded
 }
 
 export interface RecoveryReport {
@@ -309,6 +311,10 @@ async function openLogs(
       fullTruncationOffset,
       hasNoDirectory: !hasDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
+      evictFile: native.evictFile,
+      // Such a log is newer than the last checkpoint, and is written once only when it has a row.
+      isRestJournaled: checkpointRow === undefined && !isForeign && config.durable,
+      onDiscarded: options.onDiscarded,
       crc32c: native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
       nowMs,

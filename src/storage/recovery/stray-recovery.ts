@@ -3,7 +3,7 @@
 //
 // Owner: the first shard of each log directory. It runs after all shards have recovered and before any writes a
 // checkpoint. If the broker crashes before that, the next start finds the same records and reuses the same directories.
-import { CorruptJournalError } from '../../journal/replay.ts'
+import { CorruptJournalError } from '../../journal/corrupt-journal-error.ts'
 import { DiskError } from '../../lib/env.ts'
 import { emptyLogAt } from '../../log/empty-log.ts'
 import type { LogIdentity } from '../../log/identity.ts'
@@ -37,7 +37,7 @@ export async function recoverStrays(
   const checkpoints = await trustedCheckpoints(disk, directory, native, (topicId, partition) =>
     wanted.has(`${topicId}:${partition}`),
   )
-  const replay = new Replay({ ...options, makeRoom })
+  const replay = new Replay({ ...options, makeRoom, onDiscarded: () => undefined })
   const firstOffsets = await replay.firstOffsets(checkpoints)
   const entries = await replay.collectEntries(checkpoints)
   const rows = rowsOf(checkpoints)
@@ -123,6 +123,7 @@ class StrayOpener {
       truncationOffset: entries.truncationOffset,
       fullTruncationOffset: entries.fullTruncationOffset,
       syncedOffset: entries.syncedOffset,
+      evictFile: native.evictFile,
       crc32c: native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
       nowMs,

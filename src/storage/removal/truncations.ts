@@ -10,7 +10,7 @@
 // If no file has the truncated records, the third step is enough: see tail-truncations.ts.
 //
 // A crash at any step is safe, because recovery truncates the files too, and does not replay the truncated batches. The
-// next checkpoint has a row that reflects the truncation, and lets the log be direct again.
+// next checkpoint has a row that reflects the truncation, and lets the log be direct or written once again.
 //
 // A full truncation works the same way: its entry has the new start offset, and all files are removed.
 
@@ -53,7 +53,7 @@ export interface TruncationsOptions {
   /** Resolves when the log is journaled. */
   journaled: (log: PartitionLog) => Promise<void>
   /** Called when the log may become direct again. */
-  onRouteChanged: () => void
+  reroute: (log: PartitionLog) => void
   /** Takes the log directory offline. */
   onFailure: (error: Error) => void
 }
@@ -136,7 +136,7 @@ export class Truncations {
 
   /** Blocks appends while `change` runs. Drains the log first, unless `quickChange` succeeds. */
   async #change(log: PartitionLog, change: () => Promise<void>, quickChange = async () => false): Promise<number> {
-    const { drainer, fileChanges, entries, journaled, onRouteChanged, onFailure } = this.#options
+    const { drainer, fileChanges, entries, journaled, reroute, onFailure } = this.#options
     log.beginTruncation()
     const end = await fileChanges.begin(log)
     try {
@@ -154,7 +154,7 @@ export class Truncations {
       throw error
     } finally {
       log.endTruncation()
-      if (log.wantsDirect) onRouteChanged()
+      reroute(log)
       end()
     }
   }

@@ -1,15 +1,14 @@
 // Moves batches from memory to their segments, in large sequential writes on the drain queue's thread.
 //
-// Owner: the shard. Only batches that the journal has fsynced are drained, so a segment never holds what recovery could
-// not account for. A log is drained when
+// Owner: the shard. Only batches that the journal has fsynced are drained. A log is drained when
 //
 // - it has enough in memory (drain-pace.ts),
 // - a journal file must be cleared, and has more of the log than can be carried forward, or
 // - memory runs short: then all logs are.
 //
 // Until then a log with few batches costs no file and no write. In the first two cases a log that is being read keeps
-// its newest batches, so that readers at its end need no file. direct-writes.ts writes direct logs; they are only
-// fsynced here.
+// its newest batches, so that readers at its end need no file. A log that is written once (commits.ts) is drained by that
+// write. direct-writes.ts writes direct logs; they are only fsynced here.
 import { type DrainBounds, LIMITS } from '../../config/limits.ts'
 import { assert } from '../../lib/assert.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
@@ -26,7 +25,7 @@ import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import { SLICES_PER_WRITE } from '../../log/tail.ts'
 import type { ArenaView } from '../../memory/arena.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
-import { DISK_BACKGROUND, DISK_EVICT, SLICE_WORDS } from '../../native/contract.ts'
+import { DISK_BACKGROUND, DISK_CORKED, DISK_EVICT, DISK_SYNC, SLICE_WORDS } from '../../native/contract.ts'
 import type { DiskWriter } from '../disk/disk-writer.ts'
 import { DirtyLogs } from './dirty-logs.ts'
 import { DrainPace } from './drain-pace.ts'
@@ -184,6 +183,20 @@ export class Drainer {
     return draining
   }
 
+  /**
+   * Writes the log's batches before `endOffset` to its segments, and fsyncs those. The journal must have finished with
+   * them, and no drain of the log may be in flight. A write of a round may wait for `SegmentSyncs.uncork`.
+   * Rejects if it fails.
+   */
+  writeAndSync(log: PartitionLog, endOffset: number, isInRound: boolean): Promise<void> {
+    const writing = this.#writeAndSync(log, endOffset, isInRound)
+    this.#draining.set(
+      log,
+      writing.catch((error: Error) => this.#fail(error)),
+    )
+    return writing
+  }
+
   /** Drains everything durable in the background, except carried batches, which pin no block that connections need. */
   startAll(): void {
     if (this.#isRelieving) return
@@ -290,7 +303,24 @@ export class Drainer {
 
   async #drain(log: PartitionLog, endOffset: number): Promise<void> {
     while (!log.isClosed && log.drainedOffset < Math.min(endOffset, log.durableOffset))
-      await this.#drainRun(log, endOffset)
+      await this.#drainRun(log, Math.min(endOffset, log.durableOffset), DISK_BACKGROUND)
+    this.#onWritesDone(log)
+  }
+
+  async #writeAndSync(log: PartitionLog, endOffset: number, isInRound: boolean): Promise<void> {
+    try {
+      // Only a write that is submitted at once belongs to the caller's round.
+      await this.#drainRun(log, endOffset, isInRound ? DISK_SYNC | DISK_CORKED : DISK_SYNC)
+      while (!log.isClosed && log.drainedOffset < endOffset) await this.#drainRun(log, endOffset, DISK_SYNC)
+      // This is left to do only for a new file's name, and for an earlier segment.
+      await this.#options.syncs.syncTo(log, endOffset)
+      this.#onWritesDone(log)
+    } finally {
+      this.#draining.delete(log)
+    }
+  }
+
+  #onWritesDone(log: PartitionLog): void {
     // With durable batches left, the log keeps its place among the dirty ones.
     if (log.tail === null || (!log.isClosed && log.drainedOffset < Math.min(log.durableOffset, log.journaledOffset)))
       return
@@ -299,35 +329,49 @@ export class Drainer {
     log.dropEmptyTail()
   }
 
-  /** One write: the oldest batches of one segment, as many as fit. */
-  async #drainRun(log: PartitionLog, endOffset: number): Promise<void> {
+  /** One write: the oldest batches of one segment, as many as fit. `flags` are DISK_BACKGROUND, or have DISK_SYNC. */
+  async #drainRun(log: PartitionLog, endOffset: number, flags: number): Promise<void> {
     const { files, writer, holds, syncs, pageCache } = this.#options
     const tail = log.tail!
     const { segment, position, gap } = tail.at(0)
-    // A recovery walk trusts a segment that begins after a large gap, so nothing before the gap may be missing.
-    if (gap > SEGMENT_GAP_MAX) await syncs.syncTo(log, log.drainedOffset)
-    const file = files.fileOf(segment) ?? (await files.open(segment))
-    if (file === null) return
-    // The log directory went offline meanwhile.
-    if (tail.count === 0) return
-    const count = tail.gather(this.#slices, Math.min(endOffset, log.durableOffset))
+    const isSynced = (flags & DISK_SYNC) !== 0
+    let file = files.fileOf(segment)
+    if (file === null || gap > SEGMENT_GAP_MAX) {
+      flags &= ~DISK_CORKED
+      // A recovery walk trusts a segment that begins after a large gap, so nothing before the gap may be missing.
+      if (gap > SEGMENT_GAP_MAX) await syncs.syncTo(log, log.drainedOffset)
+      file = await files.open(segment)
+    }
+    // The log was closed, or its directory went offline.
+    if (file === null || tail.count === 0) return
+
+    const count = tail.gather(this.#slices, endOffset)
     const end = tail.at(count - 1).endPosition
     const holder = files.holderOf(segment)
-    const flags = pageCache.flagsOf(log, end - position, false)
+    flags |= pageCache.flagsOf(log, end - position, isSynced)
     pageCache.onWrite(end - position, flags)
     segment.isUnread = !pageCache.hasReaders(log)
+    const queue = isSynced ? syncs.beginWrite(holder, (flags & DISK_CORKED) !== 0) : writer
     holds.hold(holder)
     try {
-      await writer.write(file.descriptor, position, this.#slices, count, flags | DISK_BACKGROUND)
+      await queue.write(file.descriptor, position, this.#slices, count, flags)
     } finally {
       holds.release(holder)
+      if (isSynced) syncs.endWrite(holder)
     }
+
     log.beforeRowChange()
     segment.drainedBytes = end
+    if (isSynced) segment.syncedBytes = end
     this.onWritten(segment)
-    for (let i = 0; i < count; i++) this.recycle(tail.shift())
+    let inlineBytes = 0
+    for (let i = 0; i < count; i++) {
+      const batch = tail.shift()
+      if (batch.sequence !== 0) inlineBytes += batch.length
+      this.recycle(batch)
+    }
     tail.timesCarried = 0
-    this.#options.onDrained(end - position)
+    this.#options.onDrained(inlineBytes)
   }
 
   /**

@@ -1,10 +1,11 @@
-// Sums up the journal entries that have no batch: log start offsets, fsynced offsets, truncations and leader epochs.
+// Sums up the journal entries that have no batch: log start offsets, references, truncations and leader epochs.
 //
 // Recovery reads them before anything else, since they say what to ignore in files and journals.
 import type { JournalEntry } from '../../journal/write-format.ts'
 import {
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
+  ENTRY_REFERENCE,
   ENTRY_SYNCED,
   ENTRY_TIERED,
   ENTRY_TRUNCATE_FULLY,
@@ -17,7 +18,7 @@ import { type Uuid, uuidFromWords } from '../../model/uuid.ts'
 export interface JournalEntries {
   /** The log start offset; 0 if nothing was deleted. */
   logStartOffset: number
-  /** How far the log's segments are fsynced, beyond what its row says; 0 if that is unknown. */
+  /** The log's last reference: its segments are fsynced and committed up to here. 0 if it has none. */
   syncedOffset: number
   /** The offsets to which the log was truncated, in order. */
   truncations: number[]
@@ -81,8 +82,9 @@ export class EntryCollector {
       entries.leaderEpoch = null
       entries.truncations.push(0)
       if (!isInRows) entries.fullTruncationOffset = baseOffset
-    } else if (kind === ENTRY_SYNCED) entries.syncedOffset = Math.max(entries.syncedOffset, baseOffset)
-    else if (kind === ENTRY_LEADER_EPOCH) entries.leaderEpoch = [leaderEpoch, baseOffset]
+    } else if (kind === ENTRY_REFERENCE || kind === ENTRY_SYNCED) {
+      entries.syncedOffset = Math.max(entries.syncedOffset, baseOffset)
+    } else if (kind === ENTRY_LEADER_EPOCH) entries.leaderEpoch = [leaderEpoch, baseOffset]
     else {
       if (entries.leaderEpoch !== null && entries.leaderEpoch[1] >= baseOffset) entries.leaderEpoch = null
       entries.syncedOffset = Math.min(entries.syncedOffset, baseOffset)

@@ -1,5 +1,5 @@
 // Writes the journal entries that have no batch: a new log start offset, a truncation, the start of a leader epoch, or
-// how far a log's segments are fsynced.
+// a reference to batches that were written once.
 //
 // Owner: the shard. `apply` is called at the moment when the entry is known to be durable. So a checkpoint row was
 // either taken earlier, and the entry is replayed on top of it, or already has the change.

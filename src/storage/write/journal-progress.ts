@@ -9,12 +9,12 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import { HISTOGRAM, type Histograms, type TickClock } from '../../observe/histograms.ts'
 import type { Drainer } from './drainer.ts'
-import type { JournalBypass } from './journal-bypass.ts'
+import type { OnceThreshold } from './once-threshold.ts'
 
 export interface JournalProgressOptions {
   journal: () => Journal
   drainer: Drainer
-  bypass: JournalBypass
+  threshold: OnceThreshold
   counters: Counters
   histograms: Histograms
   tick: TickClock
@@ -40,38 +40,29 @@ export class JournalProgress implements JournalListener {
   }
 
   onWritten(batch: Batch): void {
-    const { waiter, log } = batch
     // An entry without a batch may name an offset that the log does not have.
-    if (isBatchEntry(batch.kind)) log.advanceWritten(batch.nextOffset)
-    batch.waiter = null
-    waiter?.onWritten()
+    if (isBatchEntry(batch.kind)) batch.log.advanceWritten(batch.nextOffset)
   }
 
   onDurable(batch: Batch): void {
-    const { bypass, histograms, tick } = this.#options
+    const { histograms, tick } = this.#options
     const { log } = batch
     histograms.observe(HISTOGRAM.append, batch.acceptedAt, this.#writeStartedAt)
     histograms.observe(HISTOGRAM.sync, this.#writeStartedAt, tick.micros)
-    bypass.choice.onWaited((tick.micros - batch.acceptedAt) | 0)
     log.advanceDurable(batch.nextOffset)
     this.#bytes += batch.length
-    log.writes.addJournalBytes(batch.length)
     if (this.#touched.count === 0 || this.#touched.at(this.#touched.count - 1) !== log) this.#touched.push(log)
   }
 
-  onWriteDurable(): void {
-    const { journal, drainer, bypass, counters, histograms, tick, onWriteDurable } = this.#options
+  onWriteDurable(diskMicros: number): void {
+    const { journal, drainer, threshold, counters, histograms, tick, onWriteDurable } = this.#options
     drainer.pace.onJournalWrite(this.#bytes)
-    bypass.choice.onJournalWrite(this.#bytes, (tick.micros - this.#writeStartedAt) | 0)
+    threshold.onJournalWrite(this.#bytes, diskMicros)
     this.#bytes = 0
     for (let i = 0; i < this.#touched.count; i++) {
       const log = this.#touched.at(i)
       log.commit()
       drainer.onDurable(log)
-      // A log that appears more than once is counted the first time.
-      const { journalBytes } = log.writes
-      if (journalBytes > 0 && !log.isDirect) bypass.onSynced(log, journalBytes)
-      log.writes.clearJournalBytes()
     }
     this.#touched.clear()
     histograms.observe(HISTOGRAM.journalSync, this.#writeStartedAt, tick.micros)

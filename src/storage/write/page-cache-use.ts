@@ -28,16 +28,16 @@ export class PageCacheUse {
   }
 
   /**
-   * The disk queue's flags for a write of `bytes` to the log; `isSynced` if its fsync comes with it. A long write goes to
+   * The disk queue's flags for a write of `bytes` to the log; `isSynced` if its fsync comes with it. A long drain goes to
    * the disk at once, because acknowledgements would wait behind an fsync that finds much to write.
    */
   flagsOf(log: PartitionLog, bytes: number, isSynced: boolean): number {
     const { bounds, isOnlyMemory } = this.#options
     if (!log.config.durable || isOnlyMemory) return 0
-    const isLong = bytes >= bounds.uncachedBytesMin
-    if (this.hasReaders(log)) return isLong && !log.isDirect ? DISK_WRITE_BACK : 0
-    if (isLong) return DISK_UNCACHED
-    return isSynced ? DISK_EVICT : 0
+    const hasReaders = this.hasReaders(log)
+    if (isSynced) return hasReaders ? 0 : DISK_EVICT
+    if (bytes < bounds.uncachedBytesMin) return 0
+    return hasReaders ? DISK_WRITE_BACK : DISK_UNCACHED
   }
 
   /** Called when a write with these flags has begun. */

@@ -1,8 +1,8 @@
 // Fsyncs segment files on dedicated threads. An fsync takes long when the kernel has much to write back, so no write
 // may wait behind it. Concurrent fsyncs share the disk's cache flushes.
 //
-// Owner: the shard. The first two threads are the lanes of sync-rounds.ts, and the third has the fsyncs that no client
-// waits for. The others take the rest in turn.
+// Owner: the shard. The first thread has the rounds of commits.ts, and the second the fsyncs that no client waits for.
+// The others share the rest. A thread starts with its first task.
 import type { Disk } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
@@ -12,8 +12,9 @@ import { DISK_BACKGROUND, DISK_SYNC } from '../../native/contract.ts'
 import type { DiskWriter } from '../disk/disk-writer.ts'
 
 const NOTHING = new Int32Array(0)
-const BACKGROUND_WRITER = 2
-const FIRST_SHARED_WRITER = 3
+const ROUND_WRITER = 0
+const BACKGROUND_WRITER = 1
+const FIRST_SHARED_WRITER = 2
 
 /** One file's fsyncs that are in flight or queued. */
 interface Syncing {
@@ -28,7 +29,6 @@ export class SegmentSyncs {
   readonly #holds: DescriptorHolds
   /** Keyed by the file's holder. */
   readonly #syncing = new Map<number, Syncing>()
-  #begun = 0
 
   /** `writers` must be queues that are reserved for fsyncs. */
   constructor(disk: Disk, writers: readonly DiskWriter[], files: SegmentFiles, holds: DescriptorHolds) {
@@ -52,7 +52,7 @@ export class SegmentSyncs {
     if (file === null) return
     const holder = this.#files.holderOf(segment)
     this.#holds.hold(holder)
-    const syncing = this.#begin(holder, (flags & DISK_BACKGROUND) !== 0 ? BACKGROUND_WRITER : this.#nextShared())
+    const syncing = this.#begin(holder, (flags & DISK_BACKGROUND) !== 0 ? BACKGROUND_WRITER : this.#leastBusy())
     try {
       const drained = segment.drainedBytes
       await syncing.writer.write(file.descriptor, drained, NOTHING, 0, flags | DISK_SYNC)
@@ -68,9 +68,9 @@ export class SegmentSyncs {
    * Returns the queue that fsyncs the holder's file. A write that needs an immediate fsync may go there, so that one
    * thread does both and wakes the shard once. `endWrite` must follow.
    */
-  beginWrite(holder: number, lane: number): DiskWriter {
+  beginWrite(holder: number, isInRound: boolean): DiskWriter {
     this.#holds.hold(holder)
-    return this.#begin(holder, lane).writer
+    return this.#begin(holder, isInRound ? ROUND_WRITER : this.#leastBusy()).writer
   }
 
   /** Starts the corked writes. One may be on any queue, behind an earlier fsync of its file. */
@@ -96,8 +96,12 @@ export class SegmentSyncs {
     return syncing
   }
 
-  #nextShared(): number {
-    return FIRST_SHARED_WRITER + (this.#begun++ % (this.#writers.length - FIRST_SHARED_WRITER))
+  #leastBusy(): number {
+    let least = FIRST_SHARED_WRITER
+    for (let i = least + 1; i < this.#writers.length; i++) {
+      if (this.#writers[i]!.taskCount < this.#writers[least]!.taskCount) least = i
+    }
+    return least
   }
 
   #end(holder: number, syncing: Syncing): void {
@@ -114,7 +118,9 @@ function unsynced(log: PartitionLog, offset: number): Segment[] {
   const segments: Segment[] = []
   for (let i = log.segments.length - 1; i >= 0; i--) {
     const segment = log.segments[i]!
-    if (segment.baseOffset < offset && segment.syncedBytes < segment.appendedBytes) segments.push(segment)
+    const { syncedBytes, drainedBytes, isNameDurable } = segment
+    const isUnsynced = syncedBytes < drainedBytes || (drainedBytes > 0 && !isNameDurable)
+    if (segment.baseOffset < offset && isUnsynced) segments.push(segment)
     if (segment.baseOffset <= log.checkpoint.durableOffset) break
   }
   return segments.reverse()

@@ -13,7 +13,7 @@ import {
 import { lastRunOf } from '../../../src/broker/registration.ts'
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/controller/commands.ts'
 import { registeredFeatures } from '../../../src/controller/features.ts'
-import { syncLastRun } from '../../../src/journal/files.ts'
+import { settleLastRun } from '../../../src/journal/files.ts'
 import { isWithoutRoom, PatientDisk } from '../../../src/lib/patient-disk.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import type { MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
@@ -306,7 +306,7 @@ class BrokerProcess {
     await removeCleanShutdown(disk, DIRECTORY)
     await this.#keeper.begin(image)
     await removeDeletedDirectories(disk, DIRECTORY)
-    await syncLastRun(disk, DIRECTORY)
+    await settleLastRun(disk, DIRECTORY, disk.evictFile)
     await this.#openNode(disk, image)
     if (this.#hasEnded) return
     await this.#keeper.recovered(image)

@@ -7,7 +7,6 @@ import type { FetchPart } from '../../../src/api/fetch-part.ts'
 import { FetchSessions } from '../../../src/api/fetch-sessions.ts'
 import { openGate } from '../../../src/api/gate.ts'
 import { loadSettings, type Settings } from '../../../src/config/settings.ts'
-import type { Journal } from '../../../src/journal/journal.ts'
 import { Pool } from '../../../src/lib/pool.ts'
 import { Batch } from '../../../src/log/batch.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
@@ -156,15 +155,15 @@ export class Shard {
       isOpen: () => true,
       forget: done,
       checkpoint: done,
-      onRouteChanged: nothing,
+      reroute: nothing,
       beginEpoch: (log: PartitionLog) => this.storage.beginEpoch(log),
       onLed: (log: PartitionLog) => this.#isr.onLed(log),
     } as unknown as LogManagerOptions)
     const common = {
       ...core,
-      journal: () => ({ batchBytesMax: Number.POSITIVE_INFINITY, enqueue: nothing }) as unknown as Journal,
+      commits: { add: nothing },
       drainer: { onAppended: (batch: Batch) => this.storage.onAppended(batch) },
-      directWrites: { onAppended: nothing, onSparse: notSimulated, onTooLong: notSimulated },
+      directWrites: { onAppended: nothing, onSparse: notSimulated },
       batches: new Pool(() => new Batch()),
     }
     this.#appends = takeAppends({

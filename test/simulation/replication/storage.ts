@@ -47,7 +47,7 @@ export class Storage {
     this.#progress = new JournalProgress({
       journal: () => ({ writesSynced: 0, bytesWritten: 0 }),
       drainer: { onDurable: nothing, pace: { onJournalWrite: nothing } },
-      bypass: { onSynced: nothing, choice: { onWaited: nothing, onJournalWrite: nothing } },
+      threshold: { onJournalWrite: nothing },
       counters: { set: nothing },
       histograms: { observe: nothing },
       tick: { micros: 0 },
@@ -239,7 +239,7 @@ export class Storage {
       file.syncedCount = Math.max(file.syncedCount, file.batches.indexOf(stored!) + 1)
       this.#progress.onDurable(batch)
     }
-    this.#progress.onWriteDurable()
+    this.#progress.onWriteDurable(0)
     for (const { onSynced } of group) onSynced?.()
     this.#isBusy = false
   }

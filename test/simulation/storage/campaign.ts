@@ -3,14 +3,13 @@
 // node starts on each of these disks, is checked, and may go on and crash again, also while it recovers.
 //
 // Everything comes from the seed: the same seed is the same run.
-import { JournalFiles, syncLastRun } from '../../../src/journal/files.ts'
+import { JournalFiles, settleLastRun } from '../../../src/journal/files.ts'
 import { PatientDisk } from '../../../src/lib/patient-disk.ts'
 import { LogStartCheckpoint } from '../../../src/storage/disk/log-start-checkpoint.ts'
 import { removeDeletedDirectories, removeDirectory } from '../../../src/storage/disk/renamed-directories.ts'
 import { listStrays, settleStrays } from '../../../src/storage/disk/stray-directories.ts'
 import { seededRandom } from '../../kit/random.ts'
 import { FakeDisk, fakeEnv } from '../../raft/fake-disk.ts'
-import { forceBypass } from '../forced-bypass.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { GrowingNode, noEvents, SmallNode } from '../small-node.ts'
 import { check, checkStopped, type Found, Violation } from './check.ts'
@@ -34,11 +33,10 @@ const DEPTH_MAX = 3
 const ROTTEN_DISKS = 5
 /** One in this many histories has a slow disk. */
 const SLOW_EVERY = 3
-/** In histories with a bypass, it is on for the first BYPASS_SYNCS of every CHOICE_SYNCS fsyncs. */
-const CHOICE_SYNCS = 60
-const BYPASS_SYNCS = 52
+/** By then a node that gets no more records has sealed its journals. */
+const SEAL_TICKS_MAX = 600
 
-/** In these histories even the smallest logs bypass the journal, and they get their records in bursts. */
+/** In these histories even the smallest logs are written once, and they get their records in bursts. */
 const isCrowded = (seed: number) => seed % 4 === 2
 
 export interface Outcome {
@@ -49,6 +47,8 @@ export interface Outcome {
   /** Nodes that a failed fsync or write has ended, and nodes whose disk was full for a while. */
   faults: number
   full: number
+  /** Restarts after such a failure without a reboot, so with the page cache as the failure left it. */
+  cachedRestarts: number
   /** Nodes that were stopped, and started again. */
   stops: number
   /** Corrupted disks, and starts that reported the corruption. */
@@ -59,7 +59,7 @@ export interface Outcome {
   batchesAhead: number
   /** Passes of compaction. */
   cleanedLogs: number
-  /** Fsyncs of durable logs that bypassed the journal. */
+  /** How often a log was written once. */
   streamSyncs: number
   /** Bytes written to segments that bypassed the page cache. */
   uncachedBytes: number
@@ -85,6 +85,7 @@ export function emptyOutcome(): Outcome {
     repeated: 0,
     faults: 0,
     full: 0,
+    cachedRestarts: 0,
     stops: 0,
     rotten: 0,
     reported: 0,
@@ -135,10 +136,6 @@ export class Campaign {
   /** Rejects with a Violation that says where it was found. */
   async run(): Promise<Outcome> {
     const { outcome } = this
-    let syncs = 0
-    // In half of the histories nothing bypasses the journal, so that it wraps around.
-    const isChosen = () => this.#seed % 2 === 0 && syncs++ % CHOICE_SYNCS < BYPASS_SYNCS
-    const undoBypass = forceBypass(isCrowded(this.#seed) ? 0 : this.#journalBytes / 256, isChosen)
     const undoCount = replaceMethod(
       JournalFiles.prototype,
       'shrink',
@@ -148,7 +145,7 @@ export class Campaign {
           return original.call(this)
         },
     )
-    return this.#run().finally(undoBypass).finally(undoCount)
+    return this.#run().finally(undoCount)
   }
 
   async #run(): Promise<Outcome> {
@@ -178,18 +175,26 @@ export class Campaign {
     }
     disk.watch = null
     if (disk.hasBeenFull) this.outcome.full++
+    // One more crash comes at the end. After a failure it is the restart that a supervisor would make.
+    points.push(this.#crash(disk, history, points.length * this.#stride, random, disk.hasFailed))
+    if (node !== null && !disk.hasFailed) await this.#idle(node)
     if (node !== null) this.#discard(node)
-    // One more crash comes at the end.
-    points.push(this.#crash(disk, history, points.length, random))
     for (const point of points) if (point.number % this.#stride === 0) await this.#tryPoint(point, 0, `${point.number}`)
     for (let i = 0; !disk.hasFailed && i < ROTTEN_DISKS; i++)
       await this.#tryRot(this.#crash(disk, history, i, random), random)
     return this.outcome
   }
 
+  /** Lets time pass until the journals are sealed, so that damage to any of their writes can be told from a torn one. */
+  async #idle(node: SmallNode): Promise<void> {
+    node.disk.fault = null
+    const isSealed = () => node.shards.every(({ logs: { storage } }) => storage.isIdle && !storage.journal.needsSeal)
+    for (let i = 0; i < SEAL_TICKS_MAX && !isSealed(); i++) await node.tick()
+  }
+
   /** Corruption must be reported, or do no harm. */
   async #tryRot({ disk, history }: Point, random: () => number): Promise<void> {
-    if (!rot(disk, random)) return
+    if (!(await rot(disk, history, random))) return
     this.outcome.rotten++
     let node: SmallNode
     try {
@@ -249,10 +254,12 @@ export class Campaign {
     return points
   }
 
-  #crash(disk: FakeDisk, history: History, number: number, random: () => number): Point {
-    const isKill = random() % 4 === 0 && !disk.hasFailed
+  #crash(disk: FakeDisk, history: History, number: number, random: () => number, mustKill = false): Point {
+    const isKill = random() % 4 === 0 || mustKill
     const left = history.copy()
-    left.isPowerCut ||= !isKill
+    // A failed fsync loses what a power cut would.
+    left.isPowerCut ||= !isKill || disk.hasFailed
+    if (isKill && disk.hasFailed) this.outcome.cachedRestarts++
     const next = isKill ? disk.afterProcessKill() : disk.afterPowerCut(random)
     return { number, disk: next, history: left, operation: disk.operations }
   }
@@ -269,7 +276,7 @@ export class Campaign {
     const { topics } = history
     const runEpoch = history.beginRun()
     await removeDeletedDirectories(disk, DIRECTORY)
-    await syncLastRun(disk, DIRECTORY)
+    await settleLastRun(disk, DIRECTORY, disk.evictFile)
     await settleStrays(disk, DIRECTORY, {
       has: (name, partition) => topics.find((topic) => topic.name === name)?.partitions[partition] !== undefined,
       pathOf: () => null,
@@ -287,6 +294,9 @@ export class Campaign {
     const metadata = { offset: history.metadataOffset, epoch: 1, records }
     const shards = SHARD_COUNTS[random() % SHARD_COUNTS.length]!
     const overrides = ['log.retention.check.interval.ms=40', 'log.initial.task.delay.ms=20', CLEANER_BACKOFF]
+    // In half of the histories only the longest batches are written once, so that the journal wraps around.
+    const onceBytes = isCrowded(this.#seed) ? 1 : this.#journalBytes / 256
+    if (this.#seed % 2 === 0) overrides.push(`millrace.write.once.bytes=${onceBytes}`)
     const Node = this.#seed % 4 < 2 ? GrowingNode : SmallNode
     const node = new Node(
       disk,

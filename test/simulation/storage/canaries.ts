@@ -1,5 +1,6 @@
 // Bugs that are injected into the storage on purpose. Each must be found, or the campaign checks the wrong things.
 
+import { BatchCheck } from '../../../src/journal/batch-check.ts'
 import { FileRotation } from '../../../src/journal/file-rotation.ts'
 import { Journal } from '../../../src/journal/journal.ts'
 import { textHash } from '../../../src/lib/text-hash.ts'
@@ -26,10 +27,13 @@ import { SegmentSyncs } from '../../../src/storage/write/segment-syncs.ts'
 import { FakeDisk, FakeFile } from '../../raft/fake-disk.ts'
 import type { Canary } from '../canary.ts'
 import { FakeQueue } from '../fake-queue.ts'
-import { replaceMethod } from '../replace-method.ts'
+import { around, replaceMethod, together } from '../replace-method.ts'
 import { History } from './history.ts'
 
 const LOSES_SYNCED = /ends at \d+, but was synced to/
+const LACKS_REFERENCED = /no intact batch at offset \d+, but the log was fsynced up to/
+const TAKES_GARBAGE = /\.log: (bad CRC|no whole batch)/
+const UNREPORTED = /with corruption that was not reported/
 const NOT_DURABLE = /is served, but not durable/
 const FORGETS_PRODUCER = /the last batch of producer \d+, at \d+, is not known/
 
@@ -61,12 +65,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     seed: 19,
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
-  'stream-acknowledged-before-fsync': {
-    breaks: LOSES_SYNCED,
+  'reference-before-earlier-segments-are-synced': {
+    breaks: LACKS_REFERENCED,
     install: () => replaceMethod(SegmentSyncs.prototype, 'syncTo', asyncNothing),
   },
-  'joined-write-not-synced': {
-    breaks: LOSES_SYNCED,
+  'reference-before-fsync': {
+    breaks: LACKS_REFERENCED,
     seed: 4,
     install: () =>
       replaceMethod(
@@ -88,13 +92,52 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
-  'bypass-before-its-row': {
+  'written-once-before-its-row': {
+    breaks: /but the log was fsynced up to|but was synced to|but the journal has batches up to/,
+    install: () => replaceMethod(CheckpointMarks.prototype, 'isRowCurrent', () => () => true),
+  },
+  'page-cache-trusted-after-failed-fsync': {
+    breaks: NOT_DURABLE,
+    install: () => replaceMethod(FakeFile.prototype, 'evict', nothing),
+  },
+  'torn-journal-write-replayed': {
+    breaks: TAKES_GARBAGE,
+    install: () => replaceMethod(BatchCheck.prototype, 'isIntact', () => () => true),
+  },
+  // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
+  'sectors-taken-for-ordered': {
+    breaks: TAKES_GARBAGE,
+    install: () => {
+      let writeEnd = 0
+      return together(
+        around(BatchCheck.prototype, 'beginWrite', (original, _check, end) => {
+          writeEnd = end
+          original(end)
+        }),
+        around(BatchCheck.prototype, 'isIntact', (original, _check, offset, entry) => {
+          return offset + entry.length < writeEnd || original(offset, entry)
+        }),
+      )
+    },
+  },
+  'journal-never-sealed': {
+    breaks: UNREPORTED,
+    install: () => replaceMethod(Journal.prototype, 'seal', nothing),
+  },
+  'manifest-never-written': {
+    breaks: UNREPORTED,
+    install: () =>
+      around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
+        if (!file.path.endsWith('.manifest')) original(bytes, position)
+      }),
+  },
+  'direct-before-its-row': {
     breaks: LOSES_SYNCED,
     seed: 16,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
-    breaks: /is not at \d+, but undefined/,
+    breaks: LACKS_REFERENCED,
     seed: 10,
     install: () =>
       replaceMethod(

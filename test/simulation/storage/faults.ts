@@ -24,12 +24,12 @@ export function breakDisk(disk: FakeDisk, random: () => number): void {
   }
 }
 
-/** From some moment on, only the journal's files have room, until a random number of operations have failed. */
+/** From some moment on, only the journal's files and its manifest have room, until a random number of operations have failed. */
 export function fillDisk(disk: FakeDisk, random: () => number): void {
   const from = FIRST_OPERATION + (random() % OPERATIONS)
   let left = 1 + (random() % FAILURES_MAX)
   disk.fault = (operation, path) => {
-    if (disk.operations < from || !NEEDS_ROOM.includes(operation) || /\.journal-\d+$/.test(path)) return null
+    if (disk.operations < from || !NEEDS_ROOM.includes(operation) || /\.(journal-\d+|manifest)$/.test(path)) return null
     if (left-- === 0) {
       disk.fault = null
       disk.bytesFree = Number.POSITIVE_INFINITY

@@ -35,7 +35,7 @@ export const KINDS = {
   /** Is truncated, as a follower is. */
   truncated: {},
   truncatedOs: { 'millrace.durability': 'os' },
-  /** Gets large batches for a while, then small ones, so it alternates between bypass and journal. */
+  /** Gets large batches for a while, then small ones, so it alternates between once and inline. */
   surging: {},
   /** Accepts batches that are too large for the journal, but not all the time. */
   long: { 'segment.bytes': '160000' },

@@ -1,6 +1,7 @@
 // Crashes by the hundred thousand, on every core. Its own command, because it takes minutes:
 //
 //   npm run simulate:storage -- --points 200000            at least this many crashes, from seed 1 on
+//   npm run simulate:storage -- --stride 10                 one in ten crashes of each history, and so more histories
 //   npm run simulate:storage -- --seed 4711                 that seed again, exactly
 //   npm run simulate:storage -- --canary acknowledged-before-fsync   with a bug: how soon is it found?
 //
@@ -27,6 +28,7 @@ const { values } = parseArgs({
     seed: { type: 'string' },
     canary: { type: 'string' },
     workers: { type: 'string' },
+    stride: { type: 'string', default: '1' },
   },
 })
 
@@ -40,7 +42,7 @@ else {
 }
 
 async function play(seed: number): Promise<Report> {
-  const campaign = new Campaign(seed)
+  const campaign = new Campaign(seed, Number(values.stride))
   const violation = await campaign.run().then(
     () => null,
     (error: Error) => {
@@ -82,10 +84,10 @@ async function lead(): Promise<void> {
   const aHundred = (count: number) => ((100 * count) / sum.points).toFixed(1)
   const lines = [
     `seeds ${first} to ${next - 1}: ${sum.points} crashes, ${sum.repeated} of them after another`,
-    `${sum.faults} nodes ended by a disk, ${sum.full} without room for a while, ${sum.stops} stopped`,
+    `${sum.faults} nodes ended by a disk, ${sum.cachedRestarts} restarts with their page cache, ${sum.full} without room for a while, ${sum.stops} stopped`,
     `${sum.reported} of ${sum.rotten} corruptions reported`,
     `${sum.carriedBatches} batches carried forward, ${sum.batchesAhead} ahead of others at a replay, ${sum.cleanedLogs} logs compacted`,
-    `${sum.streamSyncs} fsyncs of logs that bypassed the journal, ${sum.uncachedBytes} bytes past the page cache`,
+    `${sum.streamSyncs} times a log was written once, ${sum.uncachedBytes} bytes past the page cache`,
     `${sum.grown} crashes with a journal that had grown, ${sum.shrunk} journals shrank, ${sum.moves} partitions changed shards`,
     `${Math.round(sum.points / seconds)} crashes a second`,
     `followers of a compacted topic in ${sum.compactedFollowers} crashes, of an os topic in ${sum.osFollowers}, of a transactional one in ${sum.transactionalFollowers}`,

@@ -1,14 +1,16 @@
 // Corrupts fsynced bytes. If recovery needs them, it must report that or do without.
-import { CHECKPOINT_SLOTS } from '../../../src/journal/checkpoint.ts'
+import { CHECKPOINT_SLOTS, readCheckpoints } from '../../../src/journal/checkpoint.ts'
 import { decodePartHeader, PART_HEADER_BYTES } from '../../../src/journal/checkpoint-part.ts'
 import { decodeWriteHeader, isTableIntact, paddedLength, WRITE_ALIGNMENT } from '../../../src/journal/write-format.ts'
 import { crc32c } from '../../raft/crc32c.ts'
 import type { FakeDisk } from '../../raft/fake-disk.ts'
+import type { History } from './history.ts'
 
 interface JournalWrite {
   readonly path: string
   readonly position: number
   readonly byteLength: number
+  readonly entries: number
   readonly runEpoch: number
   readonly sequence: number
   readonly checkpointGeneration: number
@@ -22,12 +24,59 @@ interface Place {
   readonly copy?: string
 }
 
-/**
- * Flips a bit in a journal write, in a checkpoint file, or in both files of a checkpoint that the journal names. The
- * last write is spared, since corruption there cannot be told from a torn write. Returns false if there is nothing to
- * corrupt.
- */
-export function rot(disk: FakeDisk, random: () => number): boolean {
+/** Damages the files of a node whose journals are sealed. Resolves to false if it found nothing to damage. */
+export async function rot(disk: FakeDisk, history: History, random: () => number): Promise<boolean> {
+  const dice = random() % 8
+  if (dice === 0) return loseJournalFile(disk, random)
+  if (dice === 1) return flipIn(disk, lastWrites(disk), random)
+  return flipIn(disk, dice < 4 ? await uncheckpointedEnds(disk, history) : journalsAndCheckpoints(disk), random)
+}
+
+/** Removes a journal file that has writes, or cuts it short. */
+function loseJournalFile(disk: FakeDisk, random: () => number): boolean {
+  const writes = lastWrites(disk)
+  const write = writes[random() % Math.max(writes.length, 1)]
+  if (write === undefined) return false
+  if (random() % 2 === 0) disk.drop(write.path)
+  else disk.setBytes(write.path, disk.bytesOf(write.path).subarray(0, write.from))
+  return true
+}
+
+/** Each journal's last write that has entries. */
+function lastWrites(disk: FakeDisk): Place[] {
+  const last = new Map<string, JournalWrite>()
+  for (const path of disk.names.keys()) {
+    const journal = /^(.+\.journal)-\d+$/.exec(path)?.[1]
+    if (journal === undefined) continue
+    for (const write of writesIn(disk, path)) {
+      const known = last.get(journal)
+      const isLater = known === undefined || (write.runEpoch - known.runEpoch || write.sequence - known.sequence) > 0
+      if (write.entries > 0 && isLater) last.set(journal, write)
+    }
+  }
+  return Array.from(last.values(), ({ path, position, byteLength }) => ({ path, from: position, length: byteLength }))
+}
+
+/** The last byte of each segment that a journaled log has written to since its row, once or by a drain. */
+async function uncheckpointedEnds(disk: FakeDisk, history: History): Promise<Place[]> {
+  const places: Place[] = []
+  for (const row of (await readCheckpoints(disk, 'data', crc32c)).flatMap(({ partitions }) => partitions)) {
+    const topic = history.topics.find(({ id }) => id === row.topicId)
+    if (topic === undefined || row.isWalked || topic.isTruncatedIn(history.runs)) continue
+    for (const [path, { live }] of disk.names) {
+      if (!path.startsWith(`data/${topic.name}-${row.partition}/`) || !path.endsWith('.log')) continue
+      const baseOffset = Number(path.slice(-24, -4))
+      const checkpointedBytes = baseOffset === row.segmentBaseOffset ? row.segmentBytes : 0
+      const isDeleted = baseOffset < topic.partitions[row.partition]!.requestedStart || topic.kind === 'retained'
+      if (baseOffset < row.segmentBaseOffset || live.length <= checkpointedBytes || isDeleted) continue
+      places.push({ path, from: live.length - 1, length: 1 })
+    }
+  }
+  return places
+}
+
+/** The journal writes, the checkpoint files, and both files of each checkpoint that the journal names. */
+function journalsAndCheckpoints(disk: FakeDisk): Place[] {
   const paths = [...disk.names.keys()]
   const journals = new Set(
     paths.map((path) => /^(.+\.journal)-\d+$/.exec(path)?.[1]).filter((each) => each !== undefined),
@@ -47,6 +96,10 @@ export function rot(disk: FakeDisk, random: () => number): boolean {
   for (const path of paths.filter((each) => /\.checkpoint-\d+$/.test(each))) {
     places.push({ path, from: 0, length: disk.bytesOf(path).length })
   }
+  return places
+}
+
+function flipIn(disk: FakeDisk, places: readonly Place[], random: () => number): boolean {
   const place = places[random() % Math.max(places.length, 1)]
   if (place === undefined || place.length === 0) return false
   const position = place.from + (random() % place.length)

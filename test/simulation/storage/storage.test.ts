@@ -21,7 +21,7 @@ test('nothing that was promised is lost, whenever the node crashes', async () =>
   process.stdout.write(`${JSON.stringify(sum)}\n`)
   expect(sum.points).toBeGreaterThan(SEEDS.length * 50)
   // Few disks fail here, and few batches are replayed out of order. power-cut.test.ts has many of those.
-  const { faults: _faults, batchesAhead: _ahead, ...deeds } = sum
+  const { faults: _faults, cachedRestarts: _restarts, batchesAhead: _ahead, ...deeds } = sum
   for (const [deed, count] of Object.entries(deeds)) expect(count, deed).toBeGreaterThan(0)
 })
 

@@ -103,7 +103,7 @@ export class Workload {
     else await this.#send(topic, promised)
   }
 
-  /** Every partition gets records in one tick, with acks=all, so that direct logs share their rounds. */
+  /** Every partition gets records in one tick, with acks=all, so that the logs that are written once share their rounds. */
   async #burst(): Promise<void> {
     await this.#settle()
     for (const topic of this.#history.topics)
@@ -284,14 +284,11 @@ export class Workload {
     this.#apply([topic.durability()])
   }
 
-  /** Switches max.message.bytes. Clients would retry until the log is direct, so no large batch is sent before that. */
   async #changeLength(topic: TopicHistory): Promise<void> {
     // After a tick everything that was sent has arrived, written or not.
     await this.#node.tick()
     topic.takesLong = !topic.takesLong
     this.#apply([topic.batchBytesMax()])
-    const logs = topic.partitions.map(({ partition }) => this.#node.logOf(topic.name, partition))
-    while (topic.takesLong && !logs.every(({ isDirect }) => isDirect)) await this.#node.tick()
   }
 
   /** Nothing is appended meanwhile, but earlier appends may be in flight. */

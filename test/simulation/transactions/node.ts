@@ -153,7 +153,7 @@ export class Node {
     }
     const clock = this.#clock
     const storage = {
-      journal: { batchBytesMax: Number.POSITIVE_INFINITY, enqueue: ({ log }: Batch) => this.#replicate(log) },
+      commits: { add: ({ log }: Batch) => this.#replicate(log) },
       drainer: { onAppended: (batch: Batch) => this.#keep(batch) },
       directWrites: {},
       batches: new Pool(() => new Batch()),
@@ -219,7 +219,7 @@ export class Node {
     this.#followerAppends = new FollowerAppends({
       ...core,
       ...storage,
-      journal: () => ({ ...storage.journal, enqueue: nothing }),
+      commits: { add: nothing },
       wallMs: () => clock.wallMs(),
     } as unknown as FollowerAppendsOptions)
     this.#context = {

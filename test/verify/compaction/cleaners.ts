@@ -68,6 +68,7 @@ export async function cleanWithMillrace(job: Job): Promise<Cleaned> {
       identity,
       config,
       crc32c,
+      evictFile: () => undefined,
       isBatchIntact: (batch: Uint8Array) => isBatchIntact(batch, crc32c),
       leaderEpoch: 0,
       checkpointRow: undefined,

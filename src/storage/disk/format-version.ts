@@ -1,0 +1,30 @@
+// Records the format of a log directory in `millrace.format`, so that a release refuses a directory that a later one has
+// written instead of misreading it.
+//
+// Thread: control. Formats 1 to 4 have no such file. docs/extensions.md lists what each format added.
+import type { Disk } from '../../lib/env.ts'
+import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
+import { join } from '../../lib/paths.ts'
+
+export const FORMAT_VERSION = 5
+const FILE = 'millrace.format'
+
+/** Resolves to the recorded format, or to 0 if there is none. Throws if this release cannot read the directory. */
+export async function requireKnownFormat(disk: Disk, directory: string): Promise<number> {
+  const path = join(directory, FILE)
+  const text = (await readSmallFile(disk, path))?.trim()
+  if (text === undefined) return 0
+  if (!/^\d{1,9}$/.test(text)) throw new Error(`${path} is damaged: it must hold the number of the directory's format`)
+  const version = Number(text)
+  if (version <= FORMAT_VERSION) return version
+  throw new Error(
+    `${directory} has format ${version}, and this release knows formats up to ${FORMAT_VERSION}. ` +
+      'Start the release that last used the directory, or a later one',
+  )
+}
+
+/** Comes before anything else is written to the directory. */
+export async function claimFormat(disk: Disk, directory: string): Promise<void> {
+  if ((await requireKnownFormat(disk, directory)) === FORMAT_VERSION) return
+  await replaceSmallFile(disk, join(directory, FILE), `${FORMAT_VERSION}\n`)
+}
