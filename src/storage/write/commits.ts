@@ -152,12 +152,12 @@ export class Commits {
     this.#chosen.push(log)
   }
 
-  /** The write also drains and releases the log's earlier batches, so neither the journal nor a drain may be using them. */
+  /** The write also drains and releases the log's earlier batches, so the journal must have finished with them. */
   #canBegin(log: PartitionLog): boolean {
     if (this.#writingCount >= this.#options.writesMax) return false
     const { baseOffset, gap } = log.waiting.first!
     const isEarlierDone = Math.max(log.durableOffset, log.drainedOffset) >= baseOffset - gap
-    return isEarlierDone && !this.#options.drainer.isDraining(log) && this.#ensureRow(log)
+    return isEarlierDone && this.#ensureRow(log)
   }
 
   async #writeOnce(log: PartitionLog, isInRound: boolean): Promise<void> {

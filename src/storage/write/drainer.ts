@@ -185,10 +185,15 @@ export class Drainer {
 
   /**
    * Writes the log's batches before `endOffset` to its segments, and fsyncs those. The journal must have finished with
-   * them, and no drain of the log may be in flight. A write of a round may wait for `SegmentSyncs.uncork`.
-   * Rejects if it fails.
+   * them. A write of a round may wait for `SegmentSyncs.uncork`. Rejects if it fails.
    */
   writeAndSync(log: PartitionLog, endOffset: number, isInRound: boolean): Promise<void> {
+    if (log.isClosed) return Promise.resolve()
+    const earlier = this.#draining.get(log)
+    // The round will have left by then.
+    if (earlier !== undefined) return earlier.then(() => this.writeAndSync(log, endOffset, false))
+    if (this.#failure !== null) return Promise.reject(this.#failure)
+
     const writing = this.#writeAndSync(log, endOffset, isInRound)
     this.#draining.set(
       log,
