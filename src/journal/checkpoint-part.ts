@@ -25,6 +25,7 @@
 //            8  offsets may be missing between batches
 //           16  the log has no transactions unless flag 4 is set; without 16 its writer did not track them
 //           32  records before the log start may be in the tier
+//           64  the transaction state must be rebuilt from the segments
 //
 // A part has version 1, version 2 if one of its rows has flag 8, or version 3 with flag 32. A release that does not know these flags
 // would take a gap for the log end, or evicted records for deleted ones, so the version makes it reject the checkpoint.
@@ -54,6 +55,7 @@ const FLAG_TRANSACTIONS = 4
 const FLAG_SPARSE = 8
 const FLAG_FOLLOWS_TRANSACTIONS = 16
 const FLAG_TIERED = 32
+const FLAG_STALE_TRANSACTIONS = 64
 const KEPT_LENGTH_BYTES = 4
 /** The offset of the batches in a row that has nothing else. */
 const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
@@ -164,7 +166,8 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
     (row.isWalked ? FLAG_WALKED : 0) |
     contentFlags |
     (row.isSparse ? FLAG_SPARSE : 0) |
-    (row.isTiered ? FLAG_TIERED : 0)
+    (row.isTiered ? FLAG_TIERED : 0) |
+    (row.hasStaleTransactions ? FLAG_STALE_TRANSACTIONS : 0)
   view.setUint32(start + 88, flags, true)
   let at = start + ROW_BYTES
   for (const [epoch, startOffset] of row.leaderEpochs) {
@@ -352,6 +355,7 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
   if ((flags & FLAG_WALKED) !== 0) row.isWalked = true
   if ((flags & FLAG_SPARSE) !== 0) row.isSparse = true
   if ((flags & FLAG_TIERED) !== 0) row.isTiered = true
+  if ((flags & FLAG_STALE_TRANSACTIONS) !== 0) row.hasStaleTransactions = true
   if ((flags & FLAG_FOLLOWS_TRANSACTIONS) !== 0) row.followsTransactions = true
   for (let i = 0; i < epochs; i++) {
     row.leaderEpochs.push([view.getInt32(at, true), getInt64Little(view, at + 4)])

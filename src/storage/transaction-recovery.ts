@@ -32,7 +32,7 @@ export async function recoverTransactions(options: TransactionRecoveryOptions): 
   const known = checkpointRow.transactions
   if (known === undefined && stored.size === 0 && !(await mayHaveUnrecorded(options))) return null
   const isMissing = known?.abortedSegments.some((base) => !stored.has(base) && segments.some(isAt(base))) ?? true
-  if (isMissing || wasTruncated) return rebuildTransactions(disk, options)
+  if (isMissing || wasTruncated || checkpointRow.hasStaleTransactions) return rebuildTransactions(disk, options)
   const listed = new Set(known!.abortedSegments)
   for (const segment of segments) {
     const { baseOffset } = segment

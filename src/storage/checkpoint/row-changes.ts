@@ -144,6 +144,9 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
   if (log.isSparse) checkpointRow.isSparse = true
   if (log.tier?.stored) checkpointRow.isTiered = true
   if (log.transactions !== null) checkpointRow.transactions = transactionsOf(log, log.transactions)
+  // A truncation has removed a marker that was settled, and has not rebuilt the transactions yet.
+  if (log.isTruncating && (log.transactions?.settledOffset ?? 0) > log.endOffset)
+    checkpointRow.hasStaleTransactions = true
   if (isKept) checkpointRow.kept = keptOf(log, arenas)
   return checkpointRow
 }

@@ -25,4 +25,11 @@ test('nothing that was promised is lost, whenever the node crashes', async () =>
   for (const [deed, count] of Object.entries(deeds)) expect(count, deed).toBeGreaterThan(0)
 })
 
+test.runIf(isFullTier).each([
+  [21, 'a checkpoint during a truncation does not keep a transaction ended whose marker is gone'],
+  [110, 'logs that are written once get their turn while memory is short'],
+])('seed %i: %s', async (seed) => {
+  expect((await new Campaign(seed, 12).run()).points).toBeGreaterThan(0)
+})
+
 testCanaries(CANARIES, CANARY_SEEDS, (seed) => new Campaign(seed, STRIDE).run())
