@@ -4,22 +4,25 @@
 //
 //   --rows       numbers of bench/rows; by default all
 //   --pairs      how many valid pairs to take
-//   --peers      names of bench/peers; they share millrace's samples
+//   --peers      names of bench/peers, or commits of this repository; they share millrace's samples
 //   --settings   names of settings, one comparison for each; a side that lacks a name uses `tuned`
 //   --ours       the name of millrace's settings, if it differs from the peer's, such as two-shards
 //   --variants   names of the rows' variants; by default all
 //   --directory  where the data goes; by default the system's temporary directory
+//   --disk       xfs or ext4: a new file system in a loop device, with its image in --directory; needs root
+//   --disk-gb    the size of that file system; by default 12
+//   --cap-mb     the MB that it may write in a second
+//   --cap-writes the write operations that it may do in a second
 //   --output     where results go; by default bench/results, and nowhere with --small
 //   --again      repeats the kept result's load on new brokers, checks the prediction, and adds the pairs to that result
 //   --bytes      how much row 13 writes
 //   --small      runs everything once and briefly, to see that it works
 //
 // A row that fails or has too few valid pairs does not stop the others. The exit code is then 1.
-import { rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { temporaryDirectory } from '../test/kit/directories.ts'
+import { openDisk } from './compare/bench-disk.ts'
 import { durabilityText } from './compare/durability.ts'
 import { describeMachine, hasSourcesOf, type Machine } from './compare/machine.ts'
 import { RESULTS } from './compare/page.ts'
@@ -29,6 +32,7 @@ import { keepResult, printResult, printSample } from './compare/report.ts'
 import { type Result, readResult, resultName, type VariantResult } from './compare/results.ts'
 import { loadRows, type Row, Run, rowFor } from './compare/run.ts'
 import { warmUp } from './compare/warm-up.ts'
+import { earlierPeer, isEarlier } from './peers/earlier.ts'
 import * as millrace from './peers/millrace.ts'
 
 type Sides = [ours: Side, ...peers: Side[]]
@@ -43,6 +47,10 @@ const { values: given } = parseArgs({
     ours: { type: 'string' },
     variants: { type: 'string' },
     directory: { type: 'string', default: tmpdir() },
+    disk: { type: 'string' },
+    'disk-gb': { type: 'string', default: '12' },
+    'cap-mb': { type: 'string' },
+    'cap-writes': { type: 'string' },
     output: { type: 'string' },
     bytes: { type: 'string' },
     again: { type: 'boolean', default: false },
@@ -54,16 +62,28 @@ const isSmall = given.small
 const pairs = Number(given.pairs ?? (isSmall ? 1 : 5))
 const output = given.output ? resolve(given.output) : isSmall ? undefined : RESULTS
 const rows = await rowsOf(given.rows)
-const directory = temporaryDirectory('compare', given.directory)
+const { directory, name: diskName } = openDisk({
+  parent: given.directory,
+  fileSystem: given.disk,
+  gigabytes: positive('disk-gb')!,
+  megabytesPerSecond: positive('cap-mb'),
+  writesPerSecond: positive('cap-writes'),
+})
 const machine = describeMachine(directory)
 
 for (const [key, value] of Object.entries(machine)) console.log(`# ${key}: ${value}`)
-// The retries are for servers that still write while they are being killed.
-process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
-const peers: Peer[] = await Promise.all(given.peers.split(',').map((name) => import(`./peers/${name}.ts`)))
+const peers: Peer[] = await Promise.all(
+  given.peers.split(',').map((name) => (isEarlier(name) ? earlierPeer(name) : import(`./peers/${name}.ts`))),
+)
 for (const peer of peers) console.log(`# ${millrace.install()} against ${peer.install()}`)
 for (const settings of given.settings.split(',')) await compareWith(settings)
 process.exit()
+
+function positive(flag: 'disk-gb' | 'cap-mb' | 'cap-writes'): number | undefined {
+  const text = given[flag]
+  if (text !== undefined && !/^[1-9]\d*$/.test(text)) throw new Error(`--${flag} must be a positive whole number`)
+  return text === undefined ? undefined : Number(text)
+}
 
 function canRun(peer: Peer, row: Row): boolean {
   return peer.rows?.includes(row.number) !== false && row.admits?.(peer) !== false
@@ -224,6 +244,7 @@ function describe(row: Row, ours: Side, theirs: Side) {
   const durability = durabilityText(row, ours, theirs)
   return {
     row: { number, name, title, durability, floor, floors, ceiling, axis },
+    ...(diskName !== '' && { disk: diskName }),
     ours: side(ours),
     theirs: side(theirs),
   }

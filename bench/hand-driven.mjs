@@ -45,6 +45,7 @@ export class HandDriven {
   #failure = null
   #connections = 0
   #ticks = 0
+  #journalOpened
 
   static async start(partitions) {
     const one = new HandDriven(partitions)
@@ -52,6 +53,8 @@ export class HandDriven {
     await one.#settled(shard.recover())
     await one.#settled(shard.checkpoint())
     await one.#settled(shard.open())
+    // The journal opens its files in the background, and a batch would wait for the first one.
+    await one.#settled(one.#journalOpened)
     return one
   }
 
@@ -62,7 +65,11 @@ export class HandDriven {
     const settings = { ...loadSettings({ overrides }).settings, 'millrace.journal.bytes': JOURNAL_BYTES }
     const shared = createSharedMemory(1, ARENA_BYTES)
     const arena = new Arena(shared.arenas[0])
-    const env = withoutJournal(realEnv())
+    let onJournalOpened
+    this.#journalOpened = new Promise((resolve) => {
+      onJournalOpened = resolve
+    })
+    const env = withoutJournal(realEnv(), onJournalOpened)
     const log = createLog({ level: 'fatal', thread: 'bench' })
     const clientLog = new LimitedLog(log, 0, () => 0)
     const addon = {
@@ -251,8 +258,8 @@ function nullQueue(progress) {
   }
 }
 
-/** Replaces journal files with stubs that already have their full size. */
-function withoutJournal(env) {
+/** Replaces journal files with stubs that already have their full size. `onOpened` is called once the first is in use. */
+function withoutJournal(env, onOpened) {
   const file = (path) => ({
     path,
     descriptor: -1,
@@ -260,7 +267,9 @@ function withoutJournal(env) {
     close: async () => undefined,
     sync: async () => undefined,
   })
-  const open = async (path, mode) =>
-    /journal-\d+/.test(path) && mode !== 'read' ? file(path) : env.disk.open(path, mode)
+  const open = async (path, mode) => {
+    if (path.endsWith('.journal-1')) onOpened()
+    return /journal-\d+/.test(path) && mode !== 'read' ? file(path) : env.disk.open(path, mode)
+  }
   return { ...env, disk: { ...env.disk, open } }
 }

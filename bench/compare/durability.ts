@@ -26,6 +26,9 @@ export const REPLICATED = {
 
 export function durabilityText({ durability }: Row, ours: Side, theirs: Side): string {
   const level = ours.shown?.['millrace.durability'] === 'os' ? 'os' : 'durable'
+  if (typeof durability !== 'string' && theirs.shown?.['log.flush.interval.messages'] === 1) {
+    return 'both fsync a batch before they acknowledge it with acks=all, Kafka by flush.messages=1'
+  }
   const text = typeof durability === 'string' ? durability : durability[level]
   return theirs.peer.durability === undefined ? text : `${text}; ${theirs.peer.durability}`
 }

@@ -30,8 +30,16 @@ const EVENT_BYTES = 200
 const { throughput, cpuPerGb } = BYTE_MEASURES
 const { requests, cpuPerRequest } = REQUEST_MEASURES
 const SHARED = { p99, p999, max: less('maximum', 'ms'), ...DEVICE_MEASURES }
-const BYTES = { pace: 'throughput', measures: { throughput, cpuPerGb, ...SHARED }, valuesOf: byteValues }
-const REQUESTS = { pace: 'requests', measures: { requests, cpuPerRequest, ...SHARED }, valuesOf: requestValues }
+const BYTES = {
+  pace: 'throughput',
+  measures: { throughput, sustained: BYTE_MEASURES.sustained, cpuPerGb, ...SHARED },
+  valuesOf: byteValues,
+}
+const REQUESTS = {
+  pace: 'requests',
+  measures: { requests, sustained: REQUEST_MEASURES.sustained, cpuPerRequest, ...SHARED },
+  valuesOf: requestValues,
+}
 /** An open loop has no pace: a broker that falls behind shows it in its latencies. */
 const LATENCY = { measures: { cores: chargedCpu('cores'), p50, ...SHARED }, valuesOf: latencyValues }
 

@@ -117,8 +117,9 @@ function summaryLines(result: Result): string[] {
   ]
 }
 
-function sidesText({ ours, theirs }: Result): string {
-  return `${ours.title} (${ours.chosen}) against ${theirs.title} (${theirs.chosen})`
+function sidesText({ ours, theirs, disk }: Result): string {
+  const place = disk === undefined ? '' : `, on ${disk}`
+  return `${ours.title} (${ours.chosen}) against ${theirs.title} (${theirs.chosen})${place}`
 }
 
 /** Returns the runs that `load/ceiling.ts --keep` has kept for this CPU. */

@@ -20,13 +20,15 @@ export interface VariantResult {
 /** `chosen` is the name of a side's settings. */
 export interface Result extends Record<Which, { name: string; title: string; chosen: string; settings: NodeSettings }> {
   row: Pick<Row, 'number' | 'name' | 'title' | 'floor' | 'floors' | 'ceiling' | 'axis'> & { durability: string }
+  /** The name of the loop device's kind. It is missing for the machine's own disk. */
+  disk?: string
   machine: Machine
   variants: VariantResult[]
 }
 
-export function resultName({ row, ours, theirs }: Omit<Result, 'machine' | 'variants'>): string {
+export function resultName({ row, ours, theirs, disk }: Omit<Result, 'machine' | 'variants'>): string {
   const beside = ours.chosen === theirs.chosen ? '' : `-beside-${ours.chosen}`
-  return `row-${`${row.number}`.padStart(2, '0')}-${row.name}-${theirs.name}-${theirs.chosen}${beside}`
+  return `row-${`${row.number}`.padStart(2, '0')}-${row.name}-${theirs.name}-${theirs.chosen}${beside}${disk ? `-on-${disk}` : ''}`
 }
 
 export function readResult(folder: string, name: string): Result {

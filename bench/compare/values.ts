@@ -18,11 +18,13 @@ export const DEVICE_MEASURES = {
 }
 export const BYTE_MEASURES = {
   throughput: more('throughput', 'MB/s'),
+  sustained: more('sustained, until everything is written back', 'MB/s'),
   cpuPerGb: chargedCpu('s/GB'),
   processCpuPerGb: processCpu('s/GB'),
 }
 export const REQUEST_MEASURES = {
   requests: more('requests', '/s'),
+  sustained: more('sustained, until everything is written back', '/s'),
   cpuPerRequest: chargedCpu('µs per request'),
   processCpuPerRequest: processCpu('µs per request'),
   p50,
@@ -37,13 +39,15 @@ interface Charged {
 export function byteValues({ load, cpu }: Charged) {
   const gigabytes = load.bytes / GB
   const costs = { cpuPerGb: cpu.charged / gigabytes, processCpuPerGb: cpu.process / gigabytes }
-  return { load, cpu, values: { throughput: load.bytes / 1e6 / load.seconds, ...costs, p99: load.latencyMs.p99 } }
+  const rates = { throughput: load.bytes / 1e6 / load.seconds, sustained: load.bytes / 1e6 / cpu.seconds }
+  return { load, cpu, values: { ...rates, ...costs, p99: load.latencyMs.p99 } }
 }
 
 export function requestValues({ load, cpu }: Charged) {
   const { requests, seconds, latencyMs } = load
   const costs = { cpuPerRequest: (cpu.charged * 1e6) / requests, processCpuPerRequest: (cpu.process * 1e6) / requests }
-  return { load, cpu, values: { requests: requests / seconds, ...costs, p50: latencyMs.p50, p99: latencyMs.p99 } }
+  const rates = { requests: requests / seconds, sustained: requests / cpu.seconds }
+  return { load, cpu, values: { ...rates, ...costs, p50: latencyMs.p50, p99: latencyMs.p99 } }
 }
 
 export function latencyValues({ load, cpu }: Charged) {

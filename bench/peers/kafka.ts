@@ -1,6 +1,8 @@
 // Apache Kafka from its Maven artifacts, in KRaft mode: one node or three, each of them broker and controller.
 //
 //   default   the settings of the distribution's kafka-server-start.sh and config/server.properties
+//   cache     the same, under the name that gives millrace this guarantee too
+//   fsync     default, with millrace's guarantee: every batch is fsynced before it is acknowledged
 //   tuned     for two cores and ample memory: 4 GiB of touched heap (2 GiB each for three nodes), two network threads,
 //             1 MiB socket buffers, and broker sessions of 3 s
 //   synced    tuned, with 32 I/O threads for rows 9 and 10, since each blocks in its fsync; more than 8 slow row 5 down
@@ -47,8 +49,12 @@ const FOR_TWO_CORES = {
 
 const FOR_SYNCS = { ...FOR_TWO_CORES, 'num.io.threads': 32 }
 
+const DEFAULT = { heap: () => ['-Xms1g', '-Xmx1g'], collector: G1, properties: AS_SHIPPED }
+
 export const settings = {
-  default: { heap: () => ['-Xms1g', '-Xmx1g'], collector: G1, properties: AS_SHIPPED },
+  default: DEFAULT,
+  cache: DEFAULT,
+  fsync: { ...DEFAULT, properties: { ...AS_SHIPPED, 'log.flush.interval.messages': 1 } },
   tuned: { heap: touched, collector: G1, properties: FOR_TWO_CORES },
   synced: { heap: touched, collector: G1, properties: FOR_SYNCS },
   flushed: { heap: touched, collector: G1, properties: { ...FOR_SYNCS, 'log.flush.interval.messages': 1 } },

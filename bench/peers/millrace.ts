@@ -1,9 +1,11 @@
 // millrace with the interface of a peer: one node or three, each of them broker and controller.
 //
 //   default     no settings
+//   fsync       the same, under the name that gives Apache Kafka this guarantee too
+//   cache       default, with Apache Kafka's guarantee: batches are acknowledged from the page cache
 //   two-shards  the default on three cores
 //   tuned       one shard, since the load generator takes the other core, and a journal four times as large
-//   os          tuned, with Apache Kafka's guarantee: batches are acknowledged from the page cache
+//   os          tuned, with the guarantee of `cache`
 //   acls        default, with the authorizer and 10,000 ACLs, of which one allows the load
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -25,10 +27,14 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 /** A tuned cluster has the same sessions as in kafka.ts. */
 const TUNED_SESSIONS = { 'broker.heartbeat.interval.ms': 500, 'broker.session.timeout.ms': 3000 }
 
+const UNTUNED = ['default', 'fsync', 'cache']
+
 const tuned = { 'millrace.shards': 1, 'millrace.journal.bytes': 268_435_456 }
 
 export const settings = {
   default: {},
+  fsync: {},
+  cache: { 'millrace.durability': 'os' },
   'two-shards': { 'millrace.shards': 2 },
   tuned,
   acls: { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': true },
@@ -49,7 +55,7 @@ export function install(release = ROOT): string {
 export async function start({ directory, settings: chosen, nodes = 1, overrides }: StartOptions, release = ROOT) {
   const all = {
     ...settings[chosen as keyof typeof settings],
-    ...(nodes > 1 && chosen !== 'default' && TUNED_SESSIONS),
+    ...(nodes > 1 && !UNTUNED.includes(chosen) && TUNED_SESSIONS),
     ...overrides,
   }
   const ids = Array.from({ length: nodes }, (_, index) => index + 1)

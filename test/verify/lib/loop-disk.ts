@@ -21,6 +21,7 @@ for seconds, file in cuts:
 export class LoopDisk {
   /** The mount point, `${directory}/disk`. */
   readonly path: string
+  readonly image: string
   readonly #device: string
   #isMounted = false
 
@@ -32,6 +33,7 @@ export class LoopDisk {
     this.path = join(directory, 'disk')
     mkdirSync(this.path, { recursive: true })
     const image = join(directory, `${filesystem}.image`)
+    this.image = image
     writeFileSync(image, '')
     truncateSync(image, bytes)
     execFileSync(`mkfs.${filesystem}`, [...(MKFS_FLAGS[filesystem] ?? []), image])
@@ -68,6 +70,12 @@ export class LoopDisk {
 
   async remove(): Promise<void> {
     if (this.#isMounted) await this.unmount()
+    execFileSync('losetup', ['--detach', this.#device])
+  }
+
+  /** For a process that is exiting. The kernel finishes the removal when the last open file is closed. */
+  removeLazily(): void {
+    execFileSync('umount', ['--lazy', this.path])
     execFileSync('losetup', ['--detach', this.#device])
   }
 }
