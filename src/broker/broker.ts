@@ -8,7 +8,6 @@
 import type { Duplex } from 'node:stream'
 import { segmentFilesWithin } from '../config/limits.ts'
 import { brokerListeners, type Settings } from '../config/settings.ts'
-import { nextRunEpoch } from '../journal/run-epoch.ts'
 import { descriptorLimit } from '../lib/descriptor-limit.ts'
 import { DirectoryTurns } from '../lib/directory-turns.ts'
 import type { Env } from '../lib/env.ts'
@@ -281,8 +280,8 @@ class LocalBroker implements EngineBroker {
     const run = new BrokerRun(this.#env, this.#settings, directories, this.#log)
     this.#run = run
     const plane = await this.#startPlane(directories)
-    await directories.storeKnown()
-    const runEpoch = await nextRunEpoch(this.#env.disk, directories.firstPath)
+    await directories.claim()
+    const runEpoch = await directories.nextRunEpoch(this.#native.crc32c)
     run.onMetadata(plane.image)
     await run.announce()
     if (this.#settings.cluster !== null) await this.#bindListeners()

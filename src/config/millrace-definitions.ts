@@ -53,7 +53,7 @@ export const MILLRACE_DEFINITIONS = {
     default: null,
     min: 1,
     documentation:
-      'A partition with at least this many bytes waiting writes them to its segment only, and the journal refers to them. If not set, it follows the speed of the disk: usually 128 KiB, and down to 30 KiB on a disk that is short of bandwidth.',
+      'A partition with at least this many bytes waiting writes them to its segment only, and the journal refers to them. If not set, it follows the speed of the disk: usually 1 MiB, and down to 30 KiB on a disk that is short of bandwidth.',
   },
   'millrace.stop.drains.max': {
     type: 'INT',

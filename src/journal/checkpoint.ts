@@ -93,6 +93,20 @@ export async function readCheckpoints(
   return last.map((slot) => checkpointIn(slot, isWanted, takeBare))
 }
 
+/** The last run that has begun a checkpoint in the directory; 0 if none has. */
+export async function lastCheckpointedRun(disk: Disk, directory: string, checksum: Crc32c): Promise<number> {
+  let last = 0
+  for (const name of await disk.list(directory)) {
+    if (!SHARD_FILE.test(name) || !name.includes('.checkpoint-')) continue
+    const path = `${directory}/${name}`
+    const bytes = new Uint8Array(PART_HEADER_BYTES)
+    const file = await disk.open(path, 'read')
+    await file.read(bytes, 0).finally(() => file.close())
+    last = Math.max(last, decodePartHeader(bytes, path, checksum)?.runEpoch ?? 0)
+  }
+  return last
+}
+
 /** A slot, as read from the more complete of its two files. */
 interface Slot {
   readonly number: number

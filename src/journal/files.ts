@@ -14,7 +14,7 @@ import { forEachLimited } from '../lib/limited.ts'
 import { isWithoutRoom } from '../lib/patient-disk.ts'
 import { type EvictFile, settleFile } from '../lib/settle-file.ts'
 import { journalPath, SHARD_FILE, shardsOnDisk } from './checkpoint.ts'
-import { type JournalPlace, MANIFEST_FILE, writeManifest } from './manifest.ts'
+import { type JournalPlace, MANIFEST_FILE, ManifestWriter } from './manifest.ts'
 import { WRITE_ALIGNMENT } from './write-format.ts'
 
 const CHUNK_BYTES = 1 << 20
@@ -35,16 +35,21 @@ export interface JournalFilesOptions extends JournalPlace {
 export class JournalFiles {
   readonly #options: JournalFilesOptions
   readonly #files: DiskFile[] = []
+  readonly #manifest: ManifestWriter
   /** The last change of the files. Each waits for the one before it. */
   #changing: Promise<void> = Promise.resolve()
   /** A buffer of zeros that fills new files. */
   #zeros = new Uint8Array(0)
   /** The unit of direct I/O: 0 if it is too large, and null before the first file has shown it. */
   #directUnit: number | null = null
+  /** The write that the manifest is to be sealed with, and whether a seal is being written. */
+  #sequenceToSeal = 0
+  #isSealing = false
   #isClosed = false
 
   constructor(options: JournalFilesOptions) {
     this.#options = options
+    this.#manifest = new ManifestWriter(options, options.runEpoch, options.fileBytes)
     this.#change(async () => {
       while (this.count < LIMITS.journalFiles && !this.#isClosed) await this.#openNext()
       await this.#removeGrown()
@@ -53,6 +58,26 @@ export class JournalFiles {
 
   get count(): number {
     return this.#files.length
+  }
+
+  get sealedSequence(): number {
+    return this.#manifest.sealedSequence
+  }
+
+  /** Records that the writes up to `sequence` are fsynced. No acknowledgement waits for it, so a full disk does without. */
+  async seal(sequence: number): Promise<void> {
+    this.#sequenceToSeal = sequence
+    if (this.#isSealing) return
+    this.#isSealing = true
+    try {
+      while (this.sealedSequence < this.#sequenceToSeal && !this.#isClosed) {
+        await this.#manifest.change({ sealedSequence: this.#sequenceToSeal })
+      }
+    } catch (error) {
+      if (!isWithoutRoom(error)) this.#options.onFailure(error as Error)
+    } finally {
+      this.#isSealing = false
+    }
   }
 
   /** Adds a file. Nothing happens if the disk has no room for it. */
@@ -68,7 +93,7 @@ export class JournalFiles {
   shrink(): Promise<void> {
     return this.#change(async () => {
       for (const file of this.#files.splice(LIMITS.journalFiles)) await file.close()
-      await this.#writeManifest(LIMITS.journalFiles)
+      await this.#manifest.change({ files: LIMITS.journalFiles })
       await this.#removeGrown()
     })
   }
@@ -76,6 +101,7 @@ export class JournalFiles {
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#changing
+    await this.#manifest.whenIdle()
     for (const file of this.#files) await file.close()
   }
 
@@ -95,18 +121,11 @@ export class JournalFiles {
     const isNew = await this.#prewrite(path)
     if (this.#isClosed) return
     if (isNew || this.count === 0) await disk.syncDirectory(directory)
-    await this.#writeManifest(this.count + 1)
-    // The first manifest may be a new file.
-    if (this.count === 0) await disk.syncDirectory(directory)
+    await this.#manifest.change({ files: this.count + 1 })
     this.#directUnit ??= await this.#findDirectUnit(path)
     const file = await disk.open(path, this.#directUnit === 0 ? 'write' : 'direct')
     this.#files.push(file)
     if (!this.#isClosed) onOpened(file, this.#directUnit || WRITE_ALIGNMENT)
-  }
-
-  #writeManifest(files: number): Promise<void> {
-    const { runEpoch, fileBytes } = this.#options
-    return writeManifest(this.#options, { runEpoch, files, fileBytes })
   }
 
   async #findDirectUnit(path: string): Promise<number> {

@@ -109,8 +109,6 @@ export class Journal {
   #hasBatchlessEntry = false
   /** Each write is a multiple of this, so that it shares no sector with another. */
   #unitBytes = WRITE_ALIGNMENT
-  #isSealWanted = false
-  #needsSeal = false
   /** The doorbell may have missed progress of the write in flight. */
   #isMissed = false
   /** The file descriptors, by file number. */
@@ -153,11 +151,6 @@ export class Journal {
     return this.#first === null && !this.#isInFlight
   }
 
-  /** The last write has entries, and no later one proves that it is complete. */
-  get needsSeal(): boolean {
-    return this.#needsSeal
-  }
-
   /**
    * Adds a file that is preallocated to `fileBytes`, and opened for direct I/O in `unitBytes`. All files have the same
    * unit. Writes wait until there is one.
@@ -189,18 +182,12 @@ export class Journal {
     this.#last = last
   }
 
-  /** Starts a write, even an empty one. */
-  seal(): void {
-    this.#isSealWanted = true
-    this.pump()
-  }
-
   /** Reports what is written and fsynced, and starts the next write. Called once a tick. */
   pump(): void {
     if (this.#isInFlight) this.#poll()
     while (!this.#isInFlight) {
       this.#options.supply(this)
-      if (this.#first === null && this.#options.carried.isEmpty && !this.#isSealWanted) return
+      if (this.#first === null && this.#options.carried.isEmpty) return
       this.#startWrite()
       if (!this.#isInFlight) return
       // The shard has blocked on this write.
@@ -291,9 +278,7 @@ export class Journal {
       last = batch
       batch = batch.next
     }
-    const isSealWanted = this.#isSealWanted
-    this.#isSealWanted = false
-    if (this.#entries === 0 && !isSealWanted) return
+    if (this.#entries === 0) return
     if (this.#unitBytes > WRITE_ALIGNMENT) this.#padToUnit()
     if (!this.#findRoom(paddedLength(this.#bytes))) {
       carried.onNoRoom()
@@ -309,7 +294,6 @@ export class Journal {
     this.#slices[1] = this.#tableStart
     this.#slices[2] = WRITE_HEADER_BYTES + this.#entries * JOURNAL_ENTRY_BYTES
     this.#isInFlight = true
-    this.#needsSeal = this.#entries > 0
     this.#firstInFlight = this.#first
     this.#inFlightCount = count
     this.#isWritten = false
@@ -329,8 +313,7 @@ export class Journal {
     const descriptor = this.#descriptors[this.files.current]!
     const hasTime = spareTime?.isAvailable === true && this.#writer.canWait(this.#bytes)
     const followed = hasTime ? this.#followedCount() : 0
-    // Nothing waits for a seal.
-    const waits = hasTime && followed === 0 && this.#entries > 0
+    const waits = hasTime && followed === 0
     // A follower's next fetch wakes the shard, and until then the fsync completes no request. No follower fetches an
     // entry without a batch.
     const isQuiet = followed > 0 && followed === this.#inFlightCount && !wantsWritten && !this.#hasBatchlessEntry

@@ -1,19 +1,23 @@
-// Records how many files a shard's journal has, and how long they are. Without that, a missing or shortened file would
-// look like the journal's end.
+// Records what a shard's journal must have: how many files, of which length, and up to which write. Without that, a
+// missing, shortened or damaged part would look like the journal's end.
 //
-//   16 bytes, little-endian:   u32 run epoch,   u32 files,   u32 bytes of a file,   u32 CRC-32C of the three
+//   24 bytes, little-endian:   u32 run epoch,   u32 files,   u32 bytes of a file,   u64 the seal,   u32 CRC-32C
 //
-// It is overwritten in place, because a journal must be able to start and to shrink on a full disk. A torn or damaged
-// manifest counts as none, which loses nothing but this check.
+// The seal is the sequence of the last write that is known to be fsynced. It is not in the journal, so that one fault of
+// the disk cannot take both a write and the proof of it.
+//
+// The file is overwritten in place, because a journal must be able to start and to shrink on a full disk. A torn or
+// damaged manifest counts as none, which loses nothing but these checks.
 //
 // Invariant: the journal writes only to files that the durable manifest counts, and every file that it counts exists.
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk } from '../lib/env.ts'
+import { getInt64Little, setInt64Little } from '../lib/int64.ts'
 import { journalPath, SHARD_FILE } from './checkpoint.ts'
 import { CorruptJournalError } from './corrupt-journal-error.ts'
 
-const MANIFEST_BYTES = 16
-const CHECKSUM_AT = 12
+const MANIFEST_BYTES = 24
+const CHECKSUM_AT = 20
 
 export const MANIFEST_FILE = /^millrace-shard-\d+\.manifest$/
 
@@ -21,6 +25,7 @@ export interface Manifest {
   readonly runEpoch: number
   readonly files: number
   readonly fileBytes: number
+  readonly sealedSequence: number
 }
 
 /** The journal of one shard in one log directory. */
@@ -31,31 +36,73 @@ export interface JournalPlace {
   readonly checksum: Crc32c
 }
 
-/** The content is durable when the promise resolves. The caller fsyncs the directory. */
-export async function writeManifest(place: JournalPlace, manifest: Manifest): Promise<void> {
-  const bytes = new Uint8Array(MANIFEST_BYTES)
-  const view = new DataView(bytes.buffer)
-  view.setUint32(0, manifest.runEpoch, true)
-  view.setUint32(4, manifest.files, true)
-  view.setUint32(8, manifest.fileBytes, true)
-  view.setUint32(CHECKSUM_AT, place.checksum(bytes, 0, CHECKSUM_AT, 0), true)
+/** Keeps the manifest of the running shard. Its changes are written one after the other. */
+export class ManifestWriter {
+  readonly #place: JournalPlace
+  #durable: Manifest
+  /** It resolves when the last change has ended, well or not. */
+  #changing: Promise<unknown> = Promise.resolve()
 
-  const file = await place.disk.open(manifestPath(place), 'write')
-  try {
-    await file.write(bytes, 0)
-    await file.sync()
-  } finally {
-    await file.close()
+  constructor(place: JournalPlace, runEpoch: number, fileBytes: number) {
+    this.#place = place
+    this.#durable = { runEpoch, files: 0, fileBytes, sealedSequence: 0 }
+  }
+
+  get sealedSequence(): number {
+    return this.#durable.sealedSequence
+  }
+
+  /** Resolves when the change is durable. */
+  change(fields: Partial<Manifest>): Promise<void> {
+    const written = this.#changing.then(() => this.#write({ ...this.#durable, ...fields }))
+    this.#changing = written.catch(() => undefined)
+    return written
+  }
+
+  async whenIdle(): Promise<void> {
+    await this.#changing
+  }
+
+  async #write(manifest: Manifest): Promise<void> {
+    const { disk, checksum } = this.#place
+    const bytes = new Uint8Array(MANIFEST_BYTES)
+    const view = new DataView(bytes.buffer)
+    view.setUint32(0, manifest.runEpoch, true)
+    view.setUint32(4, manifest.files, true)
+    view.setUint32(8, manifest.fileBytes, true)
+    setInt64Little(view, 12, manifest.sealedSequence)
+    view.setUint32(CHECKSUM_AT, checksum(bytes, 0, CHECKSUM_AT, 0), true)
+
+    const file = await disk.open(manifestPath(this.#place), 'write')
+    try {
+      await file.write(bytes, 0)
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    this.#durable = manifest
   }
 }
 
-/** Throws a CorruptJournalError if a file that the run may have written to is missing or short. */
-export async function requireJournalFiles(place: JournalPlace, runEpoch: number): Promise<void> {
+/** Creates a manifest of no run if the shard has none. The caller fsyncs the directory. */
+export async function ensureManifest(place: JournalPlace): Promise<void> {
+  if (!(await hasManifest(place))) await new ManifestWriter(place, 0, 0).change({})
+}
+
+export async function hasManifest(place: JournalPlace): Promise<boolean> {
+  return (await place.disk.sizeOf(manifestPath(place))) >= MANIFEST_BYTES
+}
+
+/**
+ * Resolves to the run's seal, or to 0 if it has none. Throws a CorruptJournalError if a file that the run may have
+ * written to is missing or short.
+ */
+export async function checkManifest(place: JournalPlace, runEpoch: number): Promise<number> {
   const { disk, directory, shard } = place
   const manifest = await readManifest(place)
   // A run without a manifest had no file yet, or came before format 5. Its files at least have no gap in their numbers.
-  const { files, fileBytes } =
-    manifest?.runEpoch === runEpoch ? manifest : { files: await countFiles(place), fileBytes: 0 }
+  const { files, fileBytes, sealedSequence } =
+    manifest?.runEpoch === runEpoch ? manifest : { files: await countFiles(place), fileBytes: 0, sealedSequence: 0 }
 
   for (let number = 0; number < files; number++) {
     const path = journalPath(directory, shard, number)
@@ -67,17 +114,17 @@ export async function requireJournalFiles(place: JournalPlace, runEpoch: number)
       )
     }
   }
+  return sealedSequence
 }
 
-function manifestPath({ directory, shard }: JournalPlace): string {
+export function manifestPath({ directory, shard }: JournalPlace): string {
   return `${directory}/millrace-shard-${shard}.manifest`
 }
 
 async function readManifest(place: JournalPlace): Promise<Manifest | null> {
-  const path = manifestPath(place)
-  if (!(await place.disk.exists(path))) return null
+  if (!(await hasManifest(place))) return null
   const bytes = new Uint8Array(MANIFEST_BYTES)
-  const file = await place.disk.open(path, 'read')
+  const file = await place.disk.open(manifestPath(place), 'read')
   try {
     await file.read(bytes, 0)
   } finally {
@@ -86,7 +133,12 @@ async function readManifest(place: JournalPlace): Promise<Manifest | null> {
 
   const view = new DataView(bytes.buffer)
   if (view.getUint32(CHECKSUM_AT, true) !== place.checksum(bytes, 0, CHECKSUM_AT, 0)) return null
-  return { runEpoch: view.getUint32(0, true), files: view.getUint32(4, true), fileBytes: view.getUint32(8, true) }
+  return {
+    runEpoch: view.getUint32(0, true),
+    files: view.getUint32(4, true),
+    fileBytes: view.getUint32(8, true),
+    sealedSequence: getInt64Little(view, 12),
+  }
 }
 
 async function countFiles({ disk, directory, shard }: JournalPlace): Promise<number> {

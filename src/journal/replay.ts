@@ -1,9 +1,8 @@
 // Reads a journal back during recovery: the writes of one run, in sequence, to their end.
 //
 // The journal ends at a torn write, or at stale bytes from an earlier use of the file. A later valid write of the same
-// run proves that it is neither: then fsynced bytes are corrupt, and nothing may be truncated. An idle journal ends
-// with an empty write for that purpose (seal-timer.ts). Likewise the checkpoint is corrupt
-// if a write names a later one, because that later one has been relied on.
+// run proves that it is neither: then fsynced bytes are corrupt, and nothing may be truncated. Likewise the checkpoint
+// is corrupt if a write names a later one, because that later one has been relied on.
 //
 // Stragglers are carried forward (storage/checkpoint/carrier.ts), so a batch may appear more than once, and after
 // batches that follow it in its log. The caller takes the entries that continue the log, and has all of it in the end.
@@ -153,7 +152,11 @@ async function replayFile(options: ReplayOptions, path: string, first: number, f
   try {
     const size = await file.size()
     const start = arena.allocate(size)
-    if (start < 0) throw new Error(`${path}: no ${size} bytes free in the arena to replay it`)
+    if (start < 0)
+      throw new Error(
+        `${path}: no ${size} bytes are free to replay it, because the last run had a larger millrace.journal.bytes. ` +
+          `Start once with millrace.arena.bytes=${4 * size}`,
+      )
     const block = arena.blockOf(start)
     try {
       return await replayWrites(file, start, start + size)

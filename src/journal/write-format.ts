@@ -1,5 +1,5 @@
 // The format of a journal write: a header, a table of entries, then the batches, padded to 4 KiB. Where the disk has
-// a larger unit, the write is padded to that, and the padding counts among its bytes. A write without entries is a seal.
+// a larger unit, the write is padded to that, and the padding counts among its bytes.
 //
 //   header   64 bytes, little-endian          entry   48 bytes, little-endian
 //     0  u32  magic "MJG1"                      0  16 bytes  topic id
@@ -105,7 +105,7 @@ export function decodeWriteHeader(words: Int32Array, start: number, end: number)
   const entries = words[at + 8]!
   const byteLength = words[at + 9]!
   const tableBytes = WRITE_HEADER_BYTES + entries * JOURNAL_ENTRY_BYTES
-  if (entries < 0 || byteLength < tableBytes || start + byteLength > end) return null
+  if (entries < 1 || byteLength < tableBytes || start + byteLength > end) return null
   return {
     sequence: fromWords(words[at + 2]!, words[at + 3]!),
     syncedBefore: fromWords(words[at + 4]!, words[at + 5]!),

@@ -15,6 +15,7 @@ import {
 import { CheckpointWriter } from '../journal/checkpoint-writer.ts'
 import { JournalFiles } from '../journal/files.ts'
 import { Journal } from '../journal/journal.ts'
+import { ensureManifest } from '../journal/manifest.ts'
 import { SealTimer } from '../journal/seal-timer.ts'
 import { SpareTime } from '../journal/spare-time.ts'
 import { forEachLimited } from '../lib/limited.ts'
@@ -248,6 +249,11 @@ export class Storage {
     return this.#journal === null || (this.#journal.isIdle && this.commits.isIdle && this.directWrites.isIdle)
   }
 
+  /** The manifest knows of every journal write that is fsynced. */
+  get isSealed(): boolean {
+    return (this.#journalFiles?.sealedSequence ?? 0) === this.#unsyncedSequence() - 1
+  }
+
   /** Recovery only. Keeps a log's replayed batches in memory. Returns false if they must be drained instead. */
   keep(log: PartitionLog): boolean {
     const { logBytesMax } = carryBounds(this.#options.journalBytes)
@@ -315,6 +321,7 @@ export class Storage {
       },
       onFailure: (error) => this.onFailure(error),
     })
+    await ensureManifest({ disk: env.disk, directory, shard: shardIndex, checksum: native.crc32c })
     await this.#checkpointer.begin()
     await this.#space.open()
   }
@@ -411,7 +418,8 @@ export class Storage {
     this.#threshold.run(nowMs)
     this.commits.run()
     this.directWrites.run(nowMs)
-    this.#sealTimer?.run(this.#journal, nowMs)
+    const syncedSequence = this.#journal.unsyncedSequence - 1
+    if (this.#sealTimer?.takeDue(syncedSequence, nowMs)) this.#journalFiles!.seal(syncedSequence)
     if (this.#checkpointPace.takeDue(nowMs)) this.#checkpointer!.startDue()
     this.#space.run(nowMs, this.drainer.appendedBytes)
   }

@@ -34,7 +34,9 @@ test('a directory records its format, and one of a later format is refused uncha
   const open = () => DataDirectories.open(realEnv(), [path], 1, loadNative())
   const file = join(path, 'millrace.format')
   try {
-    ;(await open()).unlock()
+    const directories = await open()
+    await directories.claim()
+    directories.unlock()
     expect(await readFile(file, 'utf8')).toBe('5\n')
     await writeFile(file, '6\r\n')
     const names = await readdir(path)

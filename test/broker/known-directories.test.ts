@@ -17,7 +17,7 @@ const at = (name: string) => join(base, name)
 /** Resolves to what became of each directory: `new`, `kept`, or why it is offline. */
 async function start(names: readonly string[], isAlone = true): Promise<string[]> {
   const directories = await DataDirectories.open(realEnv(), names.map(at), 1, loadNative(), isAlone)
-  await directories.storeKnown()
+  await directories.claim()
   directories.unlock()
   clusterId = directories.metadata.clusterId
   await mkdir(metadataDirectory(directories.firstPath), { recursive: true })

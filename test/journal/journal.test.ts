@@ -333,18 +333,16 @@ describe('files', () => {
   })
 })
 
-test('on a disk with larger sectors, writes and seals fill whole ones, and are replayed', async () => {
+test('on a disk with larger sectors, writes fill whole ones, and are replayed', async () => {
   const world = await World.open()
   for (const file of world.files) world.journal.addFile(file, 16_384)
   for (const length of [100, 9000]) {
     world.enqueue(length)
     world.flush()
-    world.journal.seal()
-    world.flush()
   }
   const extents = world.submitted.map(({ position, bytes }) => [position / 16_384, bytes.length / 16_384])
-  expect(extents).toEqual([0, 1, 2, 3].map((sector) => [sector, 1]))
-  expect(await world.replay()).toEqual({ offsets: [0, 1], next: 5 })
+  expect(extents).toEqual([0, 1].map((sector) => [sector, 1]))
+  expect(await world.replay()).toEqual({ offsets: [0, 1], next: 3 })
 })
 
 describe('carried batches', () => {

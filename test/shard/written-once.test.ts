@@ -1,5 +1,6 @@
 // Batches of durable topics that are written once: when they are acknowledged, and what recovery makes of their references.
 import { describe, expect, test } from 'vitest'
+import { SealTimer } from '../../src/journal/seal-timer.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { uuid } from '../metadata/records.ts'
@@ -175,31 +176,31 @@ describe('recovery', () => {
       (disk: FakeDisk) => disk.setBytes(JOURNAL, new Uint8Array(4096)),
       'has only 4096 of its 4194304 bytes',
     ],
-    ['has a flipped bit in its last batch', flipLastBatch, 'journal write 2 after it is intact'],
+    ['has a flipped bit in its last batch', flipLastBatch, 'write 1 was fsynced, but is missing or damaged'],
+    ['is all zeros', (disk: FakeDisk) => disk.setBytes(JOURNAL, new Uint8Array(4 << 20)), 'write 1 was fsynced'],
   ])('fails if the journal file of an idle shard %s', async (_name, damage, message) => {
     const world = await new World({}).start()
     await world.sent('the last', -1)
-    await world.until(() => world.journalWrites === 2)
+    await world.until(() => world.node.shards[0]!.logs.storage.isSealed)
     await expect(world.restart(damage)).rejects.toThrow(message)
   })
 
   test('does without a manifest that is damaged', async () => {
     const world = await new World({}).start()
     await world.sent('a', -1)
-    await world.restart((disk) => disk.setBytes('data/millrace-shard-0.manifest', new Uint8Array(16).fill(9)))
+    await world.restart((disk) => disk.setBytes('data/millrace-shard-0.manifest', new Uint8Array(24).fill(9)))
     expect(world.values()).toEqual(['a'])
   })
 })
 
-test('an idle journal is sealed once, and a busy one never', async () => {
-  const world = await new World({}).start()
-  for (let i = 0; i < 10; i++) {
-    await world.sent('a', -1)
-    await world.node.pass(30)
+test('a journal is sealed once when it becomes idle, and once a second while it is busy', () => {
+  const timer = new SealTimer()
+  const sealedAtMs = []
+  for (let nowMs = 0; nowMs < 5000; nowMs += 10) {
+    const syncedSequence = Math.min(nowMs, 2500) / 10
+    if (timer.takeDue(syncedSequence, nowMs)) sealedAtMs.push(nowMs)
   }
-  expect(world.journalWrites).toBe(10)
-  for (let i = 0; i < 20; i++) await world.node.pass(30)
-  expect(world.journalWrites).toBe(11)
+  expect(sealedAtMs).toEqual([1010, 2020, 2580])
 })
 
 describe('a batch that is too long for the journal', () => {

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
 import { journalPath } from '../../src/journal/checkpoint.ts'
 import { CorruptJournalError } from '../../src/journal/corrupt-journal-error.ts'
-import { Journal } from '../../src/journal/journal.ts'
+import { JournalFiles } from '../../src/journal/files.ts'
 import { decodeWriteHeader, type WriteHeader } from '../../src/journal/write-format.ts'
 import { batchOf } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
@@ -127,7 +127,7 @@ describe('recovery fails if the last journal write, which carried batches, is co
     view.setUint32(at + 4, crc32c(bytes, at, 64 + entries * 48, 0), true)
   }
   // A seal would prove the corruption too.
-  beforeEach(() => replaceMethod(Journal.prototype, 'seal', () => () => undefined))
+  beforeEach(() => replaceMethod(JournalFiles.prototype, 'seal', () => async () => undefined))
   const tear = (bytes: Uint8Array, at: number) => {
     bytes[at + 64]! ^= 1
   }

@@ -35,6 +35,17 @@ test('records beyond the row are removed durably', async () => {
   }
 })
 
+test("a log that a truncation took out of its row's segment loses what it has added to the segment before", async () => {
+  const disk = await diskWith([0, 1, 5, 6])
+  const checkpointRow: PartitionCheckpoint = {
+    ...{ topicId: IDENTITY.topicId, partition: 0, logStartOffset: 0, drainedOffset: 2, highWatermark: 2 },
+    ...{ segmentBaseOffset: 2, segmentBytes: 0, segmentFirstTimestamp: -1, segmentLargestTimestamp: -1 },
+    ...{ segmentLargestTimestampOffset: 0, leaderEpochs: [], producers: [] },
+  }
+  const { endOffset, segments } = await recover(disk, { checkpointRow, truncationOffset: 2 })
+  expect([endOffset, segments.length, disk.bytesOf(pathOf(0)).length]).toEqual([2, 1, 2 * batchOf(['v']).length])
+})
+
 test('a log without a row is truncated again, since the journal has what came after', async () => {
   const segmentsOf = async (truncationOffset: number) => {
     const disk = await diskWith([0, 1, 2], [3, 4])

@@ -15,7 +15,8 @@ import { verify } from './lib/verify.ts'
 
 const START_MS_MAX = 800
 const LOAD_MS_MAX = 500
-const SETTINGS = { 'group.initial.rebalance.delay.ms': 0 }
+/** With this threshold the load has both batches that are inline and batches that are written once. */
+const SETTINGS = { 'group.initial.rebalance.delay.ms': 0, 'millrace.write.once.bytes': 4096 }
 const EVERY_TOPIC = { partitions: 4, isIdempotent: true, valueBytes: () => 100 }
 const TOPICS: Topic[] = [
   { ...EVERY_TOPIC, name: 'killed' },

@@ -38,6 +38,8 @@ const TOPICS: Topic[] = [
 ]
 const SETTINGS = {
   'millrace.journal.bytes': 4 << 20,
+  // With this threshold the load has both batches that are inline and batches that are written once.
+  'millrace.write.once.bytes': 64 << 10,
   'message.max.bytes': 500_000,
   'log.retention.check.interval.ms': 20,
   'log.initial.task.delay.ms': 20,
@@ -53,7 +55,7 @@ const TARGETS: Record<string, Target> = {
   'a journal write': { calls: ['write'], path: JOURNAL, nthMax: 12 },
   'a journal fsync': { calls: ['sync'], path: JOURNAL, nthMax: 12 },
   'the reuse of a journal file': { calls: ['write'], path: JOURNAL, first: true, nthMax: 4 },
-  'a drain': { calls: ['write'], path: '@(durable|short|compacted)-*/*.log', nthMax: 10 },
+  'a write to a segment': { calls: ['write'], path: '@(durable|short|compacted)-*/*.log', nthMax: 10 },
   'a direct write': { calls: ['write'], path: 'os-*/*.log', nthMax: 20 },
   "a segment's fsync": { calls: ['sync'], path: '*/*.log', nthMax: 10 },
   'a segment roll': { calls: ['create'], path: '*/*.log', nthMax: 4 },

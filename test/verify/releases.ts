@@ -17,6 +17,7 @@ import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../tier/histo
 import { append, createTopic, initProducerId, recordBatch } from './lib/records.ts'
 import { installRelease, RELEASES, unpackRelease } from './lib/releases.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
+import { checkBypass } from './releases/bypass.ts'
 import { checkFeatures } from './releases/features.ts'
 
 const CONTENTS = join(ROOT, 'test/verify/data-directory/Contents.java')
@@ -50,6 +51,7 @@ await verify('releases', {}, async ({ small }, report) => {
       await checkEngine(release, join(directory, `${format}-engine-${end}`), end, report)
       if (format >= 3) await checkFeatures(release, join(directory, `${format}-features-${end}`), end, report)
     }
+    if (format === 3 || format === 4) await checkBypass(release, join(directory, `${format}-bypass`), report)
     if (format === 2)
       for (const end of ENDS) await checkDowngrade(release, join(directory, `${format}-tiered-${end}`), end, report)
     if (small && i < RELEASES.length - 1) continue

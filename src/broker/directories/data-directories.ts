@@ -3,8 +3,12 @@
 // directory. The broker cannot run without those. Any other directory may fail, at a start or later, and takes only its partitions offline.
 
 import type { LogDirDescription, LogSize } from '../../api/define-api.ts'
+import { lastCheckpointedRun } from '../../journal/checkpoint.ts'
 import { removeOldJournals, settleLastRun } from '../../journal/files.ts'
-import { Incarnations } from '../../journal/incarnations.ts'
+import { type IncarnationFiles, Incarnations } from '../../journal/incarnations.ts'
+import { removeNeededRun, storeNeededRun } from '../../journal/needed-run.ts'
+import { nextRunEpoch } from '../../journal/run-epoch.ts'
+import type { Crc32c } from '../../lib/crc32c.ts'
 import { lockDirectory } from '../../lib/directory-lock.ts'
 import { type Disk, DiskError, type Env } from '../../lib/env.ts'
 import { statfs } from '../../lib/node-files.ts'
@@ -21,12 +25,13 @@ import {
 import { hasMetadataLog, locateMetadata, requireNoPartitions } from '../../raft/store/metadata-location.ts'
 import { settleMetadataLog } from '../../raft/store/recovery.ts'
 import {
+  readCleanShutdown,
   readRecoveryPoints,
   removeCleanShutdown,
   writeCleanShutdown,
   writeCleanStop,
 } from '../../storage/checkpoint/clean-shutdown.ts'
-import { claimFormat } from '../../storage/disk/format-version.ts'
+import { claimFormat, requireKnownFormat } from '../../storage/disk/format-version.ts'
 import { LogStartCheckpoint } from '../../storage/disk/log-start-checkpoint.ts'
 import {
   CLEAN_OFFSETS_FILE,
@@ -113,8 +118,8 @@ export class DataDirectories {
           if (!isAlone && all.length === 0) await requireFormatted(env.disk, path)
           await makeLogDirectory(env.disk, path)
           unlock.push(await lockDirectory(path, lockFile))
+          await requireKnownFormat(env.disk, path)
           const identity = await openLogDirectory(env, path, nodeId, clusterId)
-          await claimFormat(env.disk, path)
           await removeDeletedDirectories(env.disk, path)
           await settleLastRun(env.disk, path, evictFile)
           all.push({ path, identity, isNew, failure: null, logStarts: null, cleanOffsets: null })
@@ -129,8 +134,8 @@ export class DataDirectories {
         unlock.push(await lockDirectory(metadataPath, lockFile))
       }
       const first = all[0]!.identity!
+      if (isElsewhere) await requireKnownFormat(env.disk, metadataPath)
       const metadata = isElsewhere ? await openLogDirectory(env, metadataPath, nodeId, first.clusterId) : first
-      if (isElsewhere) await claimFormat(env.disk, metadataPath)
       await settleMetadataLog(env.disk, metadataPath, evictFile)
       return new DataDirectories(env.disk, all, metadata, known, unlock, isAlone)
     } catch (error) {
@@ -185,9 +190,23 @@ export class DataDirectories {
     }
   }
 
-  /** Records which directories the node has. It is not part of `open`, so that a start that rejects its metadata writes nothing. */
-  storeKnown(): Promise<void> {
-    return this.#known.store(this.ids)
+  /**
+   * Records the format of each directory, and which directories the node has. It is not part of `open`, so that a start
+   * that rejects its metadata writes nothing.
+   */
+  async claim(): Promise<void> {
+    await this.each(({ path }) => claimFormat(this.#disk, path))
+    await claimFormat(this.#disk, this.metadata.path)
+    await this.#known.store(this.ids)
+  }
+
+  /** Resolves to the epoch of the run that begins now, once it is durable. */
+  async nextRunEpoch(checksum: Crc32c): Promise<number> {
+    let lastCheckpointed = 0
+    await this.each(async ({ path }) => {
+      lastCheckpointed = Math.max(lastCheckpointed, await lastCheckpointedRun(this.#disk, path, checksum))
+    })
+    return nextRunEpoch(this.#disk, this.firstPath, lastCheckpointed)
   }
 
   /** Opens Kafka's checkpoint files of log start offsets and of cleaner offsets. */
@@ -201,7 +220,7 @@ export class DataDirectories {
 
   /** Stores `next` before this run registers with it, so that a start that gets no further is still known to be millrace's. */
   async announceRun(next: Uuid): Promise<void> {
-    await Incarnations.remember(this.#disk, this.firstPath, next)
+    await Incarnations.remember(this.#incarnationFiles(), next, await readCleanShutdown(this.#disk, this.firstPath))
     await this.each(({ path }) => announceToLastRun(this.#disk, path, next))
   }
 
@@ -225,20 +244,20 @@ export class DataDirectories {
    * are stale: the promise then resolves to that broker's recovery points. Otherwise it resolves to null.
    */
   async beginRun(registered: Uuid | null, next: Uuid): Promise<readonly PartitionOffset[] | null> {
-    // The first directory decides for all, because another may have been offline for one of our runs.
-    this.#incarnations = await Incarnations.open(this.#disk, this.firstPath, registered)
-    const recoveryPoints = this.#incarnations.isForeign ? await this.#discardJournals() : null
+    this.#incarnations = await Incarnations.open(this.#incarnationFiles(), registered)
     await this.#incarnations.begin(next)
+    const recoveryPoints = this.#incarnations.isForeign ? await this.#discardJournals() : null
     await this.each(({ path }) => removeCleanShutdown(this.#disk, path))
     return recoveryPoints
   }
 
   /** Marks a clean shutdown with all acknowledged records fsynced in segments. `ends` has the log end offsets of each shard. */
   async endRun(brokerEpoch: number, ends: readonly (readonly PartitionOffset[])[]): Promise<void> {
-    await this.#incarnations?.end()
-    await this.each((directory) => {
+    await this.each(({ path }) => removeNeededRun(this.#disk, path))
+    await this.#incarnations?.end(brokerEpoch)
+    await this.each(async (directory) => {
       const endsHere = ends.filter((_, shard) => this.ofShard(shard) === directory).flat()
-      return writeCleanShutdown(this.#disk, directory.path, brokerEpoch, endsHere)
+      await writeCleanShutdown(this.#disk, directory.path, brokerEpoch, endsHere)
     })
   }
 
@@ -252,10 +271,11 @@ export class DataDirectories {
    * of shards that no longer exist or now have another directory. Checkpoints go last, because a journal cannot be read without
    * one.
    */
-  async onRecovered(shards: number): Promise<void> {
+  async onRecovered(shards: number, runEpoch: number): Promise<void> {
     await this.each(async (directory) => {
       const { path } = directory
       await this.#disk.syncDirectory(path)
+      await storeNeededRun(this.#disk, path, runEpoch)
       await removeOldJournals(this.#disk, path, (shard) => shard >= shards || this.ofShard(shard) !== directory)
     })
     await this.#incarnations?.takenOver()
@@ -289,6 +309,11 @@ export class DataDirectories {
     }
   }
 
+  #incarnationFiles(): IncarnationFiles {
+    const paths = this.all.flatMap(({ path, failure }) => (failure === null ? [path] : []))
+    return { disk: this.#disk, paths, each: (action) => this.each(({ path }) => action(path)) }
+  }
+
   /** Takes a failed directory offline. */
   lose(directory: DataDirectory, error: Error): void {
     if (directory === this.all[0]) this.onFatal(error)
@@ -306,6 +331,7 @@ export class DataDirectories {
   async #discardJournals(): Promise<PartitionOffset[]> {
     const recoveryPoints: PartitionOffset[] = []
     await this.each(async ({ path }) => {
+      await removeNeededRun(this.#disk, path)
       await removeOldJournals(this.#disk, path, () => true)
       recoveryPoints.push(...partitionOffsetsOf(await readRecoveryPoints(this.#disk, path)))
     })

@@ -133,7 +133,7 @@ export class BrokerShards {
     }
     await this.#recoverStrays(run, reports)
     await this.#each((shard) => shard.call.checkpoint())
-    await directories.onRecovered(shared.shards)
+    await directories.onRecovered(shared.shards, run.runEpoch)
     await this.#each((shard) => shard.open())
     this.#applyHeld()
   }

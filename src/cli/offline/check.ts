@@ -5,7 +5,7 @@
 import { LIMITS } from '../../config/limits.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
 import { type Checkpoint, SHARD_FILE } from '../../journal/checkpoint.ts'
-import { Incarnations } from '../../journal/incarnations.ts'
+import { Incarnations, incarnationFilesIn } from '../../journal/incarnations.ts'
 import { DryRunDisk } from '../../lib/dry-run-disk.ts'
 import type { Disk } from '../../lib/env.ts'
 import { Pool } from '../../lib/pool.ts'
@@ -83,6 +83,8 @@ class DirectoryCheck {
   readonly #unknown = new Set<string>()
   #directoryId: Uuid = ZERO_UUID
   #nodeId = -1
+  /** The journals cannot be read, so the next start truncates nothing. */
+  #isStartRefused = false
   readonly #native: Native
   readonly #report: (finding: Finding) => void
   readonly #image = new MetadataImage()
@@ -112,7 +114,8 @@ class DirectoryCheck {
     let controls: EntriesByPartition = new PartitionMap()
     const isJournalReadable = await this.#attempt('journal', async () => {
       const broker = this.#image.brokers.get(this.#nodeId)
-      const { isForeign } = await Incarnations.open(this.#disk, this.#firstDirectory, broker?.incarnationId ?? null)
+      const files = incarnationFilesIn(this.#disk, [this.#firstDirectory, this.#directory])
+      const { isForeign } = await Incarnations.open(files, broker?.incarnationId ?? null)
       // After another broker implementation, a start ignores the journals and checkpoints, and uses only the segments.
       if (isForeign) {
         this.#recoveryPoints = await readRecoveryPoints(this.#disk, this.#directory)
@@ -128,6 +131,7 @@ class DirectoryCheck {
       return null
     })
     const rows = rowsOf(checkpoints)
+    this.#isStartRefused = !isJournalReadable
     for (const topic of this.#image.topics.all()) {
       for (const partition of topic.partitions.keys()) {
         if (!this.#isHere(topic, partition)) continue
@@ -247,7 +251,7 @@ class DirectoryCheck {
     const rolls = { wallMs: 0, chance: () => 0 }
     this.#logs.set(topicId, partition, new PartitionLog(identity, uuidToWords(topicId), config, recovered, rolls))
     if (faults.length > 0) throw new Error(faults.join('; '))
-    const torn = this.#tornIn(identity.directory)
+    const torn = this.#isStartRefused ? null : this.#tornIn(identity.directory)
     if (torn === null) return detailOf(recovered.segments, recovered)
     this.#report({ log: `${name}-${partition}`, verdict: 'torn', detail: torn })
     return null

@@ -1,4 +1,5 @@
-// Stores and loads the index files of segments. They are written without fsync, because they can be rebuilt from the log.
+// Stores and loads the index files of segments. They can be rebuilt from the log, so they are fsynced only once the
+// segment is sealed. That is for Apache Kafka, which would take a time index that ends in zeros for one from 1970.
 //
 // A loaded index is trusted only if it ascends, stays inside the log, and its last entry agrees with the batch that it points to. Otherwise
 // it is rebuilt from the batch headers, so a power cut may leave any part of it. But stale entries that were once valid pass this check. So
@@ -40,10 +41,11 @@ async function appendEntries(disk: Disk, segment: Segment): Promise<void> {
     timeBytes = times.encode(storedTimeEntries, segment.storedTimeEntries)
   }
   segment.hasIndexFiles = true
-  if (!hasIndexFiles || offsetBytes.length > 0)
-    await writeAt(disk, segment.indexPath('index'), offsetBytes, storedOffsetEntries * 8)
-  if (!hasIndexFiles || timeBytes.length > 0)
-    await writeAt(disk, segment.indexPath('timeindex'), timeBytes, storedTimeEntries * 12)
+  const isFinal = segment.isSealed && segment.drainedBytes === segment.appendedBytes
+  if (!hasIndexFiles || isFinal || offsetBytes.length > 0)
+    await writeAt(disk, segment.indexPath('index'), offsetBytes, storedOffsetEntries * 8, isFinal)
+  if (!hasIndexFiles || isFinal || timeBytes.length > 0)
+    await writeAt(disk, segment.indexPath('timeindex'), timeBytes, storedTimeEntries * 12, isFinal)
 }
 
 export interface Indexes {
@@ -280,10 +282,11 @@ export async function* batchHeaders(
   }
 }
 
-async function writeAt(disk: Disk, path: string, bytes: Uint8Array, position: number): Promise<void> {
+async function writeAt(disk: Disk, path: string, bytes: Uint8Array, position: number, isFinal: boolean): Promise<void> {
   const file = await disk.open(path, 'write')
   try {
     await file.write(bytes, position)
+    if (isFinal) await file.sync()
   } finally {
     await file.close()
   }

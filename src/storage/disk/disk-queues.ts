@@ -30,8 +30,8 @@ export class DiskQueues {
   constructor(options: DiskQueuesOptions) {
     this.#options = options
     this.#arenaBytes = options.arenas.map(({ bytes }) => bytes)
-    this.writer = this.#newWriter('write')
-    this.syncers = Array.from({ length: LIMITS.segmentSyncThreads }, () => this.#newWriter('sync'))
+    this.writer = this.#newWriter(LIMITS.uncachedPieceBytes)
+    this.syncers = Array.from({ length: LIMITS.segmentSyncThreads }, () => this.#newWriter(0))
   }
 
   /** Reports completed writes and fsyncs. */
@@ -66,17 +66,12 @@ export class DiskQueues {
     }
   }
 
-  #newWriter(operation: 'write' | 'sync'): DiskWriter {
+  #newWriter(alignedBytesMax: number): DiskWriter {
     const { native, doorbell, directory } = this.#options
     const progress = progressWords()
     this.progress.push(progress)
-    const queue = native.createDiskQueue(
-      this.#arenaBytes,
-      progress,
-      doorbell,
-      operation === 'write' ? LIMITS.uncachedPieceBytes : 0,
-    )
-    return new DiskWriter(queue, progress, directory, operation)
+    const queue = native.createDiskQueue(this.#arenaBytes, progress, doorbell, alignedBytesMax)
+    return new DiskWriter(queue, progress, directory)
   }
 }
 

@@ -76,7 +76,7 @@ export class DiskSpace {
     const isShort = isWaiting || this.#freeBytes < reserveBytes
     if (isShort === this.isShort) return
     this.isShort = isShort
-    onChange(isShort, this.#freeBytes)
+    onChange(isShort, isWaiting ? 0 : this.#freeBytes)
   }
 
   /** When `run` must be called at the latest: Infinity for never. */

@@ -5,7 +5,14 @@
 // first failure every call rejects: a failed fsync is never retried.
 import { DiskError } from '../../lib/env.ts'
 import { errnoName } from '../../lib/errno.ts'
-import { DISK_CORKED, type DiskQueue, PROGRESS_DONE, PROGRESS_ERRNO, SLICE_WORDS } from '../../native/contract.ts'
+import {
+  DISK_CORKED,
+  type DiskQueue,
+  PROGRESS_DONE,
+  PROGRESS_ERRNO,
+  PROGRESS_WRITTEN,
+  SLICE_WORDS,
+} from '../../native/contract.ts'
 
 /** Receives the result of a write, during `poll`. */
 export interface DiskTask {
@@ -28,19 +35,16 @@ export class DiskWriter {
   readonly #queue: DiskQueue
   readonly #progress: Int32Array
   readonly #name: string
-  readonly #operation: string
   /** Tasks that the queue has taken, oldest first. */
   readonly #tasks: DiskTask[] = []
   /** Tasks that the queue has no room for yet, in order. */
   readonly #waiting: PromisedTask[] = []
   #isCorked = false
 
-  /** `operation` names the call in error messages. */
-  constructor(queue: DiskQueue, progress: Int32Array, name: string, operation: 'write' | 'sync') {
+  constructor(queue: DiskQueue, progress: Int32Array, name: string) {
     this.#queue = queue
     this.#progress = progress
     this.#name = name
-    this.#operation = operation
   }
 
   /** The number of tasks that are not done. */
@@ -89,8 +93,8 @@ export class DiskWriter {
     if (this.#tasks.length === 0) return
     const errno = Atomics.load(this.#progress, PROGRESS_ERRNO)
     const done = Atomics.load(this.#progress, PROGRESS_DONE)
-    while (this.#tasks.length > 0 && ((done - this.#tasks[0]!.ticket) << 1) >> 1 >= 0) this.#tasks.shift()!.onDone()
-    if (errno !== 0) this.#rejectAll(new DiskError(this.#operation, this.#name, errnoName(errno)))
+    while (this.#tasks.length > 0 && hasReached(done, this.#tasks[0]!.ticket)) this.#tasks.shift()!.onDone()
+    if (errno !== 0) this.#rejectAll(new DiskError(this.#failedOperation(), this.#name, errnoName(errno)))
     else this.#submitWaiting()
   }
 
@@ -98,6 +102,13 @@ export class DiskWriter {
   close(): void {
     this.#queue.close()
     this.#rejectAll(new DiskError('write', this.#name, 'ECANCELED'))
+  }
+
+  /** A write that finds no room has harmed nothing, unlike an fsync that fails with the same errno. */
+  #failedOperation(): 'write' | 'sync' {
+    const written = Atomics.load(this.#progress, PROGRESS_WRITTEN)
+    const failed = this.#tasks[0]
+    return failed !== undefined && hasReached(written, failed.ticket) ? 'sync' : 'write'
   }
 
   #submitWaiting(): void {
@@ -112,4 +123,9 @@ export class DiskWriter {
   #rejectAll(error: Error): void {
     for (const task of [...this.#tasks.splice(0), ...this.#waiting.splice(0)]) task.onFailed(error)
   }
+}
+
+/** Tickets have 31 bits, and wrap around. */
+function hasReached(progress: number, ticket: number): boolean {
+  return ((progress - ticket) << 1) >> 1 >= 0
 }

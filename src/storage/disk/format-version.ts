@@ -1,7 +1,7 @@
 // Records the format of a log directory in `millrace.format`, so that a release refuses a directory that a later one has
 // written instead of misreading it.
 //
-// Thread: control. Formats 1 to 4 have no such file. docs/extensions.md lists what each format added.
+// Thread: control. Formats 1 to 4 have no such file. The changelog gives the format of each release.
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { join } from '../../lib/paths.ts'
@@ -23,7 +23,7 @@ export async function requireKnownFormat(disk: Disk, directory: string): Promise
   )
 }
 
-/** Comes before anything else is written to the directory. */
+/** Comes before anything that an earlier format lacks is written to the directory. */
 export async function claimFormat(disk: Disk, directory: string): Promise<void> {
   if ((await requireKnownFormat(disk, directory)) === FORMAT_VERSION) return
   await replaceSmallFile(disk, join(directory, FILE), `${FORMAT_VERSION}\n`)

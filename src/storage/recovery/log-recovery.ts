@@ -82,7 +82,8 @@ async function recoverFiles(options: RecoveryOptions, names: readonly string[]):
     .map((name) => Number(name.slice(0, 20)))
     .sort((a, b) => a - b)
   if (checkpointRow === undefined) return recoverByWalking(options, bases)
-  const wasTruncated = options.truncationOffset < checkpointRow.drainedOffset
+  const wasTruncated =
+    options.truncationOffset < checkpointRow.drainedOffset || (await hasLeftRowSegment(options, bases, checkpointRow))
   if (checkpointRow.isWalked && !wasTruncated) return recoverOnward(options, names, bases, checkpointRow)
   if (options.syncedOffset > checkpointRow.drainedOffset && !wasTruncated)
     return recoverOnward({ ...options, isEndKnown: true }, names, bases, checkpointRow)
@@ -98,6 +99,20 @@ async function recoverFiles(options: RecoveryOptions, names: readonly string[]):
     ...found,
   })
   return found
+}
+
+/**
+ * Whether a truncation has emptied the row's segment and removed it. A log with gaps then continues in the segment
+ * before, whose file no longer ends where the row takes it to end.
+ */
+async function hasLeftRowSegment(
+  options: RecoveryOptions,
+  bases: readonly number[],
+  { drainedOffset, segmentBaseOffset }: PartitionCheckpoint,
+): Promise<boolean> {
+  if (options.truncationOffset !== drainedOffset || bases.includes(segmentBaseOffset)) return false
+  const base = bases.findLast((each) => each < segmentBaseOffset)
+  return base !== undefined && (await endIn(options, base, drainedOffset)).offset === drainedOffset
 }
 
 /**
@@ -130,13 +145,18 @@ async function recoverTruncated(
 }
 
 /** The position at which the batch at `offset` begins in the segment's file, or at which the file ends before it. */
-async function positionOf({ disk, identity }: RecoveryOptions, base: number, offset: number): Promise<number> {
-  const path = segmentPath(identity.directory, base, 'log')
-  const file = await disk.open(path, 'read')
+async function positionOf(options: RecoveryOptions, base: number, offset: number): Promise<number> {
+  const end = await endIn(options, base, offset)
+  if (end.offset === offset) return end.position
+  const path = segmentPath(options.identity.directory, base, 'log')
+  throw new Error(`${path}: the log was truncated at offset ${offset}, but its batches end at ${end.offset}`)
+}
+
+/** The end of the segment's last batch before `offset`. */
+async function endIn({ disk, identity }: RecoveryOptions, base: number, offset: number) {
+  const file = await disk.open(segmentPath(identity.directory, base, 'log'), 'read')
   try {
-    const end = await endBefore(file, base, await file.size(), offset)
-    if (end.offset === offset) return end.position
-    throw new Error(`${path}: the log was truncated at offset ${offset}, but its batches end at ${end.offset}`)
+    return await endBefore(file, base, await file.size(), offset)
   } finally {
     await file.close()
   }

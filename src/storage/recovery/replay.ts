@@ -6,12 +6,12 @@
 // The journal may hold a batch twice and out of order, because the carrier copies old batches forward. A batch is
 // appended only if it starts at its log's end, and skipped otherwise. A batch that was truncated later is skipped too.
 //
-// Corruption shows at the end: a log still ends before a batch that was skipped, or a journal ends before a write that
-// the checkpoint knew as fsynced.
+// Corruption shows at the end of a pass: a log still ends before a batch that was skipped, or a journal ends before a
+// write that its checkpoint or its manifest knew as fsynced.
 import { BatchCheck } from '../../journal/batch-check.ts'
 import type { Checkpoint } from '../../journal/checkpoint.ts'
 import { CorruptJournalError } from '../../journal/corrupt-journal-error.ts'
-import { requireJournalFiles } from '../../journal/manifest.ts'
+import { checkManifest } from '../../journal/manifest.ts'
 import { checkHeadlessFiles, type ReplayOptions as JournalReplayOptions, replayJournal } from '../../journal/replay.ts'
 import type { JournalEntry } from '../../journal/write-format.ts'
 import type { Disk } from '../../lib/env.ts'
@@ -69,6 +69,8 @@ export class Replay {
   readonly #collector = new EntryCollector()
   /** Logs that ended before a batch which was skipped, and where they must end at least. */
   readonly #seen = new PartitionMap<number>()
+  /** The seal of each shard's journal. */
+  readonly #sealedSequences = new Map<number, number>()
   batches = 0
   bytes = 0
   /** The number of batches that were skipped because their predecessors were still to come. */
@@ -84,18 +86,19 @@ export class Replay {
    */
   async collectEntries(checkpoints: readonly Checkpoint[]): Promise<EntriesByPartition> {
     for (const checkpoint of checkpoints) {
-      await requireJournalFiles(this.#journalOf(checkpoint), checkpoint.runEpoch)
+      const journal = this.#journalOf(checkpoint)
+      this.#sealedSequences.set(checkpoint.shard, await checkManifest(journal, checkpoint.runEpoch))
       let hasBatchless = false
       const detect = (entry: JournalEntry) => {
         if (!isBatchEntry(entry.kind)) hasBatchless = true
       }
-      await replayJournal({ ...this.#journalOf(checkpoint), isBatchIntact: () => true, onEntry: detect })
+      this.#requireEnd(checkpoint, await replayJournal({ ...journal, isBatchIntact: () => true, onEntry: detect }))
       if (!hasBatchless) continue
       const note = (entry: JournalEntry, _offset: number, _block: number, sequence: number) => {
         // The rows reflect the entries that were durable when they were taken.
         this.#collector.note(entry, sequence < checkpoint.unsyncedSequence)
       }
-      await replayJournal({ ...this.#journalOf(checkpoint), onEntry: note })
+      this.#requireEnd(checkpoint, await replayJournal({ ...journal, onEntry: note }))
     }
     return this.#collector.byPartition
   }
@@ -141,15 +144,12 @@ export class Replay {
     await makeRoom()
     for (const checkpoint of checkpoints) {
       const journal = this.#journalOf(checkpoint)
-      const { shard, unsyncedSequence } = checkpoint
       // Every shard reads every journal. One is enough to report on it, and to check files that are usually empty.
-      const isInCharge = shard % shards === shardIndex
+      const isInCharge = checkpoint.shard % shards === shardIndex
       const onTorn = isInCharge ? onDiscarded : () => undefined
       const next = await replayJournal({ ...journal, onEntry: take, onFileEnd: makeRoom, onTorn })
       if (isInCharge) await checkHeadlessFiles(journal, next)
-      if (next < unsyncedSequence) {
-        throw new CorruptJournalError(`journal of shard ${shard}: write ${next} was fsynced, but is missing`)
-      }
+      this.#requireEnd(checkpoint, next)
     }
     this.#seen.forEach((end, topicId, partition) => {
       const route = sleepers?.routeOf(topicId, partition)
@@ -160,6 +160,13 @@ export class Replay {
         `${identity.topic}-${partition}: ends at offset ${endOffset}, but the journal has batches up to ${end}`,
       )
     })
+  }
+
+  /** `next` is the sequence after the last write that could be read. */
+  #requireEnd({ shard, unsyncedSequence }: Checkpoint, next: number): void {
+    if (next >= unsyncedSequence && next > this.#sealedSequences.get(shard)!) return
+    const files = `${this.#options.directory}/millrace-shard-${shard}.journal-*`
+    throw new CorruptJournalError(`${files}: write ${next} was fsynced, but is missing or damaged`)
   }
 
   #journalOf({ shard, runEpoch, generation, replayFromSequence }: Checkpoint): JournalReplayOptions {

@@ -9,6 +9,7 @@ import { LIMITS } from '../../config/limits.ts'
 import { type Checkpoint, readCheckpoints, shardsOnDisk } from '../../journal/checkpoint.ts'
 import type { IsWanted, TakeBare } from '../../journal/checkpoint-part.ts'
 import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
+import { requireNeededRun } from '../../journal/needed-run.ts'
 import { lastJournalRun } from '../../journal/replay.ts'
 import type { Disk } from '../../lib/env.ts'
 import { forEachLimited } from '../../lib/limited.ts'
@@ -148,8 +149,8 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
 }
 
 /**
- * Reads the checkpoints of the last run, with the partitions that are wanted. Throws if a later run has left a journal: then these
- * checkpoints are too old for it.
+ * Reads the checkpoints of the last run, with the partitions that are wanted. Throws if they are too old for a journal, or for
+ * the run that the directory needs.
  */
 export async function trustedCheckpoints(
   disk: Disk,
@@ -166,6 +167,7 @@ export async function trustedCheckpoints(
       throw new Error(`${directory}: shard ${shard} has a journal of run ${last}, whose checkpoints cannot all be read`)
     }
   }
+  await requireNeededRun(disk, directory, checkpoints, native.crc32c)
   return checkpoints
 }
 
@@ -293,8 +295,8 @@ async function openLogs(
     const checkpointRow = rows.get(identity.topicId, identity.partition)
     const entries = journalEntries.get(identity.topicId, identity.partition) ?? NO_ENTRIES
     const { syncedOffset, truncationOffset, fullTruncationOffset } = entries
-    // If the row says that something was drained, the directory is certainly this topic's.
-    const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0
+    // If the row or a reference says that the log has written to a segment, the directory is certainly this topic's.
+    const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0 && syncedOffset === 0
     const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
     const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${identity.topic} ${identity.partition}`) ?? 0)
     const config = manager.configOf(identity.topic)

@@ -116,7 +116,8 @@ class StrayOpener {
       disk,
       identity,
       config,
-      mayHaveGaps: true,
+      // The topic may have been compacted, but never between its row and a reference.
+      mayHaveGaps: entries.syncedOffset === 0,
       leaderEpoch: 0,
       checkpointRow: this.#rows.get(identity.topicId, identity.partition),
       logStartOffset: entries.logStartOffset,

@@ -188,7 +188,7 @@ export class Campaign {
   /** Lets time pass until the journals are sealed, so that damage to any of their writes can be told from a torn one. */
   async #idle(node: SmallNode): Promise<void> {
     node.disk.fault = null
-    const isSealed = () => node.shards.every(({ logs: { storage } }) => storage.isIdle && !storage.journal.needsSeal)
+    const isSealed = () => node.shards.every(({ logs: { storage } }) => storage.isIdle && storage.isSealed)
     for (let i = 0; i < SEAL_TICKS_MAX && !isSealed(); i++) await node.tick()
   }
 

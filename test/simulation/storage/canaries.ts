@@ -2,6 +2,7 @@
 
 import { BatchCheck } from '../../../src/journal/batch-check.ts'
 import { FileRotation } from '../../../src/journal/file-rotation.ts'
+import { JournalFiles } from '../../../src/journal/files.ts'
 import { Journal } from '../../../src/journal/journal.ts'
 import { textHash } from '../../../src/lib/text-hash.ts'
 import { CheckpointMarks } from '../../../src/log/checkpoint-marks.ts'
@@ -12,7 +13,7 @@ import { Transactions } from '../../../src/log/producers/transactions.ts'
 import { indexTurns } from '../../../src/log/segment/index-turns.ts'
 import type { Segment } from '../../../src/log/segment/segment.ts'
 import type { TopicImage } from '../../../src/metadata/topics.ts'
-import { DISK_SYNC, DISK_UNCACHED } from '../../../src/native/contract.ts'
+import { DISK_ALIGNED, DISK_SYNC, DISK_UNCACHED } from '../../../src/native/contract.ts'
 import { HighWatermarkTracker } from '../../../src/replication/high-watermark.ts'
 import { RowChanges } from '../../../src/storage/checkpoint/row-changes.ts'
 import { DiskSpace } from '../../../src/storage/disk/disk-space.ts'
@@ -54,7 +55,10 @@ const syncOnly = (isSynced: (path: string) => boolean) =>
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'acknowledged-before-fsync': {
     breaks: LOSES_SYNCED,
-    install: () => syncOnly((path) => !path.includes('.journal-')),
+    install: () =>
+      around(FakeQueue.prototype, 'filesToSync', (original, _queue, group) =>
+        (group[0].flags & DISK_ALIGNED) !== 0 ? [] : original(group),
+      ),
   },
   'checkpoint-before-segment-fsync': {
     breaks: NOT_DURABLE,
@@ -67,6 +71,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'reference-before-earlier-segments-are-synced': {
     breaks: LACKS_REFERENCED,
+    seed: 2,
     install: () => replaceMethod(SegmentSyncs.prototype, 'syncTo', asyncNothing),
   },
   'reference-before-fsync': {
@@ -94,19 +99,23 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'written-once-before-its-row': {
     breaks: /but the log was fsynced up to|but was synced to|but the journal has batches up to/,
+    seed: 2,
     install: () => replaceMethod(CheckpointMarks.prototype, 'isRowCurrent', () => () => true),
   },
   'page-cache-trusted-after-failed-fsync': {
     breaks: NOT_DURABLE,
+    seed: 37,
     install: () => replaceMethod(FakeFile.prototype, 'evict', nothing),
   },
   'torn-journal-write-replayed': {
     breaks: TAKES_GARBAGE,
+    seed: 3,
     install: () => replaceMethod(BatchCheck.prototype, 'isIntact', () => () => true),
   },
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
+    seed: 41,
     install: () => {
       let writeEnd = 0
       return together(
@@ -122,23 +131,25 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
-    install: () => replaceMethod(Journal.prototype, 'seal', nothing),
+    seed: 11,
+    install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
+    seed: 22,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
       }),
   },
   'direct-before-its-row': {
-    breaks: LOSES_SYNCED,
-    seed: 16,
+    breaks: /is not at \d+, but undefined/,
+    seed: 27,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
     breaks: LACKS_REFERENCED,
-    seed: 10,
+    seed: 14,
     install: () =>
       replaceMethod(
         FakeQueue.prototype,
@@ -178,8 +189,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'batches-left-for-readers-taken-for-new': {
-    breaks: LOSES_SYNCED,
-    seed: 21,
+    breaks: /ends at (offset )?\d+, but (was synced|the journal has batches up) to/,
+    seed: 29,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -207,13 +218,28 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'journal-shrinks-before-its-checkpoint': {
-    breaks: /journal write \d+ is missing/,
-    seed: 4,
-    install: () => replaceMethod(FileRotation.prototype, 'isRetiring', () => () => false),
+    breaks: LOSES_SYNCED,
+    seed: 33,
+    install: () => {
+      // A checkpoint that is asked for at the same time would usually be quicker than the removal.
+      const hasShrunk = new WeakSet<FileRotation>()
+      return together(
+        replaceMethod(FileRotation.prototype, 'isRetiring', () => () => false),
+        around(FileRotation.prototype, 'retire', (original, files, count) => {
+          hasShrunk.add(files)
+          original(count)
+        }),
+        around(FileRotation.prototype, 'onWrite', (original, files, sequence) => {
+          hasShrunk.delete(files)
+          original(sequence)
+        }),
+        around(FileRotation.prototype, 'sequenceToFree', (original, files) => (hasShrunk.has(files) ? 0 : original())),
+      )
+    },
   },
   'moved-log-left-in-the-old-journal': {
     breaks: /is not what the leader sent/,
-    seed: 17,
+    seed: 21,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -248,11 +274,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'changed-row-not-written': {
     breaks: LOSES_SYNCED,
-    seed: 7,
+    seed: 16,
     install: () => replaceMethod(RowChanges.prototype, 'changing', nothing),
   },
   'producers-forgotten': {
     breaks: FORGETS_PRODUCER,
+    seed: 2,
     install: () => replaceMethod(ProducerState.prototype, 'asOf', () => () => [].values()),
   },
   'log-start-not-journaled': {
@@ -284,7 +311,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: NOT_DURABLE,
-    seed: 21,
+    seed: 37,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
@@ -341,7 +368,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
-    seed: 14,
+    seed: 17,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -366,7 +393,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'snapshots-outlive-a-truncation': {
     breaks: FORGETS_PRODUCER,
-    seed: 9,
+    seed: 14,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -379,7 +406,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'gap-written-before-its-row': {
     breaks: /ends at \d+, but was (written|synced) to/,
-    seed: 9,
+    seed: 13,
     install: () =>
       replaceMethod(
         DirectWrites.prototype,
@@ -392,7 +419,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     breaks: /index: another task is writing this file/,
-    seed: 513,
+    seed: 585,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')
@@ -400,7 +427,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'topic-recreated-elsewhere': {
     breaks: /partition\.metadata: another task is writing this file/,
-    seed: 112,
+    seed: 126,
     install: () =>
       replaceMethod(
         Routes.prototype,

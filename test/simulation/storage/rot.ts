@@ -10,7 +10,6 @@ interface JournalWrite {
   readonly path: string
   readonly position: number
   readonly byteLength: number
-  readonly entries: number
   readonly runEpoch: number
   readonly sequence: number
   readonly checkpointGeneration: number
@@ -32,17 +31,19 @@ export async function rot(disk: FakeDisk, history: History, random: () => number
   return flipIn(disk, dice < 4 ? await uncheckpointedEnds(disk, history) : journalsAndCheckpoints(disk), random)
 }
 
-/** Removes a journal file that has writes, or cuts it short. */
+/** Removes a journal file that has writes, cuts it short, or overwrites its end with zeros. */
 function loseJournalFile(disk: FakeDisk, random: () => number): boolean {
   const writes = lastWrites(disk)
   const write = writes[random() % Math.max(writes.length, 1)]
   if (write === undefined) return false
-  if (random() % 2 === 0) disk.drop(write.path)
-  else disk.setBytes(write.path, disk.bytesOf(write.path).subarray(0, write.from))
+  const bytes = disk.bytesOf(write.path).slice()
+  const dice = random() % 3
+  if (dice === 0) disk.drop(write.path)
+  else disk.setBytes(write.path, dice === 1 ? bytes.subarray(0, write.from) : bytes.fill(0, write.from))
   return true
 }
 
-/** Each journal's last write that has entries. */
+/** Each journal's last write. */
 function lastWrites(disk: FakeDisk): Place[] {
   const last = new Map<string, JournalWrite>()
   for (const path of disk.names.keys()) {
@@ -51,7 +52,7 @@ function lastWrites(disk: FakeDisk): Place[] {
     for (const write of writesIn(disk, path)) {
       const known = last.get(journal)
       const isLater = known === undefined || (write.runEpoch - known.runEpoch || write.sequence - known.sequence) > 0
-      if (write.entries > 0 && isLater) last.set(journal, write)
+      if (isLater) last.set(journal, write)
     }
   }
   return Array.from(last.values(), ({ path, position, byteLength }) => ({ path, from: position, length: byteLength }))

@@ -6,7 +6,7 @@ import { Campaign, emptyOutcome, type Outcome } from './campaign.ts'
 import { CANARIES } from './canaries.ts'
 
 /** Together they do everything that is counted. */
-const SEEDS = isFullTier ? [4, 30] : [30]
+const SEEDS = isFullTier ? [4, 5, 30] : [30]
 const CANARY_SEEDS = 100
 /** The canaries and the quick tier try only one in so many crashes of a history. */
 const STRIDE = 10

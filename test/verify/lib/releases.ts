@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { CACHE, install } from '../../kit/cache.ts'
 import { ROOT } from './verify.ts'
 
-/** The first release of each data format. A release that changes the format adds a line. */
+/** The first release of each earlier data format. */
 export const RELEASES = [
   { format: 1, commit: '2056d52fae89f0660fa03e86dea11b5c53d359f6' },
   { format: 2, commit: 'ea9eaae5d56f16f6971ea7813b23cd355b179937' },

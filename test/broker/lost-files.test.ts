@@ -1,0 +1,84 @@
+// A real broker that has lost one of its own files either has every record, or refuses to start.
+import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { startBroker } from '../kit/broker-process.ts'
+import { Client } from '../kit/client.ts'
+import { killNodes } from '../kit/node-process.ts'
+import { isFullTier } from '../kit/tier.ts'
+import { append, createTopic, readWhole, recordBatch } from '../verify/lib/records.ts'
+
+let base: string
+let directory: string
+
+beforeEach(async () => {
+  base = await mkdtemp(join(tmpdir(), 'millrace-lost-files-'))
+  directory = join(base, 'data')
+})
+
+afterEach(async () => {
+  await killNodes()
+  await rm(base, { recursive: true })
+})
+
+/** Starts the broker, appends one record, and ends it. Resolves to the log end offset before that record. */
+async function runOnce(end: 'stop' | 'kill'): Promise<number> {
+  const isNew = readdirSync(base).length === 0
+  const broker = await startBroker({ directory })
+  const client = await Client.connect(broker.port)
+  if (isNew) await createTopic(client, 'events', 1)
+  const found = await readWhole(client, 'events', 0, () => () => undefined)
+  await append(client, 'events', [[0, recordBatch(['x'])]])
+  await broker[end]()
+  return found.end
+}
+
+function remove(pattern: RegExp): void {
+  for (const name of readdirSync(directory)) if (pattern.test(name)) rmSync(join(directory, name))
+}
+
+test.runIf(isFullTier)('without the count of its runs, it keeps the records of later runs', async () => {
+  for (let run = 0; run < 3; run++) await runOnce('stop')
+  writeFileSync(join(directory, 'millrace.run'), '')
+  await runOnce('stop')
+  expect(await runOnce('stop')).toBe(4)
+})
+
+test.runIf(isFullTier)('it needs its journals after a kill, but not after a clean shutdown', async () => {
+  await runOnce('stop')
+  remove(/^millrace-shard-/)
+  expect(await runOnce('kill')).toBe(1)
+  remove(/journal-|manifest/)
+  await expect(runOnce('stop')).rejects.toThrow('manifest is missing or short')
+  remove(/^millrace-shard-/)
+  await expect(runOnce('stop')).rejects.toThrow('millrace-shard-* of the last run are missing')
+})
+
+test.runIf(isFullTier)(
+  'with an older metadata log, a partition that was written once becomes one whole stray',
+  async () => {
+    const metadata = join(directory, '__cluster_metadata-0')
+    const replaceMetadata = (copy: string) => {
+      rmSync(metadata, { recursive: true })
+      cpSync(join(base, copy), metadata, { recursive: true })
+    }
+    await runOnce('stop')
+    cpSync(metadata, join(base, 'older'), { recursive: true })
+
+    const broker = await startBroker({ directory, settings: { 'millrace.write.once.bytes': 50_000 } })
+    const client = await Client.connect(broker.port)
+    await createTopic(client, 'later', 1)
+    for (let i = 0; i < 30; i++) await append(client, 'later', [[0, recordBatch(['x'.repeat(100_000)])]])
+    await broker.kill()
+    cpSync(metadata, join(base, 'newer'), { recursive: true })
+
+    replaceMetadata('older')
+    await (await startBroker({ directory })).stop()
+    expect(readdirSync(directory).filter((name) => name.endsWith('-stray'))).toHaveLength(1)
+    replaceMetadata('newer')
+    const restored = await Client.connect((await startBroker({ directory })).port)
+    expect((await readWhole(restored, 'later', 0, () => () => undefined)).end).toBe(30)
+  },
+)
