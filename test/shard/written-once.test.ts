@@ -51,6 +51,20 @@ describe('a partition with many bytes waiting', () => {
     },
   )
 
+  test('gets its turn while a shortage of memory starts a drain at every tick', async () => {
+    const world = await readyWorld()
+    await world.sent('small', -1)
+    let isAcknowledged = false
+    world.send(LARGE, -1).then(() => {
+      isAcknowledged = true
+    })
+    await world.until(() => {
+      world.node.shards[0]!.relieve()
+      return isAcknowledged
+    })
+    expect(lengths(world)).toEqual([5, 5, LARGE.length])
+  })
+
   test('mixes with small batches in any order, also across segments', async () => {
     const world = await readyWorld({ 'segment.bytes': '250000' })
     const values = ['a', LARGE, 'b', 'c', LARGE, LARGE, 'd', LARGE, 'e']

@@ -287,6 +287,21 @@ describe('a truncated log', () => {
     expect(next.logOf('t', 0).lastStableOffset).toBe(3)
   })
 
+  test('reopens such a transaction also after a crash with a checkpoint from the middle of the truncation', async () => {
+    const first = await startOn(new FakeDisk(), 1)
+    await follow(first, Buffer.concat(transactionalBatches('r p1 p1- p2 p2+ r')))
+    await first.close()
+    const node = await startOn(first.disk, 2)
+    // The truncation gets stuck after its journal entry, when it lists the files to remove.
+    const list = node.disk.list.bind(node.disk)
+    const hasEntry = () => node.logOf('t', 0).endOffset === 4
+    node.disk.list = (path) => (hasEntry() ? new Promise(() => undefined) : list(path))
+    node.truncate('t', 0, 4)
+    while (!hasEntry()) await node.tick()
+    await node.settle(node.shards[0]!.logs.storage.checkpointAgain())
+    expect((await startOn(node.disk.afterProcessKill(), 3)).logOf('t', 0).lastStableOffset).toBe(3)
+  })
+
   test('does not rebuild its transactions if the truncated markers had not taken effect', async () => {
     const node = await startFollower(new FakeDisk(), 1)
     await follow(node, Buffer.concat(transactionalBatches('r p1 p1+ r')))

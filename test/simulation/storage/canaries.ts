@@ -55,6 +55,7 @@ const syncOnly = (isSynced: (path: string) => boolean) =>
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'acknowledged-before-fsync': {
     breaks: LOSES_SYNCED,
+    seed: 2,
     install: () =>
       around(FakeQueue.prototype, 'filesToSync', (original, _queue, group) =>
         (group[0].flags & DISK_ALIGNED) !== 0 ? [] : original(group),
@@ -66,7 +67,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'flush-without-fsync': {
     breaks: LOSES_SYNCED,
-    seed: 19,
+    seed: 29,
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
   'reference-before-earlier-segments-are-synced': {
@@ -76,7 +77,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'reference-before-fsync': {
     breaks: LACKS_REFERENCED,
-    seed: 4,
+    seed: 6,
     install: () =>
       replaceMethod(
         DiskWriter.prototype,
@@ -104,18 +105,18 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'page-cache-trusted-after-failed-fsync': {
     breaks: NOT_DURABLE,
-    seed: 37,
+    seed: 130,
     install: () => replaceMethod(FakeFile.prototype, 'evict', nothing),
   },
   'torn-journal-write-replayed': {
     breaks: TAKES_GARBAGE,
-    seed: 3,
+    seed: 4,
     install: () => replaceMethod(BatchCheck.prototype, 'isIntact', () => () => true),
   },
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
-    seed: 41,
+    seed: 11,
     install: () => {
       let writeEnd = 0
       return together(
@@ -131,12 +132,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
-    seed: 11,
+    seed: 14,
     install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
-    seed: 22,
+    seed: 26,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
@@ -144,12 +145,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'direct-before-its-row': {
     breaks: /is not at \d+, but undefined/,
-    seed: 27,
+    seed: 54,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
     breaks: LACKS_REFERENCED,
-    seed: 14,
+    seed: 22,
     install: () =>
       replaceMethod(
         FakeQueue.prototype,
@@ -190,7 +191,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'batches-left-for-readers-taken-for-new': {
     breaks: /ends at (offset )?\d+, but (was synced|the journal has batches up) to/,
-    seed: 29,
+    seed: 35,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -203,7 +204,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'grown-journal-file-without-durable-name': {
-    breaks: /but was synced to|but \d+ were fsynced|was fsynced, but is missing/,
+    breaks: /journal-[4-7] is missing/,
     seed: 4,
     install: () =>
       replaceMethod(
@@ -218,7 +219,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'journal-shrinks-before-its-checkpoint': {
-    breaks: LOSES_SYNCED,
+    breaks: /journal write \d+ is missing/,
     seed: 33,
     install: () => {
       // A checkpoint that is asked for at the same time would usually be quicker than the removal.
@@ -239,7 +240,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'moved-log-left-in-the-old-journal': {
     breaks: /is not what the leader sent/,
-    seed: 21,
+    seed: 47,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -256,7 +257,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'stale-journal-writes-replayed': {
     breaks: LOSES_SYNCED,
-    seed: 8,
+    seed: 25,
     install: () => replaceMethod(History.prototype, 'epochOnDisk', () => () => 1),
   },
   'journal-file-freed-early': {
@@ -274,7 +275,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'changed-row-not-written': {
     breaks: LOSES_SYNCED,
-    seed: 16,
+    seed: 41,
     install: () => replaceMethod(RowChanges.prototype, 'changing', nothing),
   },
   'producers-forgotten': {
@@ -311,7 +312,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: NOT_DURABLE,
-    seed: 37,
+    seed: 41,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
@@ -368,7 +369,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
-    seed: 17,
+    seed: 20,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -393,7 +394,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'snapshots-outlive-a-truncation': {
     breaks: FORGETS_PRODUCER,
-    seed: 14,
+    seed: 20,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -406,7 +407,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'gap-written-before-its-row': {
     breaks: /ends at \d+, but was (written|synced) to/,
-    seed: 13,
+    seed: 20,
     install: () =>
       replaceMethod(
         DirectWrites.prototype,
@@ -419,7 +420,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     breaks: /index: another task is writing this file/,
-    seed: 585,
+    seed: 33,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')
@@ -427,7 +428,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'topic-recreated-elsewhere': {
     breaks: /partition\.metadata: another task is writing this file/,
-    seed: 126,
+    seed: 79,
     install: () =>
       replaceMethod(
         Routes.prototype,

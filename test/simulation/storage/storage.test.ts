@@ -6,7 +6,7 @@ import { Campaign, emptyOutcome, type Outcome } from './campaign.ts'
 import { CANARIES } from './canaries.ts'
 
 /** Together they do everything that is counted. */
-const SEEDS = isFullTier ? [4, 5, 30] : [30]
+const SEEDS = isFullTier ? [4, 5, 11, 30] : [30]
 const CANARY_SEEDS = 100
 /** The canaries and the quick tier try only one in so many crashes of a history. */
 const STRIDE = 10
@@ -23,13 +23,6 @@ test('nothing that was promised is lost, whenever the node crashes', async () =>
   // Few disks fail here, and few batches are replayed out of order. power-cut.test.ts has many of those.
   const { faults: _faults, cachedRestarts: _restarts, batchesAhead: _ahead, ...deeds } = sum
   for (const [deed, count] of Object.entries(deeds)) expect(count, deed).toBeGreaterThan(0)
-})
-
-test.runIf(isFullTier).each([
-  [21, 'a checkpoint during a truncation does not keep a transaction ended whose marker is gone'],
-  [110, 'logs that are written once get their turn while memory is short'],
-])('seed %i: %s', async (seed) => {
-  expect((await new Campaign(seed, 12).run()).points).toBeGreaterThan(0)
 })
 
 testCanaries(CANARIES, CANARY_SEEDS, (seed) => new Campaign(seed, STRIDE).run())
