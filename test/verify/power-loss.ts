@@ -38,14 +38,15 @@ const TOPICS: Topic[] = [
 ]
 const SETTINGS = {
   'millrace.journal.bytes': 4 << 20,
-  // With this threshold the load has both batches that are inline and batches that are written once.
-  'millrace.write.once.bytes': 64 << 10,
   'message.max.bytes': 500_000,
   'log.retention.check.interval.ms': 20,
   'log.initial.task.delay.ms': 20,
   'log.cleaner.backoff.ms': 10,
   'log.cleaner.dedupe.buffer.size': 1 << 20,
 }
+
+/** Every other file system has batches that are written once among the inline ones. Its journal then seldom wraps. */
+const OFTEN_ONCE = { ...SETTINGS, 'millrace.write.once.bytes': 64 << 10 }
 
 type Target = Pick<Fault, 'calls' | 'path' | 'first'> & { nthMax: number }
 
@@ -138,7 +139,7 @@ await verify('power-loss', OPTIONS, async ({ small, filesystem, ring, ...flags }
   const crasher = new PowerCuts(faults, random)
   for (let round = 0, left = Number(cycles); left > 0; round++, left -= CYCLES_PER_DISK) {
     crasher.disk = new LoopDisk(directory, filesystem, DISK_BYTES)
-    const broker = { directory: crasher.disk.path, settings: SETTINGS, environment }
+    const broker = { directory: crasher.disk.path, settings: round % 2 === 0 ? OFTEN_ONCE : SETTINGS, environment }
     const shards = SHARDS[round % SHARDS.length]!
     const plan = { broker, shards, crashes: Math.min(CYCLES_PER_DISK, left), random, crasher }
     try {
