@@ -14,7 +14,7 @@ import { LIMITS } from '../../dist/config/limits.js'
 import { loadSettings } from '../../dist/config/settings.js'
 import { realEnv } from '../../dist/lib/real-env.js'
 import { Arena } from '../../dist/memory/arena.js'
-import { DISK_SYNC } from '../../dist/native/disk-contract.js'
+import { DISK_ALIGNED, DISK_SYNC } from '../../dist/native/disk-contract.js'
 import { loadNative } from '../../dist/native/load.js'
 import { createLog } from '../../dist/observe/log.js'
 import { Shard } from '../../dist/shard/shard.js'
@@ -48,6 +48,7 @@ function countingDisk(disk) {
   counting.open = async (path, mode) => {
     const isNew = mode !== 'read' && !(await disk.exists(path))
     const file = await disk.open(path, mode)
+    if (/\.journal-\d+$/.test(path)) return file
     if (isNew) cost.files++
     return {
       path,
@@ -70,18 +71,19 @@ function countingDisk(disk) {
   return counting
 }
 
-/** Counts the writes to segments. The journal's queue is the one with a large buffer. */
+/** Counts the writes to segments. Those to the journal are the aligned ones. */
 function countingNative() {
   return {
     ...native,
     ringDoorbell: () => undefined,
     createDiskQueue: (arenas, progress, doorbell, alignedBytesMax) => {
       const queue = native.createDiskQueue(arenas, progress, doorbell, alignedBytesMax)
-      if (alignedBytesMax > 4096) return queue
       return {
         submit(descriptor, position, slices, count, flags) {
-          for (let i = 0; i < count; i++) cost.bytes += slices[i * 3 + 2]
-          if (flags & DISK_SYNC) cost.syncs++
+          if ((flags & DISK_ALIGNED) === 0) {
+            for (let i = 0; i < count; i++) cost.bytes += slices[i * 3 + 2]
+            if (flags & DISK_SYNC) cost.syncs++
+          }
           return queue.submit(descriptor, position, slices, count, flags)
         },
         uncork: () => queue.uncork(),
@@ -98,8 +100,10 @@ function batchOf(valueBytes) {
 }
 
 const real = realEnv()
-// Retention never starts.
-const { settings } = loadSettings({ overrides: ['log.initial.task.delay.ms=86400000'] })
+// Retention never starts, and the busy partition is never written once.
+const { settings } = loadSettings({
+  overrides: ['log.initial.task.delay.ms=86400000', 'millrace.write.once.bytes=2000000000'],
+})
 const shared = createSharedMemory(1, settings['millrace.arena.bytes'])
 const arena = new Arena(shared.arenas[0])
 let failure = null

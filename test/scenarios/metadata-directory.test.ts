@@ -45,7 +45,11 @@ async function expectRecord(broker: TestBroker, options: Options): Promise<void>
 test('a single node keeps its metadata there, and does not start without it', async () => {
   const options = { 'log.dirs': data, 'metadata.log.dir': apart }
   const broker = await stoppedWithRecord(options)
-  expect((await readdir(apart)).filter((name) => name !== '.lock').sort()).toEqual([LOG, 'meta.properties'])
+  expect((await readdir(apart)).filter((name) => name !== '.lock').sort()).toEqual([
+    LOG,
+    'meta.properties',
+    'millrace.format',
+  ])
   const before = await readdir(data)
   expect(before).not.toContain(LOG)
 

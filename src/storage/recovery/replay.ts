@@ -92,13 +92,16 @@ export class Replay {
       const detect = (entry: JournalEntry) => {
         if (!isBatchEntry(entry.kind)) hasBatchless = true
       }
-      this.#requireEnd(checkpoint, await replayJournal({ ...journal, isBatchIntact: () => true, onEntry: detect }))
+      await this.#requireEnd(
+        checkpoint,
+        await replayJournal({ ...journal, isBatchIntact: () => true, onEntry: detect }),
+      )
       if (!hasBatchless) continue
       const note = (entry: JournalEntry, _offset: number, _block: number, sequence: number) => {
         // The rows reflect the entries that were durable when they were taken.
         this.#collector.note(entry, sequence < checkpoint.unsyncedSequence)
       }
-      this.#requireEnd(checkpoint, await replayJournal({ ...journal, onEntry: note }))
+      await this.#requireEnd(checkpoint, await replayJournal({ ...journal, onEntry: note }))
     }
     return this.#collector.byPartition
   }
@@ -149,7 +152,7 @@ export class Replay {
       const onTorn = isInCharge ? onDiscarded : () => undefined
       const next = await replayJournal({ ...journal, onEntry: take, onFileEnd: makeRoom, onTorn })
       if (isInCharge) await checkHeadlessFiles(journal, next)
-      this.#requireEnd(checkpoint, next)
+      await this.#requireEnd(checkpoint, next)
     }
     this.#seen.forEach((end, topicId, partition) => {
       const route = sleepers?.routeOf(topicId, partition)
@@ -163,8 +166,11 @@ export class Replay {
   }
 
   /** `next` is the sequence after the last write that could be read. */
-  #requireEnd({ shard, unsyncedSequence }: Checkpoint, next: number): void {
+  async #requireEnd(checkpoint: Checkpoint, next: number): Promise<void> {
+    const { shard, unsyncedSequence } = checkpoint
     if (next >= unsyncedSequence && next > this.#sealedSequences.get(shard)!) return
+    // If a file's first write is the damaged one, this error names the file.
+    await checkHeadlessFiles(this.#journalOf(checkpoint), next)
     const files = `${this.#options.directory}/millrace-shard-${shard}.journal-*`
     throw new CorruptJournalError(`${files}: write ${next} was fsynced, but is missing or damaged`)
   }
