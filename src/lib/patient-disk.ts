@@ -94,6 +94,12 @@ export class PatientDisk implements Disk {
     this.#hasFailed = true
   }
 
+  /** Begins no more fsyncs, and resolves when none is in flight. */
+  async endSyncs(): Promise<void> {
+    this.fail()
+    await Promise.allSettled(this.#syncs.values())
+  }
+
   /** The fsync fails without trying if an earlier one of the same path has failed. */
   syncInTurn(path: string, sync: () => Promise<void>): Promise<void> {
     const turn = (this.#syncs.get(path) ?? Promise.resolve()).then(() => {

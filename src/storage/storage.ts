@@ -495,6 +495,8 @@ export class Storage {
       await forEachLimited(logs(), SNAPSHOTS_AT_ONCE, (log) => storeProducerSnapshot(env.disk, log, native.crc32c))
     }
     await this.#closeFiles()
+    // If the thread ended during an fsync of the log directory, the control thread would take that fsync for failed.
+    await env.disk.endSyncs()
     return left
   }
 

@@ -97,6 +97,27 @@ test('after a failure no fsync succeeds, not even one that waits', async () => {
   await expect(file.sync()).rejects.toThrow('ECANCELED')
 })
 
+test('ending the fsyncs waits for the one in flight, and refuses later ones', async () => {
+  const disk = new PatientDisk(fakeEnv(new FakeDisk(), 1))
+  const events: string[] = []
+  let finish: (() => void) | undefined
+  disk
+    .syncInTurn(
+      'data',
+      () =>
+        new Promise((resolve) => {
+          finish = resolve
+        }),
+    )
+    .then(() => events.push('fsynced'))
+  await until(() => finish !== undefined)
+  const ended = disk.endSyncs().then(() => events.push('ended'))
+  await expect(disk.syncDirectory('other')).rejects.toThrow('ECANCELED')
+  finish!()
+  await ended
+  expect(events).toEqual(['fsynced', 'ended'])
+})
+
 test('without a descriptor an idle file is closed and it is retried, patient or not; if there is none, it waits', async () => {
   const full = new FullDisk()
   full.code = 'EMFILE'
