@@ -144,7 +144,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       }),
   },
   'direct-before-its-row': {
-    breaks: /is not at \d+, but undefined/,
+    breaks: LOSES_SYNCED,
     seed: 54,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
