@@ -33,7 +33,7 @@ export async function requireNeededRun(
   checkpoints: readonly Checkpoint[],
   checksum: Crc32c,
 ): Promise<void> {
-  const neededEpoch = Number(await readSmallFile(disk, join(directory, FILE)))
+  const neededEpoch = await readNeededRun(disk, directory)
   const foundEpoch = checkpoints[0]?.runEpoch ?? 0
   if (foundEpoch < neededEpoch) {
     throw new CorruptJournalError(
@@ -46,4 +46,15 @@ export async function requireNeededRun(
     if (await hasManifest(place)) continue
     throw new CorruptJournalError(`${manifestPath(place)} is missing or short, so the journal may be incomplete too`)
   }
+}
+
+/** Resolves to 0 if the directory needs no run. */
+async function readNeededRun(disk: Disk, directory: string): Promise<number> {
+  const path = join(directory, FILE)
+  const text = (await readSmallFile(disk, path))?.trim()
+  if (text === undefined) return 0
+  if (/^\d{1,10}$/.test(text)) return Number(text)
+  throw new CorruptJournalError(
+    `${path} is damaged, so it is unknown which journals are needed. If no millrace-shard-* file is lost, remove it`,
+  )
 }

@@ -152,11 +152,12 @@ async function replayFile(options: ReplayOptions, path: string, first: number, f
   try {
     const size = await file.size()
     const start = arena.allocate(size)
-    if (start < 0)
+    if (start < 0) {
       throw new Error(
-        `${path}: no ${size} bytes are free to replay it, because the last run had a larger millrace.journal.bytes. ` +
-          `Start once with millrace.arena.bytes=${4 * size}`,
+        `${path}: no ${size} bytes are free to replay it. ` +
+          `If millrace.journal.bytes was lowered, start once with millrace.arena.bytes=${4 * size}`,
       )
+    }
     const block = arena.blockOf(start)
     try {
       return await replayWrites(file, start, start + size)

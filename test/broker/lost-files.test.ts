@@ -56,6 +56,35 @@ test.runIf(isFullTier)('it needs its journals after a kill, but not after a clea
   await expect(runOnce('stop')).rejects.toThrow('millrace-shard-* of the last run are missing')
 })
 
+test.runIf(isFullTier)('it refuses a damaged record of the needed run, until that is removed', async () => {
+  await runOnce('kill')
+  writeFileSync(join(directory, 'millrace.needed-run'), Buffer.alloc(2))
+  await expect(runOnce('stop')).rejects.toThrow('millrace.needed-run is damaged')
+  remove(/needed-run/)
+  expect(await runOnce('stop')).toBe(1)
+})
+
+test.runIf(isFullTier)(
+  'after its journal was made much smaller, it starts with the memory that it asks for',
+  async () => {
+    const first = await startBroker({ directory, settings: { 'millrace.journal.bytes': 2 ** 28 } })
+    const client = await Client.connect(first.port)
+    await createTopic(client, 'events', 1)
+    await append(client, 'events', [[0, recordBatch(['x'])]])
+    await first.kill()
+
+    const small = {
+      'millrace.arena.bytes': 2 ** 25,
+      'socket.request.max.bytes': 2 ** 23,
+      'millrace.journal.bytes': 2 ** 24,
+    }
+    await expect(startBroker({ directory, settings: small })).rejects.toThrow(`millrace.arena.bytes=${2 ** 28}`)
+    await (await startBroker({ directory, settings: { ...small, 'millrace.arena.bytes': 2 ** 28 } })).stop()
+    const last = await Client.connect((await startBroker({ directory, settings: small })).port)
+    expect((await readWhole(last, 'events', 0, () => () => undefined)).end).toBe(1)
+  },
+)
+
 test.runIf(isFullTier)(
   'with an older metadata log, a partition that was written once becomes one whole stray',
   async () => {
