@@ -68,8 +68,22 @@ test('the threshold stays while writing once is cheap, and is measured anew afte
 test('fsyncs that turn out to be expensive, as on a spinning disk, raise it', () => {
   const shard = new Shard()
   shard.writeInline(600, 125)
-  expect(shard.writeOnce(1100, 125, 8000)).toBe(1_000_000)
+  expect(shard.writeOnce(1600, 125, 8000)).toBe(1_000_000)
   expect(shard.writeInline(20_000, 125)).toBe(1_000_000)
+})
+
+test('one window with slow fsyncs does not raise it', () => {
+  const shard = new Shard()
+  shard.writeInline(500, 125)
+  shard.writeOnce(2000, 125, 0)
+  expect(Math.max(shard.writeOnce(500, 125, 8000), shard.writeOnce(500, 125, 0))).toBeLessThan(100_000)
+})
+
+test('a speed that has expired does not make the fsyncs look expensive', () => {
+  const shard = new Shard()
+  shard.writeInline(600, 125)
+  shard.writeOnce(32_000, 125, 0)
+  expect(shard.writeInline(1100, 125)).toBe(31_250)
 })
 
 test("an operator's threshold never changes", () => {

@@ -58,6 +58,8 @@ export class OnceThreshold {
   #speedExpiresMs = 0
   #fsyncMicros = FSYNC_MICROS_MIN
   #fsyncExpiresMs = 0
+  /** A high cost ends the writes that measure it, and so it stays. It counts only if two windows in a row show it. */
+  #lastWindowFsyncMicros = FSYNC_MICROS_MIN
 
   /** `fixedBytes` is the operator's choice, or null. */
   constructor(fixedBytes: number | null) {
@@ -88,10 +90,10 @@ export class OnceThreshold {
   /** Called once a tick. */
   run(nowMs: number): void {
     if (this.#isFixed || nowMs - this.#window.beganMs < WINDOW_MS) return
-    if (nowMs >= this.#speedExpiresMs) this.#bytesPerMicro = Number.POSITIVE_INFINITY
-    if (nowMs >= this.#fsyncExpiresMs) this.#fsyncMicros = FSYNC_MICROS_MIN
     this.#measure(this.#window, nowMs)
     this.#window = new Window(nowMs)
+    if (nowMs >= this.#speedExpiresMs) this.#bytesPerMicro = Number.POSITIVE_INFINITY
+    if (nowMs >= this.#fsyncExpiresMs) this.#fsyncMicros = FSYNC_MICROS_MIN
 
     const breakEven = Math.max(Math.round(this.#bytesPerMicro * this.#fsyncMicros), BYTES_MIN)
     this.bytes = this.#bytesPerMicro >= FAST_BYTES_PER_MICRO ? BYTES_USUAL : breakEven
@@ -100,7 +102,11 @@ export class OnceThreshold {
   #measure({ beganMs, bytes, journalWrites, journalMicros, fsyncs, onceMicros }: Window, nowMs: number): void {
     const busyMicros = (nowMs - beganMs) * 1000 * BUSY_SHARE
     if (onceMicros >= busyMicros && fsyncs >= WINDOW_WRITES_MIN) {
-      this.#fsyncMicros = Math.max((onceMicros - bytes / this.#bytesPerMicro) / fsyncs, FSYNC_MICROS_MIN)
+      // Without the speed, the time for the bytes would count as that of their fsyncs.
+      if (this.#bytesPerMicro === Number.POSITIVE_INFINITY) return
+      const fsyncMicros = Math.max((onceMicros - bytes / this.#bytesPerMicro) / fsyncs, FSYNC_MICROS_MIN)
+      this.#fsyncMicros = Math.min(fsyncMicros, this.#lastWindowFsyncMicros)
+      this.#lastWindowFsyncMicros = fsyncMicros
       this.#fsyncExpiresMs = nowMs + EXPIRY_MS
     } else if (journalMicros >= busyMicros && journalWrites >= WINDOW_WRITES_MIN) {
       this.#bytesPerMicro = bytes / journalMicros
