@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <memory>
+#include <mutex>
 #include <vector>
 
 #include "arena.h"
@@ -53,6 +54,16 @@ struct Task {
   off_t bytes = 0;
   std::vector<iovec> slices;
 };
+
+/**
+ * The rounds of one owner's queues take turns at the disk, and only fill the page cache until then. A flush also waits for the
+ * bytes of a later round. So overlapping rounds would end together, and leave the disk idle while their producers respond.
+ * Shards do not share turns: that is slower than the kernel's own merging of their flushes.
+ */
+static std::shared_ptr<std::mutex> turns_of_owner() {
+  thread_local const auto turns = std::make_shared<std::mutex>();
+  return turns;
+}
 
 // The thread, which the first task starts, and the state that it shares with its owner.
 //
@@ -172,6 +183,7 @@ class DiskThread {
   /** Carries out the task `at` and those that join it, and advances `at` past them. Returns false after a failure. */
   bool carry_out_group(uint32_t& at) {
     const uint32_t first = at;
+    const bool takes_turn = (tasks_[first % SLOTS].flags & DISK_CORKED) != 0;
     const uint64_t begun_ns = now_ns();
     uint32_t written_back = first;
     int write_error = 0;
@@ -181,11 +193,16 @@ class DiskThread {
       if (write_error != 0) break;
       if ((task.flags & DISK_SYNC) != 0) syncs_.add(task.descriptor);
       has_next = joins(first, ++at);
+      if (takes_turn && !turn_.owns_lock()) {
+        if (!has_next) turn_.lock();
+        else if (!turn_.try_lock()) continue;
+      }
       // A lone task leaves the write-back to its fsync.
       if (!has_next && at - first == 1) break;
       while (written_back != at) begin_write_back(tasks_[written_back++ % SLOTS].descriptor);
     }
     const int sync_error = syncs_.sync();
+    if (turn_.owns_lock()) turn_.unlock();
     if (sync_error != 0) return fail(tasks_[first % SLOTS], sync_error);
     for (uint32_t each = first; each != at; each++) {
       const Task& task = tasks_[each % SLOTS];
@@ -222,6 +239,7 @@ class DiskThread {
     const bool is_patient = std::atomic_ref<int32_t>(progress_[PROGRESS_PATIENT]).load() != 0;
     if (!is_patient || is_abandoned_.load(std::memory_order_relaxed)) return false;
     if (!is_waiting_) publish_waiting(true);
+    if (turn_.owns_lock()) turn_.unlock();
     usleep(ROOM_WAIT_MICROS);
     return true;
   }
@@ -258,6 +276,8 @@ class DiskThread {
   bool is_waiting_ = false;
   uint64_t rung_ns_ = 0;
   SyncGroup syncs_;
+  const std::shared_ptr<std::mutex> turns_ = turns_of_owner();
+  std::unique_lock<std::mutex> turn_{*turns_, std::defer_lock};
   AlignedBuffer aligned_;
   std::array<Task, SLOTS> tasks_;
   pthread_t thread_{};

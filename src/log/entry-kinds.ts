@@ -16,7 +16,12 @@ export const ENTRY_TRUNCATE_FULLY = 7
 export const ENTRY_TIERED = 8
 /** Commits the records before the offset, which are in fsynced segments. If recovery does not find them there, the log is corrupt. */
 export const ENTRY_REFERENCE = 9
-export const ENTRY_KIND_MAX = ENTRY_REFERENCE
+/**
+ * The records before the offset are being written to their segments. Those that recovery finds intact there are committed.
+ * A reference follows as soon as they are fsynced.
+ */
+export const ENTRY_INTENT = 10
+export const ENTRY_KIND_MAX = ENTRY_INTENT
 
 export function isBatchEntry(kind: number): boolean {
   return kind === ENTRY_APPEND || kind === ENTRY_APPEND_SPARSE

@@ -10,6 +10,8 @@ export class WaitingBatches<Log> {
   longestBytes = 0
   /** The log is being written once, or waits for that. None of its batches goes inline meanwhile. */
   isChosen = false
+  /** The size of the log's last write if that was written once, else 0. */
+  lastOnceBytes = 0
 
   add(batch: AppendedBatch<Log>): void {
     if (this.last === null) this.first = batch

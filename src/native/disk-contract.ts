@@ -54,7 +54,7 @@ export const DISK_WRITE_BACK = 256
 export const DISK_EVICT = 512
 /**
  * With DISK_SYNC: the task belongs to a round, and may wait until `uncork`. A thread that woke for the first one could
- * preempt its owner, and fsync that one alone. The stand-in ignores this.
+ * preempt its owner, and fsync that one alone. The rounds of one owner take turns at the disk. The stand-in ignores this.
  */
 export const DISK_CORKED = 1024
 

@@ -95,9 +95,10 @@ export class LogMoves {
     await endCleaning(log)
     const end = await fileChanges.begin(log)
     try {
-      // This journal entry follows those of earlier deletions, so the log start offset is final once it is durable.
-      const startIsFinal = entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
-      await Promise.all([this.#quiesce(log), startIsFinal])
+      await this.#quiesce(log)
+      // This journal entry follows those of earlier deletions and the last reference. Once it is durable, the log start
+      // offset is final, and this journal gets nothing more for the log.
+      await entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
       if (hasFollowers || log.checkpoint.wasTruncated) await passJournal()
       // Readers and retention go on here until the new shard has the log, and may be rebuilding an index.
       for (const segment of log.segments) segment.isHandedOver = true
@@ -162,6 +163,7 @@ export class LogMoves {
       truncationOffset: Number.POSITIVE_INFINITY,
       fullTruncationOffset: null,
       syncedOffset: 0,
+      intendedOffset: 0,
       evictFile: native.evictFile,
       crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, crc32c),

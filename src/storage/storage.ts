@@ -177,6 +177,7 @@ export class Storage {
         this.#checkpointPace.onWritten(bytes, true, this.#nowMs)
       },
       onCheckpointDue,
+      checkpointsBegun: () => this.rows.snapshotCount,
       onAbandoned: options.onWriteDurable,
       onFailure,
       wake,

@@ -44,9 +44,9 @@ class Shard {
 }
 
 test.each([
-  [60, 30 * KIB],
-  [125, 31_250],
-  [400, 100_000],
+  [125, 30 * KIB],
+  [250, 37_500],
+  [400, 60_000],
   [1500, USUAL],
 ])('a busy disk of %i MB/s leads to %i bytes', (speed, bytes) => {
   expect(new Shard().writeInline(600, speed)).toBe(bytes)
@@ -61,7 +61,7 @@ test('a disk with time to spare, one that is busy with small writes, and one tha
 test('the threshold stays while writing once is cheap, and is measured anew after half a minute', () => {
   const shard = new Shard()
   shard.writeInline(600, 125)
-  expect(shard.writeOnce(29_000, 125, 0)).toBe(31_250)
+  expect(shard.writeOnce(29_000, 125, 0)).toBe(30 * KIB)
   expect(shard.writeOnce(2000, 125, 0)).toBe(USUAL)
 })
 
@@ -83,7 +83,7 @@ test('a speed that has expired does not make the fsyncs look expensive', () => {
   const shard = new Shard()
   shard.writeInline(600, 125)
   shard.writeOnce(32_000, 125, 0)
-  expect(shard.writeInline(1100, 125)).toBe(31_250)
+  expect(shard.writeInline(1100, 125)).toBe(30 * KIB)
 })
 
 test("an operator's threshold never changes", () => {

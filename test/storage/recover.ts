@@ -22,6 +22,7 @@ export function recover(disk: FakeDisk, some: Partial<RecoveryOptions> = {}) {
     fullTruncationOffset: null,
     mayHaveGaps: false,
     syncedOffset: 0,
+    intendedOffset: 0,
     evictFile: disk.evictFile,
     crc32c,
     isBatchIntact: () => true,

@@ -220,7 +220,7 @@ class DirectoryCheck {
       directory: `${this.#directory}/${name}-${partition}`,
     }
     const control = controls.get(topicId, partition) ?? NO_ENTRIES
-    const { syncedOffset, truncationOffset, fullTruncationOffset } = control
+    const { syncedOffset, intendedOffset, truncationOffset, fullTruncationOffset } = control
     const hasGaps = config.cleanupPolicy.compact || (this.#cleanOffsets.get(`${name} ${partition}`) ?? 0) > 0
     this.#disk.reset()
     const recovered = await recoverLog({
@@ -233,6 +233,7 @@ class DirectoryCheck {
       logStartOffset: logStartOf(control, this.#starts.get(`${name} ${partition}`) ?? 0),
       truncationOffset,
       fullTruncationOffset,
+      intendedOffset,
       syncedOffset: Math.max(syncedOffset, this.#recoveryPoints.get(`${name} ${partition}`) ?? 0),
       evictFile: this.#native.evictFile,
       crc32c: this.#native.crc32c,

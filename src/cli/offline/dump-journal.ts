@@ -15,6 +15,7 @@ import type { DiskFile } from '../../lib/env.ts'
 import {
   ENTRY_APPEND,
   ENTRY_APPEND_SPARSE,
+  ENTRY_INTENT,
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
   ENTRY_REFERENCE,
@@ -39,6 +40,7 @@ const KINDS: Readonly<Record<number, string>> = {
   [ENTRY_TRUNCATE_FULLY]: 'restart',
   [ENTRY_TIERED]: 'tiered',
   [ENTRY_REFERENCE]: 'reference',
+  [ENTRY_INTENT]: 'intent',
 }
 
 /**

@@ -1,6 +1,6 @@
 // Recovers the batches that only a log's segments have, by validating them one by one.
 //
-// Used at startup only. A journaled log is walked up to its last reference, and must be intact that far. For a direct log, or one without a
+// Used at startup only. A journaled log must be intact up to its last reference, and is walked up to its last intent. For a direct log, or one without a
 // checkpoint row, nothing says where it ends. It is truncated at the first batch that is torn, or does not begin where the previous one
 // ended. The remainder is fsynced before it is served.
 import type { TopicSettings } from '../../config/topic-configs.ts'
@@ -52,8 +52,8 @@ export interface WalkOptions {
   isSparse?: boolean
   /** Everything before this offset is known to be fsynced, so a bad batch there is corrupt, not torn, and startup fails. 0 if unknown. */
   syncedOffset: number
-  /** The log ends at `syncedOffset`, whatever follows in its files: no later batch there was committed. */
-  isEndKnown?: boolean
+  /** No batch from this offset on was committed by being in the segments, whatever they have. Absent if that is unknown. */
+  committedEndMax?: number
   /** The journal has every committed batch from `syncedOffset` on, so nothing is lost wherever the walk ends after that. */
   isRestJournaled?: boolean
   evictFile: EvictFile
@@ -145,8 +145,8 @@ function continues(options: WalkOptions, { endOffset }: Walked, offset: number):
 }
 
 /** The walk takes no batch from this offset on. */
-function limitOf({ isEndKnown, syncedOffset, truncationOffset }: WalkOptions): number {
-  return isEndKnown ? Math.min(syncedOffset, truncationOffset) : truncationOffset
+function limitOf({ committedEndMax, truncationOffset }: WalkOptions): number {
+  return Math.min(committedEndMax ?? truncationOffset, truncationOffset)
 }
 
 /** Reports the file's bytes from `position` on, unless they are known not to belong to the log. */
@@ -177,7 +177,7 @@ async function walkSegment(
   try {
     const size = await file.size()
     // Up to a reference every fsync has succeeded. Beyond one, the page cache may have bytes that the disk lacks.
-    const isUnproven = !options.isEndKnown && size > segment.drainedBytes
+    const isUnproven = options.committedEndMax !== options.syncedOffset && size > segment.drainedBytes
     if (isUnproven) await settleFile(file, options.evictFile)
     const readable = new ReadablePart(file)
     await forEachBatch(readable, segment.drainedBytes, size, {

@@ -23,6 +23,11 @@ export class RowChanges {
     this.#arenas = arenas
   }
 
+  /** The number of checkpoints that have begun. */
+  get snapshotCount(): number {
+    return this.#snapshots
+  }
+
   changing(log: PartitionLog): void {
     this.#snapshot?.keep(log)
     this.#changed.add(log)

@@ -3,7 +3,7 @@
 // With a row, the files are trusted up to `drainedOffset`, because everything before it was fsynced. The bytes beyond
 // are
 //
-// - walked for a journaled log up to its last reference, and truncated there, since the journal has the later batches;
+// - walked for a journaled log up to its last intent or reference, and truncated there, since the journal has the later batches;
 // - walked for a direct log, and kept as far as the batches are intact;
 // - truncated to where the log was, if the journal has a truncation that is newer than the row. It has the later
 //   batches too.
@@ -41,6 +41,7 @@ export interface RecoveryOptions extends WalkOptions {
   logStartOffset: number
   /** See `JournalEntries`. */
   fullTruncationOffset: number | null
+  intendedOffset: number
   /** The caller knows that the log has no directory, which saves the lookup. */
   hasNoDirectory?: boolean
 }
@@ -85,8 +86,9 @@ async function recoverFiles(options: RecoveryOptions, names: readonly string[]):
   const wasTruncated =
     options.truncationOffset < checkpointRow.drainedOffset || (await hasLeftRowSegment(options, bases, checkpointRow))
   if (checkpointRow.isWalked && !wasTruncated) return recoverOnward(options, names, bases, checkpointRow)
-  if (options.syncedOffset > checkpointRow.drainedOffset && !wasTruncated)
-    return recoverOnward({ ...options, isEndKnown: true }, names, bases, checkpointRow)
+  const committedEndMax = Math.max(options.syncedOffset, options.intendedOffset)
+  if (committedEndMax > checkpointRow.drainedOffset && !wasTruncated)
+    return recoverOnward({ ...options, committedEndMax }, names, bases, checkpointRow)
   const found = wasTruncated
     ? await recoverTruncated(options, bases, checkpointRow)
     : await recoverFromRow(options, bases, checkpointRow)

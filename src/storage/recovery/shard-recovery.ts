@@ -294,7 +294,7 @@ async function openLogs(
     const identity = manager.identityOf(route)
     const checkpointRow = rows.get(identity.topicId, identity.partition)
     const entries = journalEntries.get(identity.topicId, identity.partition) ?? NO_ENTRIES
-    const { syncedOffset, truncationOffset, fullTruncationOffset } = entries
+    const { syncedOffset, intendedOffset, truncationOffset, fullTruncationOffset } = entries
     // If the row or a reference says that the log has written to a segment, the directory is certainly this topic's.
     const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0 && syncedOffset === 0
     const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
@@ -311,6 +311,7 @@ async function openLogs(
       logStartOffset: logStartOf(entries, starts.get(`${identity.topic} ${identity.partition}`) ?? 0),
       truncationOffset,
       fullTruncationOffset,
+      intendedOffset,
       hasNoDirectory: !hasDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
       evictFile: native.evictFile,

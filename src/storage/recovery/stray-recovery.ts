@@ -116,14 +116,15 @@ class StrayOpener {
       disk,
       identity,
       config,
-      // The topic may have been compacted, but never between its row and a reference.
-      mayHaveGaps: entries.syncedOffset === 0,
+      // The topic may have been compacted, but never between its row and an intent or a reference.
+      mayHaveGaps: entries.syncedOffset === 0 && entries.intendedOffset === 0,
       leaderEpoch: 0,
       checkpointRow: this.#rows.get(identity.topicId, identity.partition),
       logStartOffset: entries.logStartOffset,
       truncationOffset: entries.truncationOffset,
       fullTruncationOffset: entries.fullTruncationOffset,
       syncedOffset: entries.syncedOffset,
+      intendedOffset: entries.intendedOffset,
       evictFile: native.evictFile,
       crc32c: native.crc32c,
       isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),

@@ -1,24 +1,26 @@
 // Takes the batches of durable topics to their commit point, which is always a journal write.
 //
 // A log's new batches wait here until the journal starts its next write, which takes them inline. If enough of them
-// gather before that (once-threshold.ts), they are written once instead: they go to the segment, the segment is
-// fsynced, and then the journal gets an entry that refers to them. So a reference never names bytes that could still be
-// torn or lost, and recovery need not guess.
+// gather before that (once-threshold.ts), they are written once instead: they go to the segment, which is fsynced.
+// Meanwhile the journal gets an intent, which says up to which offset. The batches are committed when both are durable.
+// A reference follows in the next journal write. From then on, recovery knows that a bad batch there is not torn.
 //
-// Owner: the shard. A large write begins at once. The others go to the disk together, in one round at a time, so that
-// their fsyncs share the disk's flushes and the file system's commit, and so that more gathers for each.
+// Owner: the shard. A large write begins at once. The others go to the disk together (sync-rounds.ts), so that their
+// fsyncs share the disk's flushes and the file system's commit, and so that more gathers for each.
 //
-// Invariant: the journal gets a log's batches and references in the order of their offsets.
+// Invariant: the journal gets a log's batches, intents and references in the order of their offsets.
 import type { Journal } from '../../journal/journal.ts'
 import { List } from '../../lib/list.ts'
 import type { Batch } from '../../log/batch.ts'
-import { ENTRY_REFERENCE } from '../../log/entry-kinds.ts'
+import { ENTRY_INTENT, ENTRY_REFERENCE } from '../../log/entry-kinds.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { HISTOGRAM, type Histograms, type TickClock } from '../../observe/histograms.ts'
 import type { Drainer } from './drainer.ts'
 import type { JournalEntryWriter } from './journal-entry-writer.ts'
 import type { OnceThreshold } from './once-threshold.ts'
-import type { SegmentSyncs } from './segment-syncs.ts'
+import { OnceWrite } from './once-write.ts'
+import { NO_LANE, type SegmentSyncs } from './segment-syncs.ts'
+import { SyncRounds } from './sync-rounds.ts'
 
 export interface CommitsOptions {
   entries: JournalEntryWriter
@@ -36,6 +38,7 @@ export interface CommitsOptions {
   /** Called when bytes that were written once are fsynced. */
   onWrittenOnce: (bytes: number) => void
   onCheckpointDue: () => void
+  checkpointsBegun: () => number
   /** Called when the batches that a closed log still had waiting are given up. */
   onAbandoned: () => void
   onFailure: (error: Error) => void
@@ -47,12 +50,16 @@ export class Commits {
   readonly #options: CommitsOptions
   /** The logs whose waiting batches go into the next journal write, unless they are chosen before that. */
   readonly #inline = new List<PartitionLog>()
-  /** The chosen logs whose writes have not begun, oldest first. */
+  /** The chosen logs that neither are being written nor wait for a round, oldest first. */
   #chosen = new List<PartitionLog>()
   #spare = new List<PartitionLog>()
-  /** The number of logs that are being written once, and how many of them belong to the round. */
+  readonly #rounds = new SyncRounds<PartitionLog>({
+    waitingBytesOf: ({ waiting }) => waiting.bytes,
+    begin: (log, lane) => this.#begin(log, lane),
+    onBegun: () => this.#options.syncs.uncork(),
+  })
+  /** The number of logs that are being written once. */
   #writingCount = 0
-  #roundCount = 0
   /** The reading of the tick's clock up to which the threshold knows that the disk was busy with such writes. */
   #reportedAt = 0
 
@@ -62,7 +69,8 @@ export class Commits {
 
   /** No batch waits here. The journal may still have some. */
   get isIdle(): boolean {
-    return this.#inline.count === 0 && this.#chosen.count === 0 && this.#writingCount === 0
+    const logCount = this.#inline.count + this.#chosen.count + this.#rounds.waitingCount + this.#writingCount
+    return logCount === 0 && !this.#options.entries.hasDeferred
   }
 
   /** Takes a batch that was appended to a journaled log. */
@@ -84,30 +92,29 @@ export class Commits {
       if (waiting.isChosen || waiting.first === null) continue
       if (log.isClosed) this.#abandon(log)
       else {
+        this.#options.entries.flush()
         journal.enqueueAll(waiting.first, waiting.last!)
         waiting.clear()
+        waiting.lastOnceBytes = 0
       }
     }
     this.#inline.clear()
   }
 
-  /** Begins the large writes, and the next round if none is in flight. Called once a tick. */
+  /** Begins the large writes, and a round if it is time for one. Called once a tick. */
   run(): void {
-    if (this.#chosen.count === 0) return
-    const isRoundOpen = this.#roundCount === 0
     const chosen = this.#chosen
     this.#chosen = this.#spare
     this.#spare = chosen
     for (let i = 0; i < chosen.count; i++) {
       const log = chosen.at(i)
-      const isLarge = log.waiting.bytes >= this.#options.largeWriteBytes
-      if (log.isClosed) this.#abandon(log)
-      else if ((isLarge || isRoundOpen) && this.#canBegin(log))
-        this.#writeOnce(log, !isLarge).catch(this.#options.onFailure)
-      else this.#chosen.push(log)
+      if (log.waiting.bytes < this.#options.largeWriteBytes && this.#canBegin(log)) this.#rounds.add(log)
+      else this.#begin(log, NO_LANE)
     }
     chosen.clear()
-    this.#options.syncs.uncork()
+    this.#rounds.run()
+    // While the disk is busy, references wait for the next intent, which saves a journal write for each round.
+    if (this.#writingCount === 0) this.#options.entries.flush()
   }
 
   /**
@@ -115,10 +122,7 @@ export class Commits {
    * Resolves when they are durable.
    */
   refer(log: PartitionLog, endOffset: number): Promise<void> {
-    return this.#options.entries.write(log, ENTRY_REFERENCE, endOffset, () => {
-      log.advanceDurable(Math.max(endOffset, log.durableOffset))
-      log.commit()
-    })
+    return this.#options.entries.write(log, ENTRY_REFERENCE, endOffset, () => commit(log, endOffset))
   }
 
   #queue(log: PartitionLog): void {
@@ -126,12 +130,15 @@ export class Commits {
     else this.#inline.push(log)
   }
 
-  /** A log without a suitable checkpoint row stays inline until it has one, unless a batch is too long for that. */
+  /**
+   * The size of the log's last write counts too. Otherwise the first batches of each burst would go inline, and the rest
+   * would wait for them. A log without a suitable checkpoint row stays inline, unless a batch is too long for that.
+   */
   #deservesOnce(log: PartitionLog): boolean {
     const { threshold, inlineBytesMax } = this.#options
-    const { bytes, longestBytes } = log.waiting
+    const { bytes, longestBytes, lastOnceBytes } = log.waiting
     if (longestBytes > inlineBytesMax) return true
-    return bytes >= threshold.bytes && this.#ensureRow(log)
+    return Math.max(bytes, lastOnceBytes) >= threshold.bytes && this.#ensureRow(log)
   }
 
   /**
@@ -160,8 +167,22 @@ export class Commits {
     return isEarlierDone && this.#ensureRow(log)
   }
 
-  async #writeOnce(log: PartitionLog, isInRound: boolean): Promise<void> {
-    const { histograms, tick, threshold, onWrittenOnce } = this.#options
+  /** Returns whether the log's write has begun. If it cannot yet, the next tick tries again. */
+  #begin(log: PartitionLog, lane: number): boolean {
+    if (log.isClosed) {
+      this.#abandon(log)
+      return false
+    }
+    if (!this.#canBegin(log)) {
+      this.#chosen.push(log)
+      return false
+    }
+    this.#writeOnce(log, lane).catch(this.#options.onFailure)
+    return true
+  }
+
+  async #writeOnce(log: PartitionLog, lane: number): Promise<void> {
+    const { entries, histograms, tick, threshold, checkpointsBegun, onWrittenOnce } = this.#options
     const { waiting } = log
     const { first, last, bytes } = waiting
     const startOffset = first!.baseOffset - first!.gap
@@ -174,31 +195,38 @@ export class Commits {
     }
     log.writes.onWritten(first!.baseOffset, first!.position)
     waiting.clear()
+    waiting.lastOnceBytes = bytes
 
-    await this.#writeAndSync(log, endOffset, isInRound)
+    const write = new OnceWrite(() => {
+      commit(log, endOffset)
+      for (let i = 0; i < batchCount; i++) histograms.observe(HISTOGRAM.sync, startedAt, tick.micros)
+    })
+    const checkpointsBefore = checkpointsBegun()
+    void entries.write(log, ENTRY_INTENT, endOffset, () => write.onIntentDurable())
+    await this.#writeAndSync(log, endOffset, lane)
     if (log.isClosed) {
       this.#abandon(log, startOffset, endOffset)
       return
     }
+
     threshold.onSegmentWrite(bytes)
     onWrittenOnce(bytes)
-    const committed = this.refer(log, endOffset)
+    entries.defer(log, ENTRY_REFERENCE, endOffset, () => write.onReferenceDurable())
     waiting.isChosen = false
     if (waiting.first !== null) this.#queue(log)
-
-    await committed
-    for (let i = 0; i < batchCount; i++) histograms.observe(HISTOGRAM.sync, startedAt, tick.micros)
+    // A checkpoint that began meanwhile may lack these batches, and yet let recovery skip the intent.
+    if (checkpointsBegun() === checkpointsBefore) write.onSegmentsSynced()
+    else entries.flush()
   }
 
-  async #writeAndSync(log: PartitionLog, endOffset: number, isInRound: boolean): Promise<void> {
+  async #writeAndSync(log: PartitionLog, endOffset: number, lane: number): Promise<void> {
     const { drainer, threshold, tick, wake } = this.#options
     if (this.#writingCount++ === 0) this.#reportedAt = tick.micros
-    if (isInRound) this.#roundCount++
 
-    await drainer.writeAndSync(log, endOffset, isInRound)
+    await drainer.writeAndSync(log, endOffset, lane)
 
     this.#writingCount--
-    if (isInRound) this.#roundCount--
+    if (lane !== NO_LANE) this.#rounds.onDone(lane)
     threshold.onWrittenOnce((tick.micros - this.#reportedAt) | 0)
     this.#reportedAt = tick.micros
     wake()
@@ -223,4 +251,9 @@ export class Commits {
       })
       .catch(onFailure)
   }
+}
+
+function commit(log: PartitionLog, endOffset: number): void {
+  log.advanceDurable(Math.max(endOffset, log.durableOffset))
+  log.commit()
 }

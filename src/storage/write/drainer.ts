@@ -31,7 +31,7 @@ import { DirtyLogs } from './dirty-logs.ts'
 import { DrainPace } from './drain-pace.ts'
 import { IndexStores } from './index-stores.ts'
 import type { PageCacheUse } from './page-cache-use.ts'
-import type { SegmentSyncs } from './segment-syncs.ts'
+import { NO_LANE, type SegmentSyncs } from './segment-syncs.ts'
 
 /** The number of logs drained, or segments fsynced, concurrently. Each needs an open file. */
 const AT_ONCE = 64
@@ -185,16 +185,16 @@ export class Drainer {
 
   /**
    * Writes the log's batches before `endOffset` to its segments, and fsyncs those. The journal must have finished with
-   * them. A write of a round may wait for `SegmentSyncs.uncork`. Rejects if it fails.
+   * them. A write in the `lane` of a round may wait for `SegmentSyncs.uncork`. Rejects if it fails.
    */
-  writeAndSync(log: PartitionLog, endOffset: number, isInRound: boolean): Promise<void> {
+  writeAndSync(log: PartitionLog, endOffset: number, lane: number): Promise<void> {
     if (log.isClosed) return Promise.resolve()
     const earlier = this.#draining.get(log)
     // The round will have left by then.
-    if (earlier !== undefined) return earlier.then(() => this.writeAndSync(log, endOffset, false))
+    if (earlier !== undefined) return earlier.then(() => this.writeAndSync(log, endOffset, NO_LANE))
     if (this.#failure !== null) return Promise.reject(this.#failure)
 
-    const writing = this.#writeAndSync(log, endOffset, isInRound)
+    const writing = this.#writeAndSync(log, endOffset, lane)
     this.#draining.set(
       log,
       writing.catch((error: Error) => this.#fail(error)),
@@ -312,10 +312,10 @@ export class Drainer {
     this.#onWritesDone(log)
   }
 
-  async #writeAndSync(log: PartitionLog, endOffset: number, isInRound: boolean): Promise<void> {
+  async #writeAndSync(log: PartitionLog, endOffset: number, lane: number): Promise<void> {
     try {
       // Only a write that is submitted at once belongs to the caller's round.
-      await this.#drainRun(log, endOffset, isInRound ? DISK_SYNC | DISK_CORKED : DISK_SYNC)
+      await this.#drainRun(log, endOffset, DISK_SYNC, lane)
       while (!log.isClosed && log.drainedOffset < endOffset) await this.#drainRun(log, endOffset, DISK_SYNC)
       // This is left to do only for a new file's name, and for an earlier segment.
       await this.#options.syncs.syncTo(log, endOffset)
@@ -334,15 +334,15 @@ export class Drainer {
     log.dropEmptyTail()
   }
 
-  /** One write: the oldest batches of one segment, as many as fit. `flags` are DISK_BACKGROUND, or have DISK_SYNC. */
-  async #drainRun(log: PartitionLog, endOffset: number, flags: number): Promise<void> {
+  /** One write: the oldest batches of one segment, as many as fit. `flags` are DISK_BACKGROUND or DISK_SYNC. */
+  async #drainRun(log: PartitionLog, endOffset: number, flags: number, lane = NO_LANE): Promise<void> {
     const { files, writer, holds, syncs, pageCache } = this.#options
     const tail = log.tail!
     const { segment, position, gap } = tail.at(0)
     const isSynced = (flags & DISK_SYNC) !== 0
     let file = files.fileOf(segment)
     if (file === null || gap > SEGMENT_GAP_MAX) {
-      flags &= ~DISK_CORKED
+      lane = NO_LANE
       // A recovery walk trusts a segment that begins after a large gap, so nothing before the gap may be missing.
       if (gap > SEGMENT_GAP_MAX) await syncs.syncTo(log, log.drainedOffset)
       file = await files.open(segment)
@@ -354,9 +354,10 @@ export class Drainer {
     const end = tail.at(count - 1).endPosition
     const holder = files.holderOf(segment)
     flags |= pageCache.flagsOf(log, end - position, isSynced)
+    if (lane !== NO_LANE) flags |= DISK_CORKED
     pageCache.onWrite(end - position, flags)
     segment.isUnread = !pageCache.hasReaders(log)
-    const queue = isSynced ? syncs.beginWrite(holder, (flags & DISK_CORKED) !== 0) : writer
+    const queue = isSynced ? syncs.beginWrite(holder, lane) : writer
     holds.hold(holder)
     try {
       await queue.write(file.descriptor, position, this.#slices, count, flags)

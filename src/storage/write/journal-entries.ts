@@ -1,8 +1,9 @@
-// Sums up the journal entries that have no batch: log start offsets, references, truncations and leader epochs.
+// Sums up the journal entries that have no batch: log start offsets, intents, references, truncations and leader epochs.
 //
 // Recovery reads them before anything else, since they say what to ignore in files and journals.
 import type { JournalEntry } from '../../journal/write-format.ts'
 import {
+  ENTRY_INTENT,
   ENTRY_LEADER_EPOCH,
   ENTRY_LOG_START,
   ENTRY_REFERENCE,
@@ -20,6 +21,8 @@ export interface JournalEntries {
   logStartOffset: number
   /** The log's last reference: its segments are fsynced and committed up to here. 0 if it has none. */
   syncedOffset: number
+  /** The log's last intent: intact batches of its segments are committed up to here. 0 if it has none. */
+  intendedOffset: number
   /** The offsets to which the log was truncated, in order. */
   truncations: number[]
   /** The lowest truncation offset that is newer than the log's row; Infinity if there is none. */
@@ -33,6 +36,7 @@ export interface JournalEntries {
 export const NO_ENTRIES: JournalEntries = {
   logStartOffset: 0,
   syncedOffset: 0,
+  intendedOffset: 0,
   truncations: [],
   truncationOffset: Number.POSITIVE_INFINITY,
   leaderEpoch: null,
@@ -79,15 +83,18 @@ export class EntryCollector {
     else if (kind === ENTRY_TRUNCATE_FULLY) {
       entries.logStartOffset = baseOffset
       entries.syncedOffset = 0
+      entries.intendedOffset = 0
       entries.leaderEpoch = null
       entries.truncations.push(0)
       if (!isInRows) entries.fullTruncationOffset = baseOffset
     } else if (kind === ENTRY_REFERENCE || kind === ENTRY_SYNCED) {
       entries.syncedOffset = Math.max(entries.syncedOffset, baseOffset)
-    } else if (kind === ENTRY_LEADER_EPOCH) entries.leaderEpoch = [leaderEpoch, baseOffset]
+    } else if (kind === ENTRY_INTENT) entries.intendedOffset = Math.max(entries.intendedOffset, baseOffset)
+    else if (kind === ENTRY_LEADER_EPOCH) entries.leaderEpoch = [leaderEpoch, baseOffset]
     else {
       if (entries.leaderEpoch !== null && entries.leaderEpoch[1] >= baseOffset) entries.leaderEpoch = null
       entries.syncedOffset = Math.min(entries.syncedOffset, baseOffset)
+      entries.intendedOffset = Math.min(entries.intendedOffset, baseOffset)
       entries.truncations.push(baseOffset)
       if (!isInRows) entries.truncationOffset = Math.min(entries.truncationOffset, baseOffset)
     }

@@ -21,8 +21,8 @@ const BYTES_USUAL = 1024 * KIB
 const FAST_BYTES_PER_MICRO = 800
 /** An fsync also writes the file's last block again, and its inode. Below this size that eats a third of the saving. */
 const BYTES_MIN = 30 * KIB
-/** No fsync counts as cheaper. The SSDs of cloud providers allow from 3,000 operations a second. */
-const FSYNC_MICROS_MIN = 250
+/** No fsync counts as cheaper. On a virtual SSD, one that shares a round with others was measured to take this long. */
+const FSYNC_MICROS_MIN = 150
 
 /** A smaller journal write shows the disk's latency and not its speed. */
 const LARGE_WRITE_BYTES = 128 * KIB

@@ -1,8 +1,8 @@
 // Fsyncs segment files on dedicated threads. An fsync takes long when the kernel has much to write back, so no write
 // may wait behind it. Concurrent fsyncs share the disk's cache flushes.
 //
-// Owner: the shard. The first thread has the rounds of commits.ts, and the second the fsyncs that no client waits for.
-// The others share the rest. A thread starts with its first task.
+// Owner: the shard. The first two threads are the lanes of sync-rounds.ts, and the third has the fsyncs that no client
+// waits for. The others share the rest. A thread starts with its first task.
 import type { Disk } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
@@ -12,9 +12,11 @@ import { DISK_BACKGROUND, DISK_SYNC } from '../../native/contract.ts'
 import type { DiskWriter } from '../disk/disk-writer.ts'
 
 const NOTHING = new Int32Array(0)
-const ROUND_WRITER = 0
-const BACKGROUND_WRITER = 1
-const FIRST_SHARED_WRITER = 2
+const BACKGROUND_WRITER = 2
+const FIRST_SHARED_WRITER = 3
+
+/** The lane of a write that belongs to no round. */
+export const NO_LANE = -1
 
 /** One file's fsyncs that are in flight or queued. */
 interface Syncing {
@@ -68,9 +70,9 @@ export class SegmentSyncs {
    * Returns the queue that fsyncs the holder's file. A write that needs an immediate fsync may go there, so that one
    * thread does both and wakes the shard once. `endWrite` must follow.
    */
-  beginWrite(holder: number, isInRound: boolean): DiskWriter {
+  beginWrite(holder: number, lane: number): DiskWriter {
     this.#holds.hold(holder)
-    return this.#begin(holder, isInRound ? ROUND_WRITER : this.#leastBusy()).writer
+    return this.#begin(holder, lane === NO_LANE ? this.#leastBusy() : lane).writer
   }
 
   /** Starts the corked writes. One may be on any queue, behind an earlier fsync of its file. */

@@ -6,7 +6,7 @@ import { JournalFiles } from '../../../src/journal/files.ts'
 import { Journal } from '../../../src/journal/journal.ts'
 import { textHash } from '../../../src/lib/text-hash.ts'
 import { CheckpointMarks } from '../../../src/log/checkpoint-marks.ts'
-import { ENTRY_LOG_START } from '../../../src/log/entry-kinds.ts'
+import { ENTRY_INTENT, ENTRY_LOG_START } from '../../../src/log/entry-kinds.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { ProducerState } from '../../../src/log/producers/producer-state.ts'
 import { Transactions } from '../../../src/log/producers/transactions.ts'
@@ -22,7 +22,9 @@ import { Routes } from '../../../src/storage/routes.ts'
 import { Storage } from '../../../src/storage/storage.ts'
 import { DirectWrites } from '../../../src/storage/write/direct-writes.ts'
 import { Drainer } from '../../../src/storage/write/drainer.ts'
+import { EntryCollector } from '../../../src/storage/write/journal-entries.ts'
 import { JournalEntryWriter } from '../../../src/storage/write/journal-entry-writer.ts'
+import { OnceWrite } from '../../../src/storage/write/once-write.ts'
 import { PageCacheUse } from '../../../src/storage/write/page-cache-use.ts'
 import { SegmentSyncs } from '../../../src/storage/write/segment-syncs.ts'
 import { FakeDisk, FakeFile } from '../../raft/fake-disk.ts'
@@ -98,6 +100,37 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
           },
       ),
   },
+  'committed-before-its-intent': {
+    breaks: LOSES_SYNCED,
+    seed: 10,
+    install: () =>
+      around(OnceWrite.prototype, 'onSegmentsSynced', (original, write) => {
+        write.onIntentDurable()
+        original()
+      }),
+  },
+  'committed-by-its-intent-alone': {
+    breaks: LOSES_SYNCED,
+    seed: 6,
+    install: () =>
+      around(OnceWrite.prototype, 'onIntentDurable', (original, write) => {
+        write.onSegmentsSynced()
+        original()
+      }),
+  },
+  'intent-ignored': {
+    breaks: LOSES_SYNCED,
+    seed: 2,
+    install: () =>
+      around(EntryCollector.prototype, 'note', (original, _collector, entry, isInRows) => {
+        if (entry.kind !== ENTRY_INTENT) original(entry, isInRows)
+      }),
+  },
+  'intent-trusted-across-a-checkpoint': {
+    breaks: LOSES_SYNCED,
+    seed: 14,
+    install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
+  },
   'written-once-before-its-row': {
     breaks: /but the log was fsynced up to|but was synced to|but the journal has batches up to/,
     seed: 2,
@@ -110,7 +143,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'torn-journal-write-replayed': {
     breaks: TAKES_GARBAGE,
-    seed: 4,
+    seed: 7,
     install: () => replaceMethod(BatchCheck.prototype, 'isIntact', () => () => true),
   },
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
@@ -132,20 +165,19 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
-    seed: 14,
     install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
-    seed: 26,
+    seed: 7,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
       }),
   },
   'direct-before-its-row': {
-    breaks: LOSES_SYNCED,
-    seed: 54,
+    breaks: /ends at \d+, but was written to/,
+    seed: 27,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
@@ -239,8 +271,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'moved-log-left-in-the-old-journal': {
-    breaks: /is not what the leader sent/,
-    seed: 47,
+    breaks: /ends at offset \d+, but the journal has batches up to/,
+    seed: 21,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -369,7 +401,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
-    seed: 20,
+    seed: 4,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -394,7 +426,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'snapshots-outlive-a-truncation': {
     breaks: FORGETS_PRODUCER,
-    seed: 20,
+    seed: 2,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -407,7 +439,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'gap-written-before-its-row': {
     breaks: /ends at \d+, but was (written|synced) to/,
-    seed: 20,
+    seed: 7,
     install: () =>
       replaceMethod(
         DirectWrites.prototype,

@@ -79,6 +79,7 @@ export async function cleanWithMillrace(job: Job): Promise<Cleaned> {
       fullTruncationOffset: null,
       mayHaveGaps: false,
       syncedOffset: 0,
+      intendedOffset: 0,
       nowMs: Date.now(),
     },
   })
