@@ -204,9 +204,18 @@ export async function removeOldJournals(
   const left = (await shardsOnDisk(disk, directory)).filter(isOld)
   if (left.length === 0) return
   const names = await disk.list(directory)
-  for (const kind of ['manifest', 'journal-', 'checkpoint-']) {
-    const old = names.filter((name) => left.some((shard) => name.startsWith(`millrace-shard-${shard}.${kind}`)))
-    for (const name of old) await disk.remove(`${directory}/${name}`)
+  const oldFiles = (kind: string) =>
+    names.filter((name) => left.some((shard) => name.startsWith(`millrace-shard-${shard}.${kind}`)))
+  const remove = async (files: readonly string[]) => {
+    for (const name of files) await disk.remove(`${directory}/${name}`)
     await disk.syncDirectory(directory)
   }
+
+  await remove(oldFiles('manifest'))
+  // The last file goes first. A gap in the numbers would look like a lost file if the shard came back after a crash.
+  const journals = oldFiles('journal-')
+  const numberOf = (name: string) => Number(name.slice(name.lastIndexOf('-') + 1))
+  const numbers = [...new Set(journals.map(numberOf))].sort((a, b) => b - a)
+  for (const number of numbers) await remove(journals.filter((name) => numberOf(name) === number))
+  await remove(oldFiles('checkpoint-'))
 }

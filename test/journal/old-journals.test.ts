@@ -1,0 +1,28 @@
+// The removal of the journals of shards that no longer exist.
+import { expect, test } from 'vitest'
+import { journalPath } from '../../src/journal/checkpoint.ts'
+import { removeOldJournals } from '../../src/journal/files.ts'
+import { checkManifest } from '../../src/journal/manifest.ts'
+import { loadNative } from '../../src/native/load.ts'
+import { FakeDisk } from '../raft/fake-disk.ts'
+
+test('a kill during the removal leaves nothing that looks like a lost file when the shard comes back', async () => {
+  const disk = new FakeDisk()
+  await disk.makeDirectory('data')
+  const paths = [0, 1, 2, 3].map((number) => journalPath('data', 1, number))
+  for (const path of [...paths, 'data/millrace-shard-1.checkpoint-0']) await (await disk.open(path, 'write')).close()
+  const killed: FakeDisk[] = []
+  disk.watch = () => {
+    killed.push(disk.afterProcessKill())
+  }
+
+  await removeOldJournals(disk, 'data', () => true)
+
+  disk.watch = null
+  const checksum = loadNative().crc32c
+  expect(await disk.list('data')).toEqual([])
+  expect(killed.length).toBeGreaterThan(paths.length)
+  for (const left of killed) {
+    expect(await checkManifest({ disk: left, directory: 'data', shard: 1, checksum }, 7)).toBe(0)
+  }
+})
