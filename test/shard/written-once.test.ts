@@ -1,5 +1,5 @@
 // Batches of durable topics that are written once: when they are acknowledged, and what recovery makes of their references.
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { SealTimer } from '../../src/journal/seal-timer.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
@@ -33,23 +33,20 @@ describe('a partition with many bytes waiting', () => {
     expect(counted(world, COUNTER.directBytes)).toBeGreaterThan(LARGE.length)
   })
 
-  test.each([1, -1])(
-    'is acknowledged with acks=%i only when the journal refers to its fsynced segment',
-    async (acks) => {
-      const world = await readyWorld()
-      const { disk } = world.node
-      let isAcknowledged = false
-      const result = world.send(LARGE, acks).then(() => {
-        isAcknowledged = true
-      })
-      await world.until(() => world.log.drainedOffset === 2)
-      expect([disk.names.get(SEGMENT)!.isSynced, isAcknowledged, ...world.offsets]).toEqual([true, false, 1, 1, 2])
-      await world.node.settle(result)
-      expect(counted(world, COUNTER.journalBytes)).toBe(4096)
-      await powerCut(world)
-      expect(lengths(world)).toEqual([5, LARGE.length])
-    },
-  )
+  test.each([1, -1])('is acknowledged with acks=%i only when its segment and its intent are fsynced', async (acks) => {
+    const world = await readyWorld()
+    const { disk } = world.node
+    let isAcknowledged = false
+    const result = world.send(LARGE, acks).then(() => {
+      isAcknowledged = true
+    })
+    await world.until(() => world.log.drainedOffset === 2)
+    expect([disk.names.get(SEGMENT)!.isSynced, isAcknowledged, ...world.offsets]).toEqual([true, false, 1, 1, 2])
+    await world.node.settle(result)
+    expect(counted(world, COUNTER.journalBytes)).toBe(4096)
+    await powerCut(world)
+    expect(lengths(world)).toEqual([5, LARGE.length])
+  })
 
   test('gets its turn while a shortage of memory starts a drain at every tick', async () => {
     const world = await readyWorld()
@@ -109,12 +106,13 @@ describe('a partition with many bytes waiting', () => {
     world.apply({ type: 'RemoveTopicRecord', topicId: uuid(1) })
     await world.node.settle(Promise.all(results))
     await world.until(() => ![...disk.names.keys()].some((path) => path.startsWith('data/t-0')))
-    expect([arenas[0]!.heldBytes(), world.node.shards[0]!.isQuiet]).toEqual([heldBefore, true])
+    await world.until(() => world.node.shards[0]!.isQuiet)
+    expect(arenas[0]!.heldBytes()).toBe(heldBefore)
   })
 })
 
 describe('recovery', () => {
-  test('cuts off what has no reference, even if it is intact', async () => {
+  test('cuts off what has no durable intent, even if it is intact', async () => {
     const world = await readyWorld()
     await world.sent(LARGE, -1)
     world.send(LARGE, -1)
@@ -123,15 +121,34 @@ describe('recovery', () => {
     expect([...world.offsets, ...lengths(world)]).toEqual([2, 2, 2, 5, LARGE.length])
   })
 
-  test('fails on a flipped bit in the last acknowledged batch, and truncates nothing', async () => {
-    const world = await readyWorld()
-    await world.sent(LARGE, -1)
+  /** The disk that a kill leaves, with one bit of the segment's last batch flipped. */
+  const killedAndFlipped = (world: World) => {
     const disk = world.node.disk.afterProcessKill()
     const bytes = disk.bytesOf(SEGMENT).slice()
     bytes[bytes.length - 10]! ^= 1
     disk.setBytes(SEGMENT, bytes)
-    await expect(world.start(disk)).rejects.toThrow('no intact batch at offset 1, but the log was fsynced up to 2')
-    expect(disk.bytesOf(SEGMENT).length).toBe(bytes.length)
+    return disk
+  }
+
+  test('fails on a flipped bit in the last referenced batch, and truncates nothing', async () => {
+    const world = await readyWorld()
+    await world.sent(LARGE, -1)
+    await world.until(() => world.node.shards[0]!.isQuiet)
+    const disk = killedAndFlipped(world)
+    const { length } = disk.bytesOf(SEGMENT)
+    const started = world.start(disk).then(() => 'started')
+    await expect(started).rejects.toThrow('no intact batch at offset 1, but the log was fsynced up to 2')
+    expect(disk.bytesOf(SEGMENT).length).toBe(length)
+  })
+
+  test('warns when it cuts off a bad batch that has an intent and no reference yet, which a crash may have torn', async () => {
+    const world = await readyWorld()
+    const warn = vi.spyOn(world.node.shards[0]!.options.log, 'warn')
+    await world.sent(LARGE, -1)
+    await world.start(killedAndFlipped(world))
+    expect(lengths(world)).toEqual([5])
+    expect(warn).toHaveBeenCalledWith(expect.objectContaining({ path: SEGMENT }), expect.stringContaining('discarded'))
+    warn.mockRestore()
   })
 
   test.each([
