@@ -13,13 +13,15 @@ export class WriteState {
   /** A read only sets the flag, and the next write gives it a time. */
   #wasRead = false
   #readAtSeconds = LONG_AGO_SECONDS
+  #wasCopied = false
+  #copiedAtSeconds = LONG_AGO_SECONDS
 
   /** A direct write is in flight or about to start. Batches that are appended meanwhile gather for the next one. */
   get isBusy(): boolean {
     return this.#isBusy
   }
 
-  /** A consumer or a follower has fetched records. */
+  /** A consumer has fetched records. */
   onRead(): void {
     this.#wasRead = true
   }
@@ -28,6 +30,17 @@ export class WriteState {
     if (this.#wasRead) this.#readAtSeconds = nowSeconds
     this.#wasRead = false
     return nowSeconds - this.#readAtSeconds
+  }
+
+  /** A follower has fetched records. */
+  onCopied(): void {
+    this.#wasCopied = true
+  }
+
+  secondsSinceCopied(nowSeconds: number): number {
+    if (this.#wasCopied) this.#copiedAtSeconds = nowSeconds
+    this.#wasCopied = false
+    return nowSeconds - this.#copiedAtSeconds
   }
 
   begin(): void {

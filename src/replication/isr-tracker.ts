@@ -146,6 +146,12 @@ export class IsrTracker {
     return this.#others
   }
 
+  /** Whether some follower, in sync or not, has yet to fetch the records before `offset`. */
+  anyEndsBefore(offset: number): boolean {
+    for (let i = 0; i < this.#followers.length; i++) if (this.#followers[i]!.end < offset) return true
+    return false
+  }
+
   /** Whether each follower that could be elected has fetched at `offset`, and so has no record beyond it. */
   allEndAt(offset: number): boolean {
     return this.#proposed === null && this.#others.inSync.every((id) => this.#find(id)?.end === offset)

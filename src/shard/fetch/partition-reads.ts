@@ -125,11 +125,13 @@ export class PartitionReads {
   }
 
   /** Finds bytes that are in memory, or in a file at a known place. */
-  #readHere(log: PartitionLog, { fetchOffset, isolation }: PartitionFetch, bytesMax: number, result: PartitionData) {
+  #readHere(log: PartitionLog, fetch: PartitionFetch, bytesMax: number, result: PartitionData): boolean {
+    const { fetchOffset, isolation, replicaId } = fetch
     const { reader, tables, counters } = this.#options
     const read = this.#readOf(log, fetchOffset, isolation)
     if (read === null) return false
-    log.writes.onRead()
+    if (replicaId < 0) log.writes.onRead()
+    else log.writes.onCopied()
     if (reader.isInMemory(log, fetchOffset)) {
       if (reader.readMemory(log, fetchOffset, bytesMax, read)) takeTable(result, tables)
       counters.add(COUNTER.fetchedMemoryBytes, result.byteLength)

@@ -351,12 +351,13 @@ export class Drainer {
     if (file === null || tail.count === 0) return
 
     const count = tail.gather(this.#slices, endOffset)
-    const end = tail.at(count - 1).endPosition
+    const { endPosition: end, nextOffset } = tail.at(count - 1)
+    const isWanted = pageCache.isWanted(log, nextOffset)
     const holder = files.holderOf(segment)
-    flags |= pageCache.flagsOf(log, end - position, isSynced)
+    flags |= pageCache.flagsOf(log, end - position, isSynced, isWanted)
     if (lane !== NO_LANE) flags |= DISK_CORKED
     pageCache.onWrite(end - position, flags)
-    segment.isUnread = !pageCache.hasReaders(log)
+    segment.isUnread = !isWanted
     const queue = isSynced ? syncs.beginWrite(holder, lane) : writer
     holds.hold(holder)
     try {

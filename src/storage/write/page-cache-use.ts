@@ -1,8 +1,8 @@
 // Decides what a segment write leaves in the page cache, and when its bytes go to the disk.
 //
-// Owner: the shard. The records of a log with readers stay in the page cache, so that a consumer or follower that was
-// away catches up from memory. The records of other logs do not: a fresh page costs more CPU than the rest of a byte's
-// path, and would evict one that is read.
+// Owner: the shard. The records of a log with consumers stay in the page cache, so that one that was away catches up
+// from memory. So do records that a follower has yet to copy. Other records do not: a fresh page costs more CPU than the
+// rest of a byte's path, and would evict one that is read.
 import { type DrainBounds, LIMITS } from '../../config/limits.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { DISK_EVICT, DISK_UNCACHED, DISK_WRITE_BACK } from '../../native/contract.ts'
@@ -23,25 +23,43 @@ export class PageCacheUse {
     this.#options = options
   }
 
-  hasReaders({ writes }: PartitionLog): boolean {
-    return writes.secondsSinceRead((this.#options.nowMs() / 1000) | 0) < LIMITS.readerSeconds
+  /** Whether a consumer or a follower has fetched records lately. */
+  hasReaders(log: PartitionLog): boolean {
+    return this.#hasConsumers(log) || this.#hasFollowers(log)
+  }
+
+  /** Whether anybody is expected to read the log's records before `endOffset` from their segment. */
+  isWanted(log: PartitionLog, endOffset: number): boolean {
+    if (this.#hasConsumers(log)) return true
+    return this.#hasFollowers(log) && log.partition.isr?.anyEndsBefore(endOffset) === true
   }
 
   /**
    * The disk queue's flags for a write of `bytes` to the log; `isSynced` if its fsync comes with it. A long drain goes to
    * the disk at once, because acknowledgements would wait behind an fsync that finds much to write.
    */
-  flagsOf(log: PartitionLog, bytes: number, isSynced: boolean): number {
+  flagsOf(log: PartitionLog, bytes: number, isSynced: boolean, isWanted: boolean): number {
     const { bounds, isOnlyMemory } = this.#options
     if (!log.config.durable || isOnlyMemory) return 0
-    const hasReaders = this.hasReaders(log)
-    if (isSynced) return hasReaders ? 0 : DISK_EVICT
+    if (isSynced) return isWanted ? 0 : DISK_EVICT
     if (bytes < bounds.uncachedBytesMin) return 0
-    return hasReaders ? DISK_WRITE_BACK : DISK_UNCACHED
+    return isWanted ? DISK_WRITE_BACK : DISK_UNCACHED
   }
 
   /** Called when a write with these flags has begun. */
   onWrite(bytes: number, flags: number): void {
     if ((flags & DISK_UNCACHED) !== 0) this.#options.onUncached(bytes)
+  }
+
+  #hasConsumers({ writes }: PartitionLog): boolean {
+    return writes.secondsSinceRead(this.#nowSeconds()) < LIMITS.readerSeconds
+  }
+
+  #hasFollowers({ writes }: PartitionLog): boolean {
+    return writes.secondsSinceCopied(this.#nowSeconds()) < LIMITS.readerSeconds
+  }
+
+  #nowSeconds(): number {
+    return (this.#options.nowMs() / 1000) | 0
   }
 }

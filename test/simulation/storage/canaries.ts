@@ -201,8 +201,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         PageCacheUse.prototype,
         'flagsOf',
         (original: PageCacheUse['flagsOf']) =>
-          function (this: PageCacheUse, log: PartitionLog, bytes: number, isSynced: boolean): number {
-            const flags = original.call(this, log, bytes, isSynced)
+          function (this: PageCacheUse, log: PartitionLog, ...rest: [number, boolean, boolean]): number {
+            const flags = original.call(this, log, ...rest)
             if (flags & DISK_UNCACHED) uncached.add(log.tail!.at(0).segment)
             return flags
           },
