@@ -28,15 +28,20 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'acknowledged records are not fsynced': {
     breaks: /was fsynced, but is missing|was acknowledged, and is lost/,
-    install: () =>
-      replaceMethod(
+    seed: 9,
+    install: () => {
+      // The first fsync of a file goes through. Otherwise recovery would refuse the journal for its length alone.
+      const synced = new WeakSet<FakeFile>()
+      return replaceMethod(
         FakeFile.prototype,
         'syncNow',
         (original: FakeFile['syncNow']) =>
           function (this: FakeFile) {
-            if (!this.path.includes('.journal-')) original.call(this)
+            if (!this.path.includes('.journal-') || !synced.has(this)) original.call(this)
+            synced.add(this)
           },
-      ),
+      )
+    },
   },
   'truncated records come back after a crash': {
     breaks: /\.log: \d+ bytes, but \d+ were fsynced/,
