@@ -16,7 +16,14 @@ test('a shard that ends before it is closed fails the broker, and the shutdown d
   start()
   await shard.settle()
   expect(failures).toEqual(['the shard has ended'])
-  expect(await shard.close()).toEqual({ ends: [], logsLeft: 0 })
+  await expect(shard.close()).rejects.toThrow('the shard has ended')
+})
+
+test('a shard that ends while it drains its logs fails the broker, and does not count as closed', async () => {
+  const { shard, start, failures } = shardThat((port) => port.once('message', () => port.close()))
+  start()
+  await expect(shard.close()).rejects.toThrow('the shard has ended')
+  expect(failures).toEqual(['the shard has ended'])
 })
 
 test('a shard that throws at its start can be terminated', async () => {

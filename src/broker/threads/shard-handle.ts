@@ -1,6 +1,6 @@
 // A shard as the control thread sees it: the thread that it runs on, and the calls to it.
 //
-// Thread: control. If a shard's thread ends before it is closed, the broker fails: `onFatal`.
+// Thread: control. If a shard's thread ends before it is told to, the broker fails: `onFatal`.
 
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import type { Settings } from '../../config/settings.ts'
@@ -82,10 +82,10 @@ export function callingThread(run: (data: ShardData, port: MessagePort) => void)
 /** Most methods of `ShardApi` are used through `call`, `notify` and `shared`. The methods here are those that keep state. */
 export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements MovingShard, BalancedShard {
   readonly #thread: ShardThread
-  readonly #ended: Promise<void>
+  readonly #ended: Promise<Error>
   /** The kernel's id of the thread, or null while it is unknown. */
   #threadId: number | null = null
-  #isClosing = false
+  #isEnding = false
   /** Passes the log that this shard gives away to its new owner. Set by `givePartition`. */
   #take: ((log: MovedLog) => Promise<void>) | null = null
 
@@ -99,8 +99,8 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
     this.#thread = thread
     this.#ended = new Promise((resolve) => {
       thread.onEnd((reason) => {
-        resolve()
-        if (!this.#isClosing) onError(reason)
+        resolve(reason)
+        if (!this.#isEnding) onError(reason)
       })
     })
   }
@@ -130,20 +130,23 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
     await Promise.race([this.call.settle(), this.#ended])
   }
 
-  /** Resolves when all acknowledged records are durable, or the thread has ended. The thread then only waits for `end`. */
-  async close(): Promise<ClosedLogs> {
-    this.#isClosing = true
-    return (await Promise.race([this.call.close(), this.#ended])) ?? { ends: [], logsLeft: 0 }
+  /**
+   * Resolves when all acknowledged records are durable. The thread then only waits for `end`. Rejects if the thread ends
+   * first, because the shutdown must not be recorded as clean then.
+   */
+  close(): Promise<ClosedLogs> {
+    return Promise.race([this.call.close(), this.#ended.then((reason) => Promise.reject(reason))])
   }
 
   /** Resolves when the thread has ended. Every shard must be closed first. */
   async end(): Promise<void> {
+    this.#isEnding = true
     this.notify.end()
     await this.#ended
   }
 
   async terminate(): Promise<void> {
-    this.#isClosing = true
+    this.#isEnding = true
     const terminate = this.#thread.terminate ?? this.notify.abandon
     terminate()
     await this.#ended
