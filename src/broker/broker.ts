@@ -151,6 +151,8 @@ class LocalBroker implements EngineBroker {
   #strays: Strays | null = null
   #warnOfStored: (() => void) | null = null
   #failure: Error | null = null
+  /** Terminating the shards cancels their fsyncs, which fails the control thread's writes. That is no failure of the broker. */
+  #isAbandoned = false
   readonly #hold = new ProcessHold()
   readonly failed: Promise<Error>
   #fail: (error: Error) => void = () => undefined
@@ -175,6 +177,7 @@ class LocalBroker implements EngineBroker {
     this.#counters = Array.from({ length: shards + 1 }, (_, thread) => new Counters(this.shared.counters, thread))
     this.failed = new Promise((resolve) => {
       this.#fail = (error) => {
+        if (this.#isAbandoned) return
         this.#failure ??= error
         resolve(error)
       }
@@ -384,9 +387,11 @@ class LocalBroker implements EngineBroker {
 
   async #abandon(): Promise<void> {
     await this.#stopServing()
+    this.#isAbandoned = true
     await this.#shards.terminate()
     await Promise.all(this.#allServices.map((service) => service.end?.()))
     await this.#plane?.halt()
+    await this.#run?.abandon()
     await this.#controllers?.close()
     await this.#snapshots.close()
     this.#directories?.unlock()

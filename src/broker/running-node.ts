@@ -9,7 +9,7 @@ export interface RunningNode {
   readonly httpPort: number | null
   /** The URL of the schema registry, or null if there is none. */
   readonly schemaRegistryUrl: string | null
-  /** Resolves with the error that ended the node. It stays pending after `shutDown`. */
+  /** Resolves with the error that ended the node. It stays pending after `shutDown` and `abandon`. */
   readonly failed: Promise<Error>
   /** The counters of each thread: the shards in order, then the control thread. */
   counters(): CounterSnapshot[]

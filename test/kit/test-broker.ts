@@ -11,7 +11,7 @@ type BrokerModule = typeof import('../../src/broker/broker.ts')
 type LogModule = typeof import('../../src/observe/log.ts')
 type Running = Awaited<ReturnType<BrokerModule['startBroker']>>
 
-async function fromDist<Module>(path: string): Promise<Module> {
+export async function fromDist<Module>(path: string): Promise<Module> {
   return (await import(new URL(`../../dist/${path}`, import.meta.url).href)) as Module
 }
 

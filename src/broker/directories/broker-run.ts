@@ -86,6 +86,13 @@ export class BrokerRun {
     await this.#record?.recovered(image)
   }
 
+  /** Resolves when no write of this run is in flight, whatever its result, so that the next run has the files to itself. */
+  async abandon(): Promise<void> {
+    const record = this.#record
+    this.#record = null
+    await record?.settled().catch(() => undefined)
+  }
+
   /** Records the clean shutdown. If all acknowledged records are in segments, Apache Kafka can take over the directories. */
   async end(closed: readonly ClosedLogs[], brokerEpoch: number): Promise<void> {
     const record = this.#record
