@@ -13,8 +13,8 @@ export class WriteState {
   /** A read only sets the flag, and the next write gives it a time. */
   #wasRead = false
   #readAtSeconds = LONG_AGO_SECONDS
-  #wasCopied = false
-  #copiedAtSeconds = LONG_AGO_SECONDS
+  #wasReadByFollower = false
+  #followerReadAtSeconds = LONG_AGO_SECONDS
 
   /** A direct write is in flight or about to start. Batches that are appended meanwhile gather for the next one. */
   get isBusy(): boolean {
@@ -33,14 +33,14 @@ export class WriteState {
   }
 
   /** A follower has fetched records. */
-  onCopied(): void {
-    this.#wasCopied = true
+  onFollowerRead(): void {
+    this.#wasReadByFollower = true
   }
 
-  secondsSinceCopied(nowSeconds: number): number {
-    if (this.#wasCopied) this.#copiedAtSeconds = nowSeconds
-    this.#wasCopied = false
-    return nowSeconds - this.#copiedAtSeconds
+  secondsSinceFollowerRead(nowSeconds: number): number {
+    if (this.#wasReadByFollower) this.#followerReadAtSeconds = nowSeconds
+    this.#wasReadByFollower = false
+    return nowSeconds - this.#followerReadAtSeconds
   }
 
   begin(): void {

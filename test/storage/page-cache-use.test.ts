@@ -13,7 +13,7 @@ function leaderWith(...ends: number[]) {
   const isr = new IsrTracker({ all: [2, 3], inSync: [2], partitionEpoch: 0 })
   for (const [index, end] of ends.entries()) isr.fetched(2 + index, 1, end, 100, 0)
   const writes = new WriteState()
-  writes.onCopied()
+  writes.onFollowerRead()
   const log = { writes, partition: { isr }, config: { durable: true } } as never
   const flagsUpTo = (offset: number) =>
     [false, true].map((isSynced) => use.flagsOf(log, 5000, isSynced, use.isWanted(log, offset)))

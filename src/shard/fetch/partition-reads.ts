@@ -131,7 +131,7 @@ export class PartitionReads {
     const read = this.#readOf(log, fetchOffset, isolation)
     if (read === null) return false
     if (replicaId < 0) log.writes.onRead()
-    else log.writes.onCopied()
+    else log.writes.onFollowerRead()
     if (reader.isInMemory(log, fetchOffset)) {
       if (reader.readMemory(log, fetchOffset, bytesMax, read)) takeTable(result, tables)
       counters.add(COUNTER.fetchedMemoryBytes, result.byteLength)

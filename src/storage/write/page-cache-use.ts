@@ -56,7 +56,7 @@ export class PageCacheUse {
   }
 
   #hasFollowers({ writes }: PartitionLog): boolean {
-    return writes.secondsSinceCopied(this.#nowSeconds()) < LIMITS.readerSeconds
+    return writes.secondsSinceFollowerRead(this.#nowSeconds()) < LIMITS.readerSeconds
   }
 
   #nowSeconds(): number {
