@@ -21,7 +21,7 @@ export class WriteState {
     return this.#isBusy
   }
 
-  /** A consumer has fetched records. */
+  /** A consumer has asked for records. */
   onRead(): void {
     this.#wasRead = true
   }

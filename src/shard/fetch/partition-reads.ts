@@ -62,6 +62,8 @@ export class PartitionReads {
       result.divergingEndOffset = diverging.endOffset
       return true
     }
+    // A consumer that waits at the log end counts too, because it will want the next records.
+    if (fetch.replicaId < 0) log.writes.onRead()
     result.mayIdle = !result.hasUncommitted && hasAll(log, fetch)
     if (fetchOffset >= limitOf(log, isolation) || bytesMax === OFFSETS_ONLY) return true
     result.isThrottled =
@@ -130,8 +132,7 @@ export class PartitionReads {
     const { reader, tables, counters } = this.#options
     const read = this.#readOf(log, fetchOffset, isolation)
     if (read === null) return false
-    if (replicaId < 0) log.writes.onRead()
-    else log.writes.onFollowerRead()
+    if (replicaId >= 0) log.writes.onFollowerRead()
     if (reader.isInMemory(log, fetchOffset)) {
       if (reader.readMemory(log, fetchOffset, bytesMax, read)) takeTable(result, tables)
       counters.add(COUNTER.fetchedMemoryBytes, result.byteLength)
