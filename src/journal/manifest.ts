@@ -7,7 +7,7 @@
 // the disk cannot take both a write and the proof of it.
 //
 // The file is overwritten in place, because a journal must be able to start and to shrink on a full disk. A torn or
-// damaged manifest counts as none, which loses nothing but these checks.
+// damaged manifest counts as none, which loses nothing but these checks. Recovery warns of it.
 //
 // Invariant: the journal writes only to files that the durable manifest counts, and every file that it counts exists.
 import type { Crc32c } from '../lib/crc32c.ts'
@@ -115,6 +115,10 @@ export async function checkManifest(place: JournalPlace, runEpoch: number): Prom
     }
   }
   return sealedSequence
+}
+
+export async function isManifestUnreadable(place: JournalPlace): Promise<boolean> {
+  return (await hasManifest(place)) && (await readManifest(place)) === null
 }
 
 export function manifestPath({ directory, shard }: JournalPlace): string {

@@ -11,11 +11,15 @@ const FILE = 'millrace.run'
  * was lost or is an older copy, because recovery would prefer that run's checkpoints to this one's.
  */
 export async function nextRunEpoch(disk: Disk, directory: string, lastCheckpointed: number): Promise<number> {
-  const path = join(directory, FILE)
-  const text = await readSmallFile(disk, path)
-  const last = text === null ? 0 : Number(text)
-  if (!Number.isSafeInteger(last) || last < 0) throw new Error(`${path} holds no number: ${text}`)
-  const next = Math.max(last, lastCheckpointed) + 1
-  await replaceSmallFile(disk, path, `${next}\n`)
+  const next = Math.max(await readRunEpoch(disk, directory), lastCheckpointed) + 1
+  await replaceSmallFile(disk, join(directory, FILE), `${next}\n`)
   return next
+}
+
+/** Resolves to the epoch of the last run, or to 0 if the directory does not have the file. */
+export async function readRunEpoch(disk: Disk, directory: string): Promise<number> {
+  const path = join(directory, FILE)
+  const last = Number((await readSmallFile(disk, path)) ?? 0)
+  if (Number.isSafeInteger(last) && last >= 0) return last
+  throw new Error(`${path} holds no number. Remove it: the checkpoints have that number too`)
 }

@@ -214,6 +214,11 @@ export class LocalLogs {
           { path, position, bytes },
           'the end of a file is not intact, and is discarded: a crash has interrupted its last write, or it is damaged',
         ),
+      onUnreadableManifest: (path) =>
+        this.#options.shard.log.warn(
+          { path },
+          "a journal's manifest is torn or damaged, so this start cannot tell whether the journal is complete",
+        ),
     }
   }
 

@@ -98,7 +98,7 @@ export class Storage {
     this.rows = new RowChanges(arenas)
     this.spareTime = new SpareTime(env.clock, tick)
     this.indexes = new LoadedIndexes(options.indexBytesMax)
-    this.directories = new LogDirectories(env.disk, directory)
+    this.directories = new LogDirectories(env.disk, directory, (identity) => this.#hasSegmentBytes(identity))
     const prepare = ({ identity }: { identity: PartitionLog['identity'] }) => this.directories.ensure(identity)
     const slots = options.segmentFilesMax
     this.files = new SegmentFiles({
@@ -533,6 +533,14 @@ export class Storage {
     this.#options.env.disk.fail()
     this.#checkpointer?.fail(error)
     this.#options.onFailure(error)
+  }
+
+  #hasSegmentBytes({ topicId, partition }: PartitionLog['identity']): boolean {
+    for (const { identity, segments } of this.#options.logs()) {
+      if (identity.topicId !== topicId || identity.partition !== partition) continue
+      return segments.some(({ drainedBytes }) => drainedBytes > 0)
+    }
+    return false
   }
 
   /** Every journal write before this sequence is fsynced. */

@@ -1,12 +1,13 @@
 // A real broker that has lost one of its own files either has every record, or refuses to start.
-import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { startBroker } from '../kit/broker-process.ts'
+import { millraceCommand, startBroker } from '../kit/broker-process.ts'
 import { Client } from '../kit/client.ts'
 import { killNodes } from '../kit/node-process.ts'
+import { run } from '../kit/run.ts'
 import { isFullTier } from '../kit/tier.ts'
 import { append, createTopic, readWhole, recordBatch } from '../verify/lib/records.ts'
 
@@ -38,6 +39,47 @@ async function runOnce(end: 'stop' | 'kill'): Promise<number> {
 function remove(pattern: RegExp): void {
   for (const name of readdirSync(directory)) if (pattern.test(name)) rmSync(join(directory, name))
 }
+
+function flipLastBit(name: string): void {
+  const bytes = readFileSync(join(directory, name))
+  bytes[bytes.length - 1]! ^= 1
+  writeFileSync(join(directory, name), bytes)
+}
+
+async function checkLog(): Promise<string> {
+  return (await run(millraceCommand(['log', 'check', directory]))).stdout
+}
+
+test.runIf(isFullTier)('a damaged manifest is named by the check and by the start', async () => {
+  await runOnce('kill')
+  flipLastBit('millrace-shard-0.manifest')
+  expect(await checkLog()).toMatch(/millrace-shard-0.manifest.*cannot tell whether the journal is complete/)
+  const broker = await startBroker({ directory })
+  await broker.stop()
+  expect(broker.log).toContain('manifest is torn or damaged')
+})
+
+test.runIf(isFullTier)('a damaged count of the runs is named by the check and by the start', async () => {
+  await runOnce('stop')
+  writeFileSync(join(directory, 'millrace.run'), 'x')
+  expect(await checkLog()).toContain('millrace.run holds no number')
+  await expect(runOnce('stop')).rejects.toThrow('millrace.run holds no number. Remove it')
+})
+
+test.runIf(isFullTier)('a damaged topic id does not make a stray of a partition with records', async () => {
+  await runOnce('stop')
+  flipLastBit('events-0/partition.metadata')
+  expect(await checkLog()).toMatch(/events-0\/partition.metadata.*instead of/)
+
+  // The second batch begins a new segment, whose directory is prepared first.
+  const broker = await startBroker({ directory, settings: { 'log.segment.bytes': 1 << 20 } })
+  const client = await Client.connect(broker.port)
+  for (let i = 0; i < 2; i++) await append(client, 'events', [[0, recordBatch(['x'.repeat(700_000)])]])
+  await broker.stop()
+  expect(readdirSync(directory).filter((name) => name.endsWith('-stray'))).toEqual([])
+  expect(await checkLog()).not.toContain('partition.metadata')
+  expect(await runOnce('stop')).toBe(3)
+})
 
 test.runIf(isFullTier)('without the count of its runs, it keeps the records of later runs', async () => {
   for (let run = 0; run < 3; run++) await runOnce('stop')

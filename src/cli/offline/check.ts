@@ -6,6 +6,7 @@ import { LIMITS } from '../../config/limits.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
 import { type Checkpoint, SHARD_FILE } from '../../journal/checkpoint.ts'
 import { Incarnations, incarnationFilesIn } from '../../journal/incarnations.ts'
+import { readRunEpoch } from '../../journal/run-epoch.ts'
 import { DryRunDisk } from '../../lib/dry-run-disk.ts'
 import type { Disk } from '../../lib/env.ts'
 import { Pool } from '../../lib/pool.ts'
@@ -27,7 +28,7 @@ import { readRecoveryPoints } from '../../storage/checkpoint/clean-shutdown.ts'
 import { requireKnownFormat } from '../../storage/disk/format-version.ts'
 import { LogStartCheckpoint } from '../../storage/disk/log-start-checkpoint.ts'
 import { CLEAN_OFFSETS_FILE, OffsetCheckpoint } from '../../storage/disk/offset-checkpoint.ts'
-import { topicIdIn } from '../../storage/disk/renamed-directories.ts'
+import { METADATA_FILE, topicIdIn } from '../../storage/disk/renamed-directories.ts'
 import { listStrays, STRAYS_KEPT_MS } from '../../storage/disk/stray-directories.ts'
 import { recoverLog } from '../../storage/recovery/log-recovery.ts'
 import { Replay } from '../../storage/recovery/replay.ts'
@@ -81,6 +82,8 @@ class DirectoryCheck {
   readonly #deletedTopics = new Set<Uuid>()
   /** The partitions that have records in the journal but are not in the metadata. */
   readonly #unknown = new Set<string>()
+  /** The partition directories that the checkpoint or the journal knows to have their topic's records. */
+  readonly #written = new Set<string>()
   #directoryId: Uuid = ZERO_UUID
   #nodeId = -1
   /** The journals cannot be read, so the next start truncates nothing. */
@@ -113,6 +116,7 @@ class DirectoryCheck {
     const journal = new JournalCheck(arena, this.#native, this.#disk, this.#directory, this.#logs, this.#report)
     let controls: EntriesByPartition = new PartitionMap()
     const isJournalReadable = await this.#attempt('journal', async () => {
+      await readRunEpoch(this.#disk, this.#directory)
       const broker = this.#image.brokers.get(this.#nodeId)
       const files = incarnationFilesIn(this.#disk, [this.#firstDirectory, this.#directory])
       const { isForeign } = await Incarnations.open(files, broker?.incarnationId ?? null)
@@ -222,6 +226,8 @@ class DirectoryCheck {
     const control = controls.get(topicId, partition) ?? NO_ENTRIES
     const { syncedOffset, intendedOffset, truncationOffset, fullTruncationOffset } = control
     const hasGaps = config.cleanupPolicy.compact || (this.#cleanOffsets.get(`${name} ${partition}`) ?? 0) > 0
+    const checkpointRow = rows.get(topicId, partition)
+    if ((checkpointRow?.drainedOffset ?? 0) > 0 || syncedOffset > 0) this.#written.add(`${name}-${partition}`)
     this.#disk.reset()
     const recovered = await recoverLog({
       disk: this.#disk,
@@ -229,7 +235,7 @@ class DirectoryCheck {
       config,
       mayHaveGaps: rows.isEmpty && hasGaps,
       leaderEpoch,
-      checkpointRow: rows.get(topicId, partition),
+      checkpointRow,
       logStartOffset: logStartOf(control, this.#starts.get(`${name} ${partition}`) ?? 0),
       truncationOffset,
       fullTruncationOffset,
@@ -297,6 +303,11 @@ class DirectoryCheck {
       const isKnown = known?.partitions[Number(partition)] !== undefined
       const isItsTopic = isKnown && (topicId === null || topicId === known.topicId)
       if (isItsTopic && this.#isHere(known, Number(partition))) continue
+      if (this.#written.has(name)) {
+        const detail = `it has the id ${topicId} instead of ${known?.topicId}: the partition's next segment corrects that`
+        this.#report({ log: `${name}/${METADATA_FILE}`, verdict: 'damaged', detail })
+        continue
+      }
       const why = isItsTopic
         ? 'the partition is assigned elsewhere'
         : `no topic has its id, ${topicId ?? 'which is missing'}`
@@ -349,6 +360,10 @@ class JournalCheck {
       nowMs: 0,
       onDiscarded: (path, position, bytes) => {
         const detail = `the next start ignores its last write, of ${bytes} bytes from byte ${position} on`
+        report({ log: path.slice(directory.length + 1), verdict: 'torn', detail })
+      },
+      onUnreadableManifest: (path) => {
+        const detail = 'its checksum is wrong, so the next start cannot tell whether the journal is complete'
         report({ log: path.slice(directory.length + 1), verdict: 'torn', detail })
       },
     })

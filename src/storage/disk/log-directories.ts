@@ -14,14 +14,15 @@ const encoder = new TextEncoder()
 
 /**
  * Sets the directory aside if it belongs to another topic of the same name, which metadata may not know. Returns
- * whether it did.
+ * whether it did. If the partition is known to have records there, the other id can only be damage, and the directory stays.
  */
 export async function clearOtherTopic(
   disk: Disk,
   { directory, topicId }: Pick<LogIdentity, 'directory' | 'topicId'>,
+  hasRecords = () => false,
 ): Promise<boolean> {
   const written = await topicIdIn(disk, directory)
-  if (written === null || written === topicId) return false
+  if (written === null || written === topicId || hasRecords()) return false
   await setAside(disk, directory, written)
   return true
 }
@@ -41,12 +42,15 @@ interface Tenant {
 export class LogDirectories {
   readonly #disk: Disk
   readonly #root: string
+  readonly #hasSegmentBytes: (identity: LogIdentity) => boolean
   /** The latest tenant of each path. */
   readonly #tenants = new Map<string, Tenant>()
 
-  constructor(disk: Disk, root: string) {
+  /** `hasSegmentBytes` tells whether the partition has written to its directory already. It may be slow. */
+  constructor(disk: Disk, root: string, hasSegmentBytes: (identity: LogIdentity) => boolean = () => false) {
     this.#disk = disk
     this.#root = root
+    this.#hasSegmentBytes = hasSegmentBytes
   }
 
   pathOf(topic: string, partition: number): string {
@@ -118,11 +122,12 @@ export class LogDirectories {
     return tenant
   }
 
-  async #make({ directory, topicId }: LogIdentity, tenant: Tenant): Promise<void> {
+  async #make(identity: LogIdentity, tenant: Tenant): Promise<void> {
+    const { directory, topicId } = identity
     if (tenant.before !== null) {
       await tenant.before.left
     }
-    const hasCleared = await clearOtherTopic(this.#disk, { directory, topicId })
+    const hasCleared = await clearOtherTopic(this.#disk, identity, () => this.#hasSegmentBytes(identity))
     // Otherwise a crash could leave the new files under the name of the old directory.
     if (hasCleared || tenant.before !== null) await this.#disk.syncDirectory(this.#root)
     tenant.before = null

@@ -11,7 +11,7 @@
 import { BatchCheck } from '../../journal/batch-check.ts'
 import type { Checkpoint } from '../../journal/checkpoint.ts'
 import { CorruptJournalError } from '../../journal/corrupt-journal-error.ts'
-import { checkManifest } from '../../journal/manifest.ts'
+import { checkManifest, isManifestUnreadable, manifestPath } from '../../journal/manifest.ts'
 import { checkHeadlessFiles, type ReplayOptions as JournalReplayOptions, replayJournal } from '../../journal/replay.ts'
 import type { JournalEntry } from '../../journal/write-format.ts'
 import type { Disk } from '../../lib/env.ts'
@@ -54,6 +54,8 @@ export interface ReplayOptions extends ReplayTarget {
   makeRoom: () => Promise<void>
   /** Called for a journal's last write if it is there in part only. */
   onDiscarded: OnDiscarded
+  /** Called for a manifest with a wrong checksum, without which a short journal file cannot be noticed. */
+  onUnreadableManifest: (path: string) => void
 }
 
 /** Takes the batches of logs that are not opened. */
@@ -130,7 +132,7 @@ export class Replay {
     logOf: (topicId: Uuid, partition: number) => PartitionLog | null,
     sleepers: Sleepers | null = null,
   ): Promise<void> {
-    const { shardIndex, shards, makeRoom, onDiscarded } = this.#options
+    const { shardIndex, shards, makeRoom, onDiscarded, onUnreadableManifest } = this.#options
     const truncations = this.#collector.pendingTruncations()
     const take = (entry: JournalEntry, offset: number, block: number): void => {
       const { topicIdWords, partition, kind, baseOffset } = entry
@@ -150,6 +152,7 @@ export class Replay {
       // Every shard reads every journal. One is enough to report on it, and to check files that are usually empty.
       const isInCharge = checkpoint.shard % shards === shardIndex
       const onTorn = isInCharge ? onDiscarded : () => undefined
+      if (isInCharge && (await isManifestUnreadable(journal))) onUnreadableManifest(manifestPath(journal))
       const next = await replayJournal({ ...journal, onEntry: take, onFileEnd: makeRoom, onTorn })
       if (isInCharge) await checkHeadlessFiles(journal, next)
       await this.#requireEnd(checkpoint, next)

@@ -67,6 +67,7 @@ export interface ShardRecoveryOptions {
   nowMs: number
   /** Called for bytes that recovery cuts off without a proof that nobody was told about them. */
   onDiscarded: OnDiscarded
+  onUnreadableManifest: (path: string) => void
 }
 
 export interface RecoveryReport {

@@ -37,7 +37,9 @@ export async function recoverStrays(
   const checkpoints = await trustedCheckpoints(disk, directory, native, (topicId, partition) =>
     wanted.has(`${topicId}:${partition}`),
   )
-  const replay = new Replay({ ...options, makeRoom, onDiscarded: () => undefined })
+  // The recovery of the known partitions has reported the state of these journals already.
+  const ignore = () => undefined
+  const replay = new Replay({ ...options, makeRoom, onDiscarded: ignore, onUnreadableManifest: ignore })
   const firstOffsets = await replay.firstOffsets(checkpoints)
   const entries = await replay.collectEntries(checkpoints)
   const rows = rowsOf(checkpoints)
