@@ -59,6 +59,15 @@ test.runIf(isFullTier)('a damaged manifest is named by the check and by the star
   expect(broker.log).toContain('manifest is torn or damaged')
 })
 
+test.runIf(isFullTier)('a bad last batch of the metadata log is named by the check and by the start', async () => {
+  await runOnce('stop')
+  flipLastBit('__cluster_metadata-0/00000000000000000000.log')
+  expect(await checkLog()).toMatch(/__cluster_metadata.*torn.*the next start truncates/)
+  const broker = await startBroker({ directory })
+  await broker.stop()
+  expect(broker.log).toContain('are not intact, and are discarded')
+})
+
 test.runIf(isFullTier)('a damaged count of the runs is named by the check and by the start', async () => {
   await runOnce('stop')
   writeFileSync(join(directory, 'millrace.run'), 'x')

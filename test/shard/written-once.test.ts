@@ -151,6 +151,21 @@ describe('recovery', () => {
     warn.mockRestore()
   })
 
+  test('warns too if the damage makes that batch look longer than the file', async () => {
+    const world = await readyWorld()
+    const warn = vi.spyOn(world.node.shards[0]!.options.log, 'warn')
+    await world.sent(LARGE, -1)
+    const disk = world.node.disk.afterProcessKill()
+    const bytes = disk.bytesOf(SEGMENT).slice()
+    const secondBatch = 12 + new DataView(bytes.buffer).getInt32(8)
+    bytes[secondBatch + 9]! ^= 0x40
+    disk.setBytes(SEGMENT, bytes)
+    await world.start(disk)
+    expect(lengths(world)).toEqual([5])
+    expect(warn).toHaveBeenCalledWith(expect.objectContaining({ path: SEGMENT }), expect.stringContaining('discarded'))
+    warn.mockRestore()
+  })
+
   test.each([
     ['written once', {}],
     ['of an os topic with flush.messages=1', { 'millrace.durability': 'os', 'flush.messages': '1' }],

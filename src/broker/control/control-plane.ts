@@ -224,6 +224,13 @@ export class ControlPlane {
   }
 
   async #onRecovered(recovered: RecoveredMetadata): Promise<void> {
+    const { discarded } = recovered.log
+    if (discarded !== null) {
+      this.#options.onProblem?.(
+        `${discarded.path}: ${discarded.bytes} bytes from byte ${discarded.position} on are not intact, and are discarded. ` +
+          'A crash has interrupted that write, or it is damaged: check the last change of topics, configs or ACLs',
+      )
+    }
     const { env, logDirectory, nodeId, crc32c, cluster = null, guardedSettings = null } = this.#options
     const outline = outlineOf(recovered)
     // The only voter has all the metadata that there is.

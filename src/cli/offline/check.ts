@@ -172,7 +172,7 @@ class DirectoryCheck {
     }
   }
 
-  async #readMetadata(): Promise<string> {
+  async #readMetadata(): Promise<string | null> {
     const { crc32c } = this.#native
     const metadata = await recoverMetadata({ disk: this.#disk, logDirectory: this.#metadataLogDir, crc32c })
     await metadata.log.close()
@@ -195,6 +195,12 @@ class DirectoryCheck {
     )
     this.#starts = new Map(starts.starts.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
     this.#disk.reset()
+    const { discarded } = metadata.log
+    if (discarded !== null) {
+      const detail = `the next start truncates ${discarded.bytes} bytes from byte ${discarded.position} on`
+      this.#report({ log: METADATA_TOPIC, verdict: 'torn', detail })
+      return null
+    }
     const { count, partitionCount } = this.#image.topics
     return `${count} topics with ${partitionCount} partitions, up to offset ${this.#image.offset}`
   }

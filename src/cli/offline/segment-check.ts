@@ -37,7 +37,8 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
   for (const [i, segment] of log.segments.entries()) {
     if (segment.drainedBytes === 0) continue
     const isSealed = i < log.segments.length - 1
-    const indexes = isSealed ? await indexesOf(options.disk, segment) : null
+    // A start rewrites the files of indexes that recovery has loaded, so a power cut may have left anything there.
+    const indexes = isSealed && segment.offsetIndex === null ? await indexesOf(options.disk, segment) : null
     const fault = await withFile(options.disk, segment.path, (file) => batches.check(file, segment, indexes))
     const name = segment.path.slice(segment.identity.directory.length + 1)
     // After a corrupt batch the expected offsets are unknown, so the check stops.

@@ -158,9 +158,11 @@ async function reportDiscarded(options: WalkOptions, walked: Walked, path: strin
     const header = new Uint8Array(BATCH_HEADER_BYTES)
     const hasHeader = (await file.read(header, position)) === BATCH_HEADER_BYTES
     const view = new DataView(header.buffer)
-    // A killed process may leave the beginning of a write, which nobody was told about.
+    // A killed process may leave the beginning of a write, which nobody was told about. Under an intent the batch may
+    // also be an acknowledged one with a damaged length.
     const isUnfinished = batchBaseOffset(view, 0) === walked.endOffset && batchBytes(view, 0) > bytes
-    if (hasHeader && !isUnfinished) options.onDiscarded(path, position, bytes)
+    const hasIntent = options.committedEndMax !== undefined
+    if (hasIntent ? bytes > 0 : hasHeader && !isUnfinished) options.onDiscarded(path, position, bytes)
   } finally {
     await file.close()
   }

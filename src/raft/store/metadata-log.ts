@@ -51,6 +51,8 @@ export class MetadataLog {
   private readonly segmentBytesMax: number
   private readonly position: ScanState
   readonly epochs = new LeaderEpochs()
+  /** What recovery has cut off the end, if anything. It cannot tell a torn write from damage there. */
+  discarded: { readonly path: string; readonly position: number; readonly bytes: number } | null = null
   private readonly replayFrom: number
   private file: DiskFile | null = null
   /** The segments in order. The last one is `file`. */
@@ -254,7 +256,8 @@ export class MetadataLog {
   private async truncateTornTail(file: DiskFile, isLast: boolean, together: OffsetRange | null): Promise<void> {
     const { endOffset } = this
     const { byteLength } = this.newest
-    if (byteLength < (await file.size())) {
+    const size = await file.size()
+    if (byteLength < size) {
       const isTogether = together !== null && together.from <= endOffset && endOffset < together.to
       const offsetMin = isTogether ? together.to : endOffset
       const later = isLast ? await findLaterBatch(file, byteLength + 1, offsetMin, this.crc32c) : byteLength
@@ -262,6 +265,7 @@ export class MetadataLog {
         const what = `a batch at offset ${endOffset} was written whole, as more was written after it`
         throw new CorruptLogError(file.path, byteLength, what)
       }
+      this.discarded = { path: file.path, position: byteLength, bytes: size - byteLength }
       await file.truncate(byteLength)
     }
     // The fsync is needed without a truncation too: the last process may have died between a write and its fsync.
