@@ -206,6 +206,7 @@ export class Storage {
       disk: env.disk,
       progress,
       reserveBytes,
+      undrainedBytesReserved: options.journalBytes,
       onChange: (isShort, freeBytes) => {
         const advice = options.isOnlyMemory ? `. It is memory: ${MORE_MEMORY_FILES}` : ''
         if (isShort)
@@ -422,7 +423,7 @@ export class Storage {
     const syncedSequence = this.#journal.unsyncedSequence - 1
     if (this.#sealTimer?.takeDue(syncedSequence, nowMs)) this.#journalFiles!.seal(syncedSequence)
     if (this.#checkpointPace.takeDue(nowMs)) this.#checkpointer!.startDue()
-    this.#space.run(nowMs, this.drainer.appendedBytes)
+    this.#space.run(nowMs, this.drainer.appendedBytes, this.drainer.bytesInMemory)
   }
 
   /** Switches the log between journaled and direct, if it wants to. Before there is a journal, `open` does that. */

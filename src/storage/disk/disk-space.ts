@@ -21,6 +21,8 @@ export interface DiskSpaceOptions {
   progress: readonly Int32Array[]
   /** The bytes that are kept free. */
   reserveBytes: number
+  /** The reserve has room for this many undrained bytes of the shard. Batches that wait for the journal may be more. */
+  undrainedBytesReserved: number
   /** Called when the directory stops or resumes accepting records, with the free space at the last check. */
   onChange: (isShort: boolean, freeBytes: number) => void
   /** Called when writes have waited for space so long that their requests should fail. */
@@ -36,6 +38,8 @@ export class DiskSpace {
   #isChecking = false
   #checkAtMs = 0
   #checkedAppended = 0
+  /** Of the appended bytes, this many had left memory when the check began whose result is `#freeBytes`. */
+  #checkedDrained = 0
   /** The time since which a write has been waiting for space. */
   #waitingSinceMs = Number.POSITIVE_INFINITY
 
@@ -60,12 +64,12 @@ export class DiskSpace {
     return !this.isShort && this.#freeBytes - bytes >= SPARE_RESERVES * this.#options.reserveBytes
   }
 
-  /** `appendedBytes` is the total since startup, from producers and from leaders. */
-  run(nowMs: number, appendedBytes: number): void {
-    const { reserveBytes, onChange, onStuck } = this.#options
+  /** `appendedBytes` is the total since startup, from producers and from leaders. `undrainedBytes` of them are in memory. */
+  run(nowMs: number, appendedBytes: number, undrainedBytes: number): void {
+    const { reserveBytes, undrainedBytesReserved, onChange, onStuck } = this.#options
     const appended = appendedBytes - this.#checkedAppended
     const isDue = nowMs >= this.#checkAtMs && (appended > 0 || this.isShort)
-    if (isDue || appended * CHECKED_PARTS >= reserveBytes) this.#check(nowMs, appendedBytes)
+    if (isDue || appended * CHECKED_PARTS >= reserveBytes) this.#check(nowMs, appendedBytes, undrainedBytes)
     const isWaiting = this.#isWaiting()
     if (!isWaiting) this.#waitingSinceMs = Number.POSITIVE_INFINITY
     else if (this.#waitingSinceMs === Number.POSITIVE_INFINITY) this.#waitingSinceMs = nowMs
@@ -73,7 +77,8 @@ export class DiskSpace {
       this.#waitingSinceMs = nowMs
       onStuck()
     }
-    const isShort = isWaiting || this.#freeBytes < reserveBytes
+    const unreservedBytes = Math.max(0, appendedBytes - this.#checkedDrained - undrainedBytesReserved)
+    const isShort = isWaiting || this.#freeBytes - unreservedBytes < reserveBytes
     if (isShort === this.isShort) return
     this.isShort = isShort
     onChange(isShort, isWaiting ? 0 : this.#freeBytes)
@@ -91,7 +96,7 @@ export class DiskSpace {
     return false
   }
 
-  #check(nowMs: number, appendedBytes: number): void {
+  #check(nowMs: number, appendedBytes: number, undrainedBytes: number): void {
     if (this.#isChecking) return
     const { disk, directory, onFailure } = this.#options
     this.#isChecking = true
@@ -101,6 +106,7 @@ export class DiskSpace {
       .freeBytes(directory)
       .then((freeBytes) => {
         this.#freeBytes = freeBytes
+        this.#checkedDrained = appendedBytes - undrainedBytes
       }, onFailure)
       .finally(() => {
         this.#isChecking = false
