@@ -32,7 +32,7 @@ export class WriteState {
     return nowSeconds - this.#readAtSeconds
   }
 
-  /** A follower has fetched records. */
+  /** A follower has fetched records, or is expected to. */
   onFollowerRead(): void {
     this.#wasReadByFollower = true
   }

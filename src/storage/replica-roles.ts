@@ -83,6 +83,8 @@ export class ReplicaRoles {
 
   #lead(log: PartitionLog, image: PartitionImage): void {
     this.#options.beginEpoch(log)
+    // The previous leader may be restarting. It will want the next records, although it has never fetched from here.
+    if (image.replicas.length > 1) log.writes.onFollowerRead()
     // Producers go on waiting: their records are still in the leader's log.
     log.partition.makeLeader(log.highWatermark, this.#othersOf(image))
     this.#options.onLed(log)

@@ -290,3 +290,14 @@ describe('a fetch session', () => {
     await lead(partition)
   })
 })
+
+test('a new leader keeps its records in the page cache for a follower that has never fetched from it', async () => {
+  const partition = await followed()
+  await partition.change({ leader: 1, isr: [1] })
+  const drainedBefore = shards.count('drainedBytes')
+  const uncachedBefore = shards.count('uncachedBytes')
+  const batch = batchOf([{ value: 'x'.repeat(200_000) }])
+  for (let i = 0; i < 20; i++) await produce(partition.near, partition.topic, 0, batch)
+  await expect.poll(() => shards.count('drainedBytes') - drainedBefore).toBeGreaterThan(1_000_000)
+  expect(shards.count('uncachedBytes')).toBe(uncachedBefore)
+})
