@@ -38,6 +38,7 @@ export class Shard extends ShardParts {
       this.logs.storage.open()
       this.logs.manager.removeLeaving()
       this.coordination.coordinators.open()
+      this.coordination.transactions.open()
       this.logs.tier.built?.replicas.open()
       this.logs.upkeep.open(this.options.env.clock.nowMs())
       this.replication?.followers?.open(this.logs.manager.localRoutes())

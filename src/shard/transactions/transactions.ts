@@ -34,6 +34,7 @@ export class Transactions {
   /** Markers and fsyncs wait for disks and replicas, so they do not share connections with the requests to coordinators. */
   readonly #toCoordinators: BrokersPart
   readonly #toReplicas: BrokersPart
+  #isOpen = false
 
   constructor(options: TransactionsOptions) {
     const { nodeId, image, settings, clock, wake, takeProducerId, newBrokerRequests } = options
@@ -58,10 +59,15 @@ export class Transactions {
     this.verificationRequests = new VerificationRequests({ image, brokerRequests: this.#toCoordinators })
   }
 
+  /** Called when the shard's coordinators have started. Before that, every recovered transaction would seem to hang. */
+  open(): void {
+    this.#isOpen = true
+  }
+
   /** Runs once a tick. */
   run(nowMs: number): void {
     this.#markers.run(nowMs)
-    this.hanging.run(nowMs)
+    if (this.#isOpen) this.hanging.run(nowMs)
     this.#toCoordinators.run(nowMs)
     this.#toReplicas.run(nowMs)
   }
