@@ -207,7 +207,9 @@ describe('recovery', () => {
       disk.isUnreadable = (path, _from, to) => path === SEGMENT && to > 151_552
     })
     expect(lengths(durable)).toEqual([LARGE.length, LARGE.length, LARGE.length])
-    await expect(os.restart(unreadableFrom(151_552))).rejects.toThrow(`read ${SEGMENT}: EIO`)
+    await expect(os.restart(unreadableFrom(151_552))).rejects.toThrow(
+      `read ${SEGMENT}: EIO. If a write to this disk has failed before, unmount`,
+    )
   })
 
   const flipLastBatch = (disk: FakeDisk) => {

@@ -328,8 +328,12 @@ export class BrokerShards {
         },
         onTimeTrusted: (wallMs) => trustedTime.store(wallMs).catch(onFatal),
         onDirectoryLost,
-        onFatal: (error, disk) =>
-          onFatal(disk === null ? error : new DiskError(disk.operation, disk.path, disk.code, error)),
+        onFatal: (error, disk) => {
+          if (disk === null) return onFatal(error)
+          const diskError = new DiskError(disk.operation, disk.path, disk.code, error)
+          diskError.message = error.message
+          onFatal(diskError)
+        },
       })
       return shard
     })

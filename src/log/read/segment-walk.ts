@@ -196,7 +196,11 @@ async function walkSegment(
       },
     })
     // An unreadable block may be readable again later, so it ends only a log that needs nothing beyond it.
-    if (readable.error !== null && walked.endOffset < limitOf(options) && !options.isRestJournaled) throw readable.error
+    if (readable.error !== null && walked.endOffset < limitOf(options) && !options.isRestJournaled) {
+      // ext4 refuses to read the blocks of a failed write until it is mounted again.
+      readable.error.message += '. If a write to this disk has failed before, unmount and mount it, and start again'
+      throw readable.error
+    }
     segment.drainedBytes = segment.appendedBytes
     if (size > segment.appendedBytes) {
       checkEnd(options, walked, segment.path)
