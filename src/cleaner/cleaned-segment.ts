@@ -73,7 +73,7 @@ export class CleanedSegment {
     if (this.#buffer.mark >= this.#bufferBytes) await this.#write()
   }
 
-  /** Resolves when the segment's bytes are durable. Its name is not yet, nor are the indexes, which can be rebuilt. */
+  /** Resolves when the segment's bytes and indexes are durable, as those of any sealed segment. Their names are not yet. */
   async finish(): Promise<void> {
     const { segment } = this
     segment.seal()
@@ -126,6 +126,7 @@ export class CleanedSegment {
     const file = await this.#open(kind)
     try {
       await file.write(bytes, 0)
+      await file.sync()
     } finally {
       await file.close()
     }

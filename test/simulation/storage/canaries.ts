@@ -149,7 +149,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
-    seed: 11,
+    seed: 19,
     install: () => {
       let writeEnd = 0
       return together(
@@ -272,7 +272,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'moved-log-left-in-the-old-journal': {
     breaks: /ends at offset \d+, but the journal has batches up to/,
-    seed: 21,
+    seed: 47,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
