@@ -42,7 +42,7 @@ import { checkSegments } from './segment-check.ts'
 const JOURNAL_FILE_BYTES_MAX = 1 << 30
 
 /**
- * `whole`: intact. `torn`: the next start truncates an end that has no acknowledged record. `stray`: it belongs to no partition.
+ * `whole`: intact. `torn`: the next start discards a last write that a crash may have interrupted. `stray`: it belongs to no partition.
  * `damaged`: fsynced data is corrupt or missing, or an index is wrong.
  */
 export type Verdict = 'whole' | 'torn' | 'stray' | 'damaged'

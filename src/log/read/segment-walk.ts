@@ -57,7 +57,7 @@ export interface WalkOptions {
   /** The journal has every committed batch from `syncedOffset` on, so nothing is lost wherever the walk ends after that. */
   isRestJournaled?: boolean
   evictFile: EvictFile
-  /** Called before bytes of a log whose end is unknown are cut off, unless they are only the beginning of a batch. */
+  /** Called before bytes are truncated that may have been acknowledged. */
   onDiscarded?: (path: string, position: number, bytes: number) => void
   /** The wall-clock time, for producers whose last activity is unknown. */
   nowMs: number

@@ -51,7 +51,7 @@ export class MetadataLog {
   private readonly segmentBytesMax: number
   private readonly position: ScanState
   readonly epochs = new LeaderEpochs()
-  /** What recovery has cut off the end, if anything. It cannot tell a torn write from damage there. */
+  /** This names the bytes that recovery has truncated, or is null. Recovery cannot tell a torn last write from damage. */
   discarded: { readonly path: string; readonly position: number; readonly bytes: number } | null = null
   private readonly replayFrom: number
   private file: DiskFile | null = null

@@ -38,7 +38,7 @@ export class DiskSpace {
   #isChecking = false
   #checkAtMs = 0
   #checkedAppended = 0
-  /** Of the appended bytes, this many had left memory when the check began whose result is `#freeBytes`. */
+  /** This many bytes were drained when `#freeBytes` was read, so that figure accounts for them already. */
   #checkedDrained = 0
   /** The time since which a write has been waiting for space. */
   #waitingSinceMs = Number.POSITIVE_INFINITY
