@@ -83,6 +83,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A segment on {{ $labels.instance }} is corrupt.'
+      - alert: MillraceRepairIsStuck
+        expr: millrace_damaged_replicas{state="repairing"} > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A damaged replica on {{ $labels.instance }} is still not repaired: see millrace status.'
+      - alert: MillraceRecordsLost
+        expr: millrace_damaged_replicas{state="lost"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A partition on {{ $labels.instance }} lacks records that no other replica has: see millrace status.'
       - alert: MillraceTransactionHangs
         expr: millrace_open_transaction_seconds{state="Hanging"}
         for: 1m

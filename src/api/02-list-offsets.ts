@@ -23,6 +23,7 @@ import {
   LOG_BYTES,
   LOG_END_TIMESTAMP,
   MAX_TIMESTAMP,
+  offsetToVerifyOf,
   REPLICA_SYNCED,
   SYNCED,
 } from '../model/offset-marks.ts'
@@ -122,6 +123,7 @@ async function validate(topic: string, requested: Requested, context: ShardConte
   const isKnown =
     timestamp >= 0 ||
     arrivalMinutesOf(timestamp) > 0 ||
+    offsetToVerifyOf(timestamp) >= 0 ||
     context.apiVersion >= (SPECIAL_TIMESTAMPS_FROM.get(timestamp) ?? Number.POSITIVE_INFINITY)
   if (!isKnown) return ErrorCode.UnsupportedVersion
   return validateLeader(topic, partitionIndex, context, currentLeaderEpoch)

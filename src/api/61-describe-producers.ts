@@ -9,8 +9,10 @@ import { type DescribeProducersRequest, describeProducersCodec } from '../wire/g
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { isTopicAllowed, topicDenied } from './permissions.ts'
+import { servePrivateCall } from './private-calls.ts'
 
 export const describeProducers = defineControlApi(describeProducersCodec, async (request, context) => {
+  if (request.call !== undefined) return { topics: [], callResult: await servePrivateCall(request.call, context) }
   const requested = [...partitionsOf(request)]
   const names = requested.flatMap(([topic, partitions]) =>
     Array.from(partitions, (partition) => ({ topic, partition })),

@@ -15,9 +15,8 @@ import {
 } from '../model/mirror.ts'
 import type { ControlContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
+import { isLike, parsedJson } from './json-shapes.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-
-const JSON_BYTES_MAX = 8 << 20
 
 const STATE: MirrorState = {
   ...NEVER_MIRRORED,
@@ -73,23 +72,6 @@ export async function serveMirrorChanges(bytes: Uint8Array, validateOnly: boolea
 
 /** Returns null unless the JSON has the members and types of the example. Every shard will read what is stored. */
 function parsedLike<Value>(bytes: Uint8Array, example: Value): Value | null {
-  try {
-    const value = bytes.length > JSON_BYTES_MAX ? null : JSON.parse(Buffer.from(bytes).toString())
-    return isLike(value, example) ? value : null
-  } catch {
-    return null
-  }
-}
-
-function isLike(value: unknown, example: unknown): boolean {
-  if (Array.isArray(example)) return Array.isArray(value) && value.every((item) => isLike(item, example[0]))
-  if (typeof example === 'number') return Number.isInteger(value)
-  if (typeof example !== 'object') return typeof value === typeof example
-  const members = Object.entries(example!).filter(
-    ([key]) => !OPTIONAL_MEMBERS.includes(key) || Object.hasOwn(value ?? {}, key),
-  )
-  return (
-    Object.keys(value ?? {}).length === members.length &&
-    members.every(([key, each]) => isLike(Reflect.get(value!, key), each))
-  )
+  const value = parsedJson(bytes)
+  return isLike(value, example, OPTIONAL_MEMBERS) ? value : null
 }

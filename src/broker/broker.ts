@@ -212,6 +212,7 @@ class LocalBroker implements EngineBroker {
       onWorkerEnded: (shardIndex) => turns.onThreadEnded(shardIndex),
       onApplied: (offset) => this.#membership.onApplied(offset),
       alterIsr: (changes, shard) => this.#membership.alterIsr(changes, shard),
+      markDamaged: (marks) => this.#membership.markDamaged(marks),
       onSlowBroker: (brokerId) => this.#membership.onSlowBroker(brokerId),
       onDisk: (isFull) => this.#membership.onDisk(isFull),
       log,

@@ -113,7 +113,7 @@ export const MILLRACE_DEFINITIONS = {
     type: 'LONG',
     default: '604800000',
     min: -1,
-    documentation: 'How often each sealed segment is read again to detect corruption. -1 disables scrubbing.',
+    documentation: 'How often each segment is read again to detect corruption. -1 disables scrubbing.',
   },
   'millrace.scrub.bytes.per.second.max': {
     type: 'LONG',

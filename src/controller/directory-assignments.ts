@@ -1,5 +1,6 @@
 // Decides AssignReplicasToDirs, by which a broker reports the log directory of each replica (KIP-858). Pure.
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
+import { damagedIdOf } from '../model/directory-ids.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
@@ -24,15 +25,16 @@ export function assignDirectories(
     const partition = topic.partitions[partitionId]
     if (partition === undefined) return ErrorCode.UnknownTopicOrPartition
     if (!partition.replicas.includes(brokerId)) return ErrorCode.NotLeaderOrFollower
-    // A replica that leaves a lost directory begins empty, so it is no longer eligible to lead.
+    // A replica that leaves a lost directory begins empty, so it is no longer eligible to lead. A repaired one is.
     const before = partition.directories[partition.replicas.indexOf(brokerId)]
-    const isEmpty = !brokers.hasDirectory(brokerId, before) && brokers.hasDirectory(brokerId, directory)
+    const isRepaired = before === damagedIdOf(directory)
+    const isEmpty = !isRepaired && !brokers.hasDirectory(brokerId, before) && brokers.hasDirectory(brokerId, directory)
     // Only now does the controller know that a partial copy has more records than this replica.
     const hasPartialCopy = isEmpty && partition.addingReplicas.length > 0
     const change: RequestedChange = {
       placed: { brokerId, directory },
       ...(isEmpty && { uncleanBroker: brokerId, emptiedBroker: brokerId }),
-      ...(hasPartialCopy && { election: onlineElection(state, topic) }),
+      ...((hasPartialCopy || isRepaired) && { election: onlineElection(state, topic) }),
     }
     const circumstances = circumstancesOf(state, topic, partitionId)
     const record = changePartition(topic.topicId, partitionId, partition, change, circumstances)

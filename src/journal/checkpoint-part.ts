@@ -26,9 +26,14 @@
 //           16  the log has no transactions unless flag 4 is set; without 16 its writer did not track them
 //           32  records before the log start may be in the tier
 //           64  the transaction state must be rebuilt from the segments
+//          128  the row has damage, after any transaction state: see checkpoint-damage.ts
 //
-// A part has version 1, version 2 if one of its rows has flag 8, or version 3 with flag 32. A release that does not know these flags
-// would take a gap for the log end, or evicted records for deleted ones, so the version makes it reject the checkpoint.
+// A part has version 1, version 2 if one of its rows has flag 8, version 3 with flag 32, or version 4 with flag 128. A release that
+// does not know these flags would take a gap for the log end, evicted records for deleted ones, or a damaged log for a whole one. So
+// the version makes it reject the checkpoint.
+//
+// The list of leader epochs begins with the sealed segments: the complement of a segment's size stands in place of the epoch, and its
+// base offset in place of the start offset. Releases before format 5 skip such negative epochs, so a downgrade stays possible.
 //
 //   transactions: u32 producers, u32 segments that have a .txnindex, then for each producer i64 id, i32 epoch, i32 coordinator
 //   epoch, i64 first offset of its open transaction, i64 timestamp, and for each segment i64 base offset
@@ -38,6 +43,7 @@
 import type { Crc32c } from '../lib/crc32c.ts'
 import { getInt64Little, setInt64Little } from '../lib/int64.ts'
 import { uuidFromBytes, uuidToWords, ZERO_UUID } from '../model/uuid.ts'
+import { damageBytes, decodeDamage, encodeDamage } from './checkpoint-damage.ts'
 import type { PartitionCheckpoint } from './checkpoint-row.ts'
 
 export const PART_HEADER_BYTES = 72
@@ -48,6 +54,7 @@ export const PART_VERSION = 1
 const MAGIC = 0x504b434d
 const VERSION_SPARSE = 2
 const VERSION_TIERED = 3
+const VERSION_DAMAGED = 4
 const ROW_BYTES = 92
 const FLAG_WALKED = 1
 const FLAG_KEPT = 2
@@ -56,6 +63,7 @@ const FLAG_SPARSE = 8
 const FLAG_FOLLOWS_TRANSACTIONS = 16
 const FLAG_TIERED = 32
 const FLAG_STALE_TRANSACTIONS = 64
+const FLAG_DAMAGE = 128
 const KEPT_LENGTH_BYTES = 4
 /** The offset of the batches in a row that has nothing else. */
 const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
@@ -113,8 +121,8 @@ export function decodePartHeader(bytes: Uint8Array, path: string, checksum: Crc3
   view.setUint32(4, 0, true)
   if (view.getUint32(0, true) !== MAGIC || checksum(copy, 0, PART_HEADER_BYTES, 0) !== expected) return null
   const version = view.getUint32(8, true)
-  if (version < PART_VERSION || version > VERSION_TIERED) {
-    throw new Error(`${path}: unsupported checkpoint version ${version}; the latest known is ${VERSION_TIERED}`)
+  if (version < PART_VERSION || version > VERSION_DAMAGED) {
+    throw new Error(`${path}: unsupported checkpoint version ${version}; the latest known is ${VERSION_DAMAGED}`)
   }
   return {
     version,
@@ -132,17 +140,23 @@ export function decodePartHeader(bytes: Uint8Array, path: string, checksum: Crc3
   }
 }
 
-export function versionFor({ isTiered, isSparse }: PartitionCheckpoint): number {
+export function versionFor({ damage, isTiered, isSparse }: PartitionCheckpoint): number {
+  if (damage !== undefined) return VERSION_DAMAGED
   if (isTiered) return VERSION_TIERED
   return isSparse ? VERSION_SPARSE : PART_VERSION
 }
 
 export function rowBytes(row: PartitionCheckpoint): number {
-  let bytes = ROW_BYTES + row.leaderEpochs.length * EPOCH_BYTES + row.producers.length * PRODUCER_BYTES
+  let bytes = ROW_BYTES + epochEntriesOf(row) * EPOCH_BYTES + row.producers.length * PRODUCER_BYTES
   for (const { batches } of row.producers) bytes += batches.length * PRODUCER_BATCH_BYTES
   if (row.transactions !== undefined) bytes += transactionsBytes(row.transactions)
+  if (row.damage !== undefined) bytes += damageBytes(row.damage)
   if (row.kept !== undefined) bytes += KEPT_LENGTH_BYTES + row.kept.length
   return bytes
+}
+
+function epochEntriesOf({ sealedSegments, leaderEpochs }: PartitionCheckpoint): number {
+  return (sealedSegments?.length ?? 0) + leaderEpochs.length
 }
 
 /** `view` has room for `rowBytes(row)` from `start` on. Returns where the row ends. */
@@ -157,7 +171,7 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
   view.setInt32(start + 60, row.segmentLargestTimestampOffset, true)
   setInt64Little(view, start + 64, row.segmentFirstTimestamp)
   setInt64Little(view, start + 72, row.segmentLargestTimestamp)
-  view.setUint32(start + 80, row.leaderEpochs.length, true)
+  view.setUint32(start + 80, epochEntriesOf(row), true)
   view.setUint32(start + 84, row.producers.length, true)
   const transactionsFlag = row.transactions === undefined ? 0 : FLAG_TRANSACTIONS
   const followsFlag = row.followsTransactions ? FLAG_FOLLOWS_TRANSACTIONS : 0
@@ -167,9 +181,15 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
     contentFlags |
     (row.isSparse ? FLAG_SPARSE : 0) |
     (row.isTiered ? FLAG_TIERED : 0) |
-    (row.hasStaleTransactions ? FLAG_STALE_TRANSACTIONS : 0)
+    (row.hasStaleTransactions ? FLAG_STALE_TRANSACTIONS : 0) |
+    (row.damage === undefined ? 0 : FLAG_DAMAGE)
   view.setUint32(start + 88, flags, true)
   let at = start + ROW_BYTES
+  for (const { baseOffset, bytes } of row.sealedSegments ?? []) {
+    view.setInt32(at, ~bytes, true)
+    setInt64Little(view, at + 4, baseOffset)
+    at += EPOCH_BYTES
+  }
   for (const [epoch, startOffset] of row.leaderEpochs) {
     view.setInt32(at, epoch, true)
     setInt64Little(view, at + 4, startOffset)
@@ -190,6 +210,7 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
     }
   }
   if (row.transactions !== undefined) at = encodeTransactions(view, at, row.transactions)
+  if (row.damage !== undefined) at = encodeDamage(view, at, row.damage)
   if (row.kept === undefined) return at
   view.setUint32(at, row.kept.length, true)
   new Uint8Array(view.buffer, view.byteOffset + at + KEPT_LENGTH_BYTES, row.kept.length).set(row.kept)
@@ -358,7 +379,13 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
   if ((flags & FLAG_STALE_TRANSACTIONS) !== 0) row.hasStaleTransactions = true
   if ((flags & FLAG_FOLLOWS_TRANSACTIONS) !== 0) row.followsTransactions = true
   for (let i = 0; i < epochs; i++) {
-    row.leaderEpochs.push([view.getInt32(at, true), getInt64Little(view, at + 4)])
+    const epoch = view.getInt32(at, true)
+    const offset = getInt64Little(view, at + 4)
+    if (epoch >= 0) row.leaderEpochs.push([epoch, offset])
+    else {
+      row.sealedSegments ??= []
+      row.sealedSegments.push({ baseOffset: offset, bytes: ~epoch })
+    }
     at += EPOCH_BYTES
   }
   for (let i = 0; i < producers; i++) {
@@ -388,6 +415,12 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
     if (transactions === null) return null
     row.transactions = transactions
     at += transactionsBytes(transactions)
+  }
+  if ((flags & FLAG_DAMAGE) !== 0) {
+    const damage = decodeDamage(view, at, end)
+    if (damage === null) return null
+    row.damage = damage
+    at += damageBytes(damage)
   }
   if ((flags & FLAG_KEPT) !== 0) {
     const length = at + KEPT_LENGTH_BYTES > end ? -1 : view.getUint32(at, true)

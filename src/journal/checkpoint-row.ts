@@ -1,6 +1,12 @@
 // A partition's row in a checkpoint. checkpoint-part.ts encodes it.
+import type { StoredDamage } from '../log/damage.ts'
 import type { ProducerBatch } from '../log/producers/producer-state.ts'
 import type { TransactionalProducer } from '../log/producers/transactions.ts'
+
+export interface SealedSegment {
+  readonly baseOffset: number
+  readonly bytes: number
+}
 
 export interface PartitionCheckpoint {
   topicId: string
@@ -26,6 +32,9 @@ export interface PartitionCheckpoint {
   segmentLargestTimestamp: number
   segmentLargestTimestampOffset: number
   leaderEpochs: [number, number][]
+  /** The segments before the one at `segmentBaseOffset`, by which recovery notices a file that is missing or short. */
+  sealedSegments?: SealedSegment[]
+  damage?: StoredDamage
   producers: { producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }[]
   /** The release that wrote the row tracks transactions. Earlier ones did not, so their rows say nothing about them. */
   followsTransactions?: boolean

@@ -20,6 +20,11 @@ export class CheckpointMarks {
   #isRowWalked = false
   #hasWalkedRow = false
   #logStart = 0
+  /**
+   * Rows do not list the segments before this offset, because their files are about to be replaced. Recovery would take
+   * the new files for damage. Call `PartitionLog.beforeRowChange` before a change.
+   */
+  listedFrom = 0
 
   /** The base offset of the segment in which the last durable row ends. The row knows earlier segments by name only. */
   get durableOffset(): number {

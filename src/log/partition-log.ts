@@ -19,6 +19,7 @@ import type { LeaderEpochs } from '../replication/leader-epochs.ts'
 import type { AppendedBatch } from './appended-batch.ts'
 import { type Arrivals, forgetArrivals, newArrivals, noteArrival } from './arrivals.ts'
 import { CheckpointMarks } from './checkpoint-marks.ts'
+import { Damage } from './damage.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
 import { LogProgress } from './log-progress.ts'
@@ -75,6 +76,8 @@ export class PartitionLog extends LogProgress {
   retentionHold: RetentionHold | null = null
   /** It is null unless the topic is tiered, or has been. */
   tier: TierState | null
+  /** It is null while the replica is healthy. */
+  damage: Damage | null
   /** The callers that wait for a truncation or a move to end. */
   #onStable: (() => void)[] | null = null
 
@@ -100,6 +103,7 @@ export class PartitionLog extends LogProgress {
     this.isSparse = state.isSparse === true
     this.#rows = rows
     this.tier = state.tier ? new TierState(state.tier) : null
+    this.damage = state.damage ?? null
   }
 
   /** The first offset that clients can read. */
@@ -161,6 +165,31 @@ export class PartitionLog extends LogProgress {
   /** Call this before changing anything that the log's checkpoint row records: a checkpoint in flight needs the row as it was. */
   beforeRowChange(): void {
     if (this.#rows !== null) this.#rows.changing(this)
+  }
+
+  // --- damage -------------------------------------------------------------------------------------------------------
+
+  /** Returns the log's damage for the caller to change. The log counts as damaged from now on. */
+  changeDamage(): Damage {
+    this.beforeRowChange()
+    this.damage ??= new Damage()
+    return this.damage
+  }
+
+  /** Returns the first offset from `offset` on that is in no hole, and in no segment that awaits its repair. */
+  readableFrom(offset: number): number {
+    if (this.damage === null || offset < this.localStartOffset) return offset
+    const hole = this.damage.holeFrom(offset)
+    if (hole !== undefined && hole.from <= offset) return hole.to
+    const { drainedOffset } = this
+    if (offset >= drainedOffset) return offset
+    const segment = this.segmentOf(offset)
+    return this.damage.segments.has(segment.baseOffset) ? Math.min(this.endOffsetOf(segment), drainedOffset) : offset
+  }
+
+  /** A read that begins at `offset` must end before the returned offset, or it would pass a hole unnoticed. */
+  readableUpTo(offset: number): number {
+    return this.damage?.holeFrom(offset)?.from ?? Number.POSITIVE_INFINITY
   }
 
   // --- appending ----------------------------------------------------------------------------------------------------
@@ -319,6 +348,11 @@ export class PartitionLog extends LogProgress {
     return this.#list.of(offset)
   }
 
+  /** The base offset of the next segment, or the log end offset for the active one. */
+  endOffsetOf(segment: Segment): number {
+    return this.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)?.baseOffset ?? this.endOffset
+  }
+
   /** Begins a new segment for the next batch. Nothing happens while the active segment is empty. */
   roll(): void {
     if (this.active.appendedBytes === 0) return
@@ -372,6 +406,7 @@ export class PartitionLog extends LogProgress {
     this.beginAt(offset)
     this.leaderEpochs.truncateBefore(this.logStartOffset)
     if (offset === this.endOffset) this.roll()
+    this.damage?.forgetBefore(offset, this.segmentOf(offset).baseOffset)
     this.waits.wakeReaders()
   }
 
@@ -459,6 +494,7 @@ export class PartitionLog extends LogProgress {
     this.beforeRowChange()
     this.checkpoint.onTruncated(segment.baseOffset)
     const gone = this.#list.truncateTo(segment)
+    this.#truncateDamage(offset)
     this.endAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
@@ -478,6 +514,7 @@ export class PartitionLog extends LogProgress {
     this.checkpoint.onTruncated(this.active.baseOffset)
     const gone = this.tail!.truncateFrom(offset)
     this.active.truncateTo(position, offset, times)
+    this.#truncateDamage(offset)
     this.endAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
@@ -494,6 +531,7 @@ export class PartitionLog extends LogProgress {
     this.beforeRowChange()
     this.checkpoint.onTruncated(0)
     const gone = this.#list.takeAll()
+    this.#truncateDamage(0)
     this.endAt(offset)
     // The records before `offset` were committed, and then deleted.
     this.partition.learnCommitted(offset)
@@ -509,6 +547,15 @@ export class PartitionLog extends LogProgress {
     this.#beginSegment()
     this.waits.wakeReaders()
     return gone
+  }
+
+  /** A truncation within a hole or a damaged segment goes back to the last intact batch, and so may take committed records. */
+  #truncateDamage(offset: number): void {
+    const { damage, highWatermark } = this
+    if (damage === null) return
+    damage.forgetFrom(offset)
+    const isWanted = this.config.mirror?.phase === 'truncating'
+    if (offset < highWatermark && !isWanted) damage.requiredEnd = Math.max(damage.requiredEnd, highWatermark)
   }
 
   /** Ends all appends and reads, because the partition has left this shard or its log directory has failed. */
@@ -537,4 +584,5 @@ export interface RecoveredLog {
   /** Only a log from another shard has them. */
   arrivals?: Arrivals
   tier?: StoredTier
+  damage?: Damage
 }

@@ -16,3 +16,23 @@ export function isUnplaced(directory: Uuid | undefined): boolean {
 export function isReserved(directory: Uuid): boolean {
   return /^A{20}[A-Y][AQgw]$/.test(directory)
 }
+
+/** A random id begins like this once in 2^36 times. */
+const DAMAGED_PREFIX = 'DAMAGE'
+
+/**
+ * Returns the id under which the metadata lists the damaged replicas of a log directory. No broker registers it, so every
+ * controller, Apache Kafka's too, takes such a replica for offline, and does not elect it.
+ */
+export function damagedIdOf(directory: Uuid): Uuid {
+  return DAMAGED_PREFIX + directory.slice(DAMAGED_PREFIX.length)
+}
+
+export function isMarkedDamaged(directory: Uuid | undefined): boolean {
+  return directory?.startsWith(DAMAGED_PREFIX) === true
+}
+
+/** Returns the index of the directory that the metadata's id stands for, marked or not; -1 if there is none. */
+export function indexOfDirectory(directories: readonly Uuid[], id: Uuid): number {
+  return isMarkedDamaged(id) ? directories.findIndex((each) => damagedIdOf(each) === id) : directories.indexOf(id)
+}

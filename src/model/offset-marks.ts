@@ -61,3 +61,19 @@ export function timestampOfLossAge(ageMs: number): number {
 export function lossAgeOfTimestamp(timestamp: number): number {
   return timestamp < REPLICA_SYNCED ? REPLICA_SYNCED - 1 - timestamp : Number.POSITIVE_INFINITY
 }
+
+/** The marks from here down carry an offset. Those of `arrivedWithin` are far above. */
+const VERIFY = -(2 ** 32)
+
+/**
+ * Returns the mark by which a reader says that the batch at `offset` has reached it damaged. Any replica checks those
+ * bytes, and responds with `offset` if they are intact, or else with the next offset that it can read.
+ */
+export function verifyMark(offset: number): number {
+  return VERIFY - offset
+}
+
+/** Returns -1 for a timestamp that is not from `verifyMark`. */
+export function offsetToVerifyOf(timestamp: number): number {
+  return timestamp <= VERIFY && Number.isSafeInteger(timestamp) ? VERIFY - timestamp : -1
+}

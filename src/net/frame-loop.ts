@@ -11,6 +11,7 @@ import type { Clock } from '../lib/env.ts'
 import { List, removeFirst } from '../lib/list.ts'
 import type { Arena, ArenaView } from '../memory/arena.ts'
 import { Pieces } from '../memory/pieces.ts'
+import { NO_DAMAGE } from '../model/damage.ts'
 import {
   CLOSED_BY_PEER,
   COUNTER_WORDS,
@@ -250,6 +251,7 @@ export class FrameLoop {
       isDiskFull: reports?.isDiskFull ?? false,
       cleaning: reports?.cleaning ?? { dirtyBytes: 0, dirtyRatioMax: 0, idleMs: 0, logsSetAside: 0 },
       tier: reports?.tier ?? totalOf([]),
+      damage: reports?.damage ?? NO_DAMAGE,
       queueNotices: reports?.queueNotices ?? [],
       rejectedMarkers: reports?.rejectedMarkers ?? [],
       heldPartitions: reports?.heldPartitions ?? [],

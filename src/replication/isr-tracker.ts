@@ -16,6 +16,8 @@ export interface OtherReplicas {
   readonly inSync: readonly number[]
   /** Replicas that a reassignment adds, and that do not count for min.insync.replicas yet: see `inSyncMinOf`. Default: none. */
   readonly copying?: readonly number[]
+  /** The replicas that the metadata marks as damaged. Default: none. */
+  readonly damaged?: readonly number[]
   /** A reassignment is removing the leader's own replica. Default: false. */
   readonly removesLeader?: boolean
   readonly partitionEpoch: number
@@ -229,7 +231,7 @@ export class IsrTracker {
     const able = this.#followers.filter((each) =>
       inSync.includes(each.id)
         ? !isOutOfSync(each, log, context)
-        : mayGrow && hasRequired(each) && canJoin(each, log, context),
+        : mayGrow && hasRequired(each) && !this.#isKeptOut(each, log) && canJoin(each, log, context),
     )
     const members = this.#sparesSlow(able, log, context) ? able.filter(({ id }) => id !== context.slowId) : able
     if (members.length === inSync.length && members.every(({ id }) => inSync.includes(id))) return null
@@ -251,6 +253,7 @@ export class IsrTracker {
     return this.#followers.filter((each) => {
       if (inSync.includes(each.id)) return false
       if (this.#proposed?.includes(each)) return true
+      if (this.#isKeptOut(each, log)) return false
       if (each.id === context.slowId && this.#sparesSlow(this.#followers, log, context)) return false
       return hasCaughtUp(each, log, context) && context.mayJoin(each.id, each.brokerEpoch)
     })
@@ -274,6 +277,13 @@ export class IsrTracker {
 
     const rack = context.rackOf(slowId)
     return rack === null || rack === context.leaderRack || prompt.some(({ id }) => context.rackOf(id) === rack)
+  }
+
+  /** A damaged replica stores new records as well as any, so it joins if producers would be rejected without it. */
+  #isKeptOut({ id }: Follower, { config }: LeaderLog): boolean {
+    const others = this.#others
+    if (others.damaged?.includes(id) !== true) return false
+    return 1 + others.inSync.length >= inSyncMinOf(config.minInSyncReplicas, others)
   }
 
   #find(replica: number): Follower | undefined {

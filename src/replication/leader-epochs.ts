@@ -48,9 +48,14 @@ export class LeaderEpochs {
 
   /** The epoch that the record at `offset` was, or will be, written in; -1 if that is not known. */
   at(offset: number): number {
-    let epoch = -1
-    for (let i = 0; i < this.#epochs.length && this.#startOffsets[i]! <= offset; i++) epoch = this.#epochs[i]!
-    return epoch
+    let low = 0
+    let high = this.count
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#startOffsets[middle]! <= offset) low = middle + 1
+      else high = middle
+    }
+    return low === 0 ? -1 : this.#epochs[low - 1]!
   }
 
   /** Returns where this log diverges from one that ends at `offset` with a record of `epoch`; null if it does not. */

@@ -49,6 +49,12 @@ export class Partition extends HighWatermarkTracker {
     return this.isr?.others.removesLeader === true
   }
 
+  /** Whether a replica that is not known to be damaged could succeed this leader. */
+  get hasHealthyFollower(): boolean {
+    const others = this.isr?.others
+    return others?.inSync.some((id) => others.damaged?.includes(id) !== true) === true
+  }
+
   /** Whether another leader could lack a record that this one has acknowledged. */
   get hasUnreplicatedAcknowledgements(): boolean {
     return this.isLeader && !this.isReplicatedTo(this.acknowledgedEnd)

@@ -19,7 +19,7 @@ import { Transactions, type TransactionsOptions } from './transactions/transacti
 const MARKER_TIMEOUT_MS = 30_000
 
 export interface CoordinationOptions
-  extends Pick<CoordinatorsOptions, 'scan'>,
+  extends Pick<CoordinatorsOptions, 'scan' | 'suspect'>,
     Pick<GroupCoordinatorsOptions, 'authorizer' | 'shareStates'>,
     Pick<TransactionsOptions, 'logs' | 'takeProducerId' | 'trustedMs'>,
     Pick<ShareCoordinatorsOptions, 'onShareCoordinator'>,

@@ -4,7 +4,9 @@
 
 import { Lazy } from '../lib/lazy.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
+import type { Segment } from '../log/segment/segment.ts'
 import type { RollSource } from '../log/segment/segment-list.ts'
+import type { LossAcceptance } from '../model/damage.ts'
 import { ShardDirectory } from '../storage/disk/shard-directory.ts'
 import { LogManager } from '../storage/log-manager.ts'
 import { LogMoves } from '../storage/log-moves.ts'
@@ -20,7 +22,7 @@ import { type LastCheckpoint, Storage } from '../storage/storage.ts'
 import type { UnknownPartition } from '../storage/unknown-partition.ts'
 import { LogStarts } from '../upkeep/log-starts.ts'
 import { BY_NAME_VERSION, type ShareStartOf } from '../upkeep/retention-holds.ts'
-import { Upkeep } from '../upkeep/upkeep.ts'
+import { Upkeep, type UpkeepOptions } from '../upkeep/upkeep.ts'
 import { ClusterGroups } from './coordinators/cluster-groups.ts'
 import { FollowerAppends } from './replica/follower-appends.ts'
 import type { FollowedLogs } from './replica/follower-changes.ts'
@@ -37,6 +39,8 @@ export interface LocalLogsOptions {
   /** Called when the log directory has failed, so that the users of these logs stop. */
   onLost: () => void
   onTierBuilt: () => void
+  onDamageChanged: UpkeepOptions['onDamageChanged']
+  replication: UpkeepOptions['replication']
 }
 
 export class LocalLogs {
@@ -51,11 +55,13 @@ export class LocalLogs {
   readonly followed: FollowedLogs
   readonly rolls: RollSource
   readonly #options: LocalLogsOptions
+  readonly #routes: ShardCore['routes']
   /** The checkpoint that recovery read. */
   #lastCheckpoint: LastCheckpoint | null = null
 
   constructor(core: ShardCore, options: LocalLogsOptions) {
     this.#options = options
+    this.#routes = core.routes
     const { shard } = options
     const { shared, directories: all } = shard
     const { nodeId, settings, image, clock, random, disk, wakeAgain: wake } = core
@@ -109,6 +115,7 @@ export class LocalLogs {
       onLed: options.onLed,
       claimTier: (log, lead) => this.tier.get().replicas.claim(log, lead),
       onTiered: () => this.tier.get(),
+      onDamaged: (log) => this.upkeep.onDamaged(log),
     })
     const wallMs = () => this.rolls.wallMs
     const { commits } = this.storage
@@ -121,6 +128,7 @@ export class LocalLogs {
       fileChanges,
       entries,
       journaled: (log) => this.storage.journaled(log),
+      onDamaged: (log) => this.upkeep.onDamaged(log),
       reroute: (log) => this.storage.reroute(log),
     })
     this.moves = new LogMoves({
@@ -152,9 +160,11 @@ export class LocalLogs {
     const logs = { storage, manager, starts, areAllInSync }
     const replicas = new ReplicaRecords(nodeId, image, core.brokerRequests)
     const groups = new ClusterGroups({ ...core, apiVersion: BY_NAME_VERSION })
-    this.upkeep = new Upkeep({ ...core, ...logs, shard, groups, shareStartOf: options.shareStartOf, replicas, wake })
+    this.upkeep = new Upkeep({ ...core, ...logs, ...options, groups, peers: replicas, wake })
+    const trustedMs = () => this.upkeep.trustedMs()
+    const inspect = (log: PartitionLog, segment: Segment) => this.upkeep.inspector.inspect(log, segment)
     this.tier = new Lazy(
-      () => assembleTier(core, { ...logs, trustedMs: () => this.upkeep.trustedMs() }, shard.tier),
+      () => assembleTier(core, { ...logs, trustedMs, inspect }, shard.tier),
       (tier) => {
         if (storage.isOpen) tier.replicas.open()
         options.onTierBuilt()
@@ -228,6 +238,13 @@ export class LocalLogs {
       await this.storage.checkpoint(this.#lastCheckpoint!)
       for (const log of this.manager.logs) await this.manager.removeObsolete(log)
     })
+  }
+
+  /** Resolves to false if the partition is not on this shard. See `Repairs.acceptLoss`. */
+  async acceptLoss({ topic, partition, missingCount }: LossAcceptance): Promise<boolean> {
+    const log = this.#routes.logOf(this.#routes.topicByName(topic)?.partitions[partition])
+    if (log !== null) await this.upkeep.repairs.acceptLoss(log, missingCount)
+    return log !== null
   }
 
   /** Drains all acknowledged records into segments: see `Storage.close`. The upkeep must be closed first. */

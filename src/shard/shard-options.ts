@@ -1,6 +1,7 @@
 // The options that a shard is started with. broker/threads/shard-thread.ts assembles them.
 
 import type { Arena, ArenaView } from '../memory/arena.ts'
+import type { DamageMark } from '../model/damage.ts'
 import type { Native } from '../native/contract.ts'
 import type { IsrChange } from '../replication/isr-tracker.ts'
 import type { Authorizer } from '../security/authorizer.ts'
@@ -66,6 +67,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   background: Background
   /** Requests ISR changes from the controller; the responses go to `IsrChanges`. If omitted, the ISR never changes. */
   alterIsr?: (changes: readonly IsrChange[]) => void
+  /** Has the controller mark replicas as damaged, or remove their marks. If omitted, no replica is fenced. */
+  markDamaged?: (marks: readonly DamageMark[]) => void
   onSlowBroker?: (brokerId: number) => void
   /** Takes a producer id from the control thread's pool, or resolves to -1 if none is available now. Never rejects. */
   takeProducerId?: () => Promise<number>

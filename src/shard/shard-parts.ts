@@ -56,7 +56,7 @@ export abstract class ShardParts {
     this.moving = new MovingPartition(() => clock.nowMs(), core.wakeAgain)
     this.produces = this.#createProduces()
     this.replication = core.hasFollowers
-      ? assembleReplication(core, logs.followed, options.alterIsr, options.onSlowBroker)
+      ? assembleReplication(core, logs.followed, options.alterIsr, options.onSlowBroker, options.markDamaged)
       : null
     this.reading = assembleReading(core, logs, this.replication, options)
     this.coordination = this.#createCoordination()
@@ -88,6 +88,7 @@ export abstract class ShardParts {
         image.listen(each)
     for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers, this.mirrors])
       image.listen(each)
+    if (replication !== null) image.listen(replication.fences)
     if (replication?.followers) image.listen(replication.followers)
   }
 
@@ -119,6 +120,7 @@ export abstract class ShardParts {
       replication?.lowWatermarkWaits,
       reading.fetches,
       replication?.isrChanges,
+      replication?.fences,
       replication?.slowReplicas,
       replication?.peerRequests,
       // Only a partition with other replicas holds acknowledgements back, and the followers' fetches release them.
@@ -151,6 +153,14 @@ export abstract class ShardParts {
       shareStartOf: (key) => this.shareGroups.get().shareStates.startOffsetOf(key),
       onLed: (log) => this.replication?.isrChanges.onLed(log),
       onTierBuilt: () => this.#listParts(),
+      onDamageChanged: (log) => {
+        this.replication?.fences.onDamageChanged(log)
+        this.coordination.coordinators.onDamageChanged(log)
+      },
+      replication: {
+        isFenced: (log) => this.replication?.fences.isFenced(log) === true,
+        refetch: async (log, offset) => (await this.replication?.followers?.refetch(log, offset)) === true,
+      },
       onLost: () => {
         this.coordination.coordinators.close()
         this.replication?.followers?.close()
@@ -182,6 +192,7 @@ export abstract class ShardParts {
       scan: new BatchScan(storage.drainer, storage.files, this.core.holds, storage.fileChanges),
       sync: (log) => storage.directWrites.sync(log),
       logs: () => manager.logs,
+      suspect: (log) => void upkeep.inspector.inspectLog(log),
       trustedMs: () => upkeep.trustedMs(),
       authorizer: this.options.authorizer,
       takeProducerId: () => this.takeProducerId(),

@@ -5,6 +5,7 @@
 import type { LogSize, PartitionName } from '../api/define-api.ts'
 import type { RejectedMarker } from '../coordinator/transactions/contract.ts'
 import type { Lazy } from '../lib/lazy.ts'
+import type { DamageReport } from '../model/damage.ts'
 import { LATEST } from '../model/offset-marks.ts'
 import type { QueueNotice } from '../share/contract.ts'
 import type { PartitionOffset } from '../storage/disk/offset-checkpoint.ts'
@@ -88,6 +89,10 @@ export class ShardReports {
 
   get queueNotices(): QueueNotice[] {
     return this.#options.shareGroups.built?.shares.notices.report() ?? []
+  }
+
+  get damage(): DamageReport {
+    return this.#options.logs.upkeep.repairs.report
   }
 
   get cleaning(): CleaningState {

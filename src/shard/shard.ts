@@ -42,6 +42,7 @@ export class Shard extends ShardParts {
       this.logs.tier.built?.replicas.open()
       this.logs.upkeep.open(this.options.env.clock.nowMs())
       this.replication?.followers?.open(this.logs.manager.localRoutes())
+      this.replication?.fences.open(this.logs.manager.localRoutes())
       this.mirrors.open()
     })
   }

@@ -61,6 +61,8 @@ export interface LogManagerOptions extends ReplicaRolesOptions {
   onLeaving: (log: PartitionLog) => Promise<void>
   /** Called when a log with a tier is opened, or gets new settings. */
   onTiered: () => void
+  /** Called when a damaged log is opened. */
+  onDamaged: (log: PartitionLog) => void
   /** See `LogRemovalsOptions`. */
   isOpen: () => boolean
   forget: (log: PartitionLog) => Promise<void>
@@ -298,6 +300,7 @@ export class LogManager implements ImageListener {
     this.#logs.add(log)
     this.#classify(log)
     sleeping.wake(route, log)
+    if (log.damage !== null) this.#options.onDamaged(log)
     if (this.#isLost || route.placement === 'offline') log.close(ErrorCode.KafkaStorageError)
     return log
   }

@@ -127,6 +127,7 @@ export class LogMoves {
       route.topic.isInternal ||
       isClosed ||
       isTruncating ||
+      log.damage !== null ||
       endOffset === 0 ||
       log.partition.leaderEpoch !== leaderEpoch
     )

@@ -3,6 +3,7 @@
 // Owner: the shard. `LogManager` opens and closes logs, and passes the open ones here. The state itself is `Partition`.
 import type { PartitionLog } from '../log/partition-log.ts'
 import { isReassigned, type PartitionImage } from '../metadata/topics.ts'
+import { isMarkedDamaged } from '../model/directory-ids.ts'
 import type { OtherReplicas } from '../replication/isr-tracker.ts'
 import type { Routes } from './routes.ts'
 
@@ -107,7 +108,10 @@ export class ReplicaRoles {
     const { hasFollowers, nodeId } = this.#options
     if (!hasFollowers) return NO_OTHERS
     const isOther = (id: number) => id !== nodeId
-    const others = { all: replicas.filter(isOther), inSync: isr.filter(isOther), partitionEpoch }
+    let others: OtherReplicas = { all: replicas.filter(isOther), inSync: isr.filter(isOther), partitionEpoch }
+    if (image.directories.some(isMarkedDamaged)) {
+      others = { ...others, damaged: replicas.filter((_, i) => isMarkedDamaged(image.directories[i])) }
+    }
     if (!isReassigned(image)) return others
     const isCopying = (id: number) => !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
     return { ...others, copying: addingReplicas.filter(isCopying), removesLeader: removingReplicas.includes(nodeId) }

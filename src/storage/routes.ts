@@ -6,7 +6,7 @@ import { isInternalTopic } from '../controller/topic-names.ts'
 import { textHash } from '../lib/text-hash.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
-import { isUnplaced, LOST } from '../model/directory-ids.ts'
+import { indexOfDirectory, isUnplaced, LOST } from '../model/directory-ids.ts'
 import { type Uuid, uuidToWords } from '../model/uuid.ts'
 
 /** A power of two. */
@@ -71,7 +71,7 @@ export function directoryOfPartition(
   const id = directories[replica]
   if (isUnplaced(id)) return isAlone || localDirectories.length < 2 ? 0 : ELSEWHERE
   if (id === LOST) return OFFLINE
-  return localDirectories.length === 0 ? 0 : localDirectories.indexOf(id!)
+  return localDirectories.length === 0 ? 0 : indexOfDirectory(localDirectories, id!)
 }
 
 export class Routes {

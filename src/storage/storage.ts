@@ -226,6 +226,11 @@ export class Storage {
     return this.#space.isShort
   }
 
+  /** See `DiskSpace`. */
+  hasRoomFor(bytes: number): Promise<boolean> {
+    return this.#space.hasRoomFor(bytes)
+  }
+
   /** Tiered logs evict early then, so that producers are not rejected. */
   get isNearlyFull(): boolean {
     return !this.#space.canSpare(0)

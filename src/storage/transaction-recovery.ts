@@ -3,10 +3,12 @@
 //
 // Used at startup, and after a truncation. Batches that recovery walks or replays are applied later, one by one.
 import type { PartitionCheckpoint } from '../journal/checkpoint-row.ts'
+import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk } from '../lib/env.ts'
+import type { Damage } from '../log/damage.ts'
 import { type AbortedTransaction, NONE_ABORTED } from '../log/producers/aborted-transactions.ts'
 import { Transactions } from '../log/producers/transactions.ts'
-import { forEachBatch } from '../log/read/segment-walk.ts'
+import { scanSegment } from '../log/read/segment-scan.ts'
 import { dropAborted, reopenAborted, replaceAborted } from '../log/segment/aborted-index.ts'
 import type { Segment } from '../log/segment/segment.ts'
 import { TRANSACTIONS_TOPIC } from '../model/ids.ts'
@@ -14,6 +16,9 @@ import { batchBaseOffset, batchIsTransactional } from '../wire/record-batch.ts'
 
 export interface TransactionRecoveryOptions {
   disk: Disk
+  crc32c: Crc32c
+  /** It gets the damage that a rebuild finds. */
+  damage: Damage
   /** The files of the log's directory. */
   names: readonly string[]
   /** All segments; the last ends at `endOffset`. */
@@ -24,6 +29,11 @@ export interface TransactionRecoveryOptions {
   /** The log was truncated after the row was written, so transactions may be open again. */
   wasTruncated: boolean
 }
+
+type RebuildOptions = Pick<
+  TransactionRecoveryOptions,
+  'segments' | 'endOffset' | 'localProducersFrom' | 'crc32c' | 'damage'
+>
 
 /** Null if the log never had a transaction. */
 export async function recoverTransactions(options: TransactionRecoveryOptions): Promise<Transactions | null> {
@@ -69,15 +79,12 @@ async function mayHaveUnrecorded({ disk, segments, checkpointRow }: TransactionR
   return isThere
 }
 
-/** Rebuilds the transaction indexes from the segment files, and returns the transactions at the log end. */
-export async function rebuildTransactions(
-  disk: Disk,
-  {
-    segments,
-    endOffset,
-    localProducersFrom,
-  }: Pick<TransactionRecoveryOptions, 'segments' | 'endOffset' | 'localProducersFrom'>,
-): Promise<Transactions> {
+/**
+ * Rebuilds the transaction indexes from the segment files, and returns the transactions at the log end. They are
+ * incomplete if the log is damaged, so it must then be copied anew from there.
+ */
+export async function rebuildTransactions(disk: Disk, options: RebuildOptions): Promise<Transactions> {
+  const { segments, endOffset, localProducersFrom, damage } = options
   const transactions = new Transactions()
   const add = (bytes: Uint8Array) => {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -87,29 +94,38 @@ export async function rebuildTransactions(
     return aborted
   }
   for (const segment of segments) {
-    const aborted = segment.drainedBytes > 0 ? await abortedIn(disk, segment, add) : []
+    const aborted = segment.drainedBytes > 0 ? await abortedIn(disk, segment, options, add) : []
     await replaceAborted(disk, segment, aborted)
     if (segment !== segments.at(-1)) unload(segment)
   }
   transactions.settle(endOffset)
+  if (damage.firstOffset < endOffset) damage.refetchFrom(damage.firstOffset)
   return transactions
 }
 
 async function abortedIn(
   disk: Disk,
   segment: Segment,
+  { crc32c, damage }: RebuildOptions,
   add: (batch: Uint8Array) => AbortedTransaction | null,
 ): Promise<AbortedTransaction[]> {
   const found: AbortedTransaction[] = []
+  if (!(await disk.exists(segment.path))) {
+    damage.segments.add(segment.baseOffset)
+    return found
+  }
+
+  const offsets = { from: segment.baseOffset, to: Number.POSITIVE_INFINITY }
+  const rules = { crc32c, position: 0, size: segment.drainedBytes, offsets, mayLack: () => true }
   const file = await disk.open(segment.path, 'read')
   try {
-    await forEachBatch(file, 0, segment.drainedBytes, {
-      mayFollow: () => true,
-      onBatch: (bytes, view, at) => {
-        if (!batchIsTransactional(view, at)) return true
-        const aborted = add(bytes)
+    await scanSegment(file, rules, {
+      onBatch: (batch, view, at) => {
+        const aborted = batchIsTransactional(view, at) ? add(batch) : null
         if (aborted !== null) found.push(aborted)
-        return true
+      },
+      onDamage: () => {
+        damage.segments.add(segment.baseOffset)
       },
     })
     return found

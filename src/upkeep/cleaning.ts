@@ -13,6 +13,7 @@ import { type Cleanable, cleanable, segmentsToDate } from '../cleaner/cleanable.
 import { type CleaningJob, cleaningJob } from '../cleaner/cleaning-job.ts'
 import type { SegmentChange } from '../cleaner/segment-swap.ts'
 import type { Disk } from '../lib/env.ts'
+import { untilAborted } from '../lib/until-aborted.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { loadFirstTimestamp, loadLargestTimestamp } from '../log/segment/index-files.ts'
 import type { Segment } from '../log/segment/segment.ts'
@@ -67,6 +68,8 @@ export interface CleaningOptions {
   checkpoint: () => Promise<void>
   /** Writes Kafka's `cleaner-offset-checkpoint`, and resolves when it is durable. */
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
+  /** Has the log's segments checked for damage. */
+  suspect: (log: PartitionLog) => void
   counters: Counters
   /** Takes the log directory offline. */
   onFailure: (error: Error) => void
@@ -113,6 +116,8 @@ export class Cleaning {
   #backoffMs: number
   /** It is true from `open` until `close`. */
   #isOpen = false
+  /** The last checkpoint does not list the segments that a pass has written, so a start would not miss one. */
+  #hasUnlisted = false
 
   constructor(options: CleaningOptions) {
     this.#options = options
@@ -184,7 +189,11 @@ export class Cleaning {
     this.#nextScanMs = nowMs + this.#backoffMs
     const { log } = this.#found ?? { log: null }
     if (this.#undated.length > 0) this.#begin(null, () => this.#dateSegments())
-    else if (log !== null) this.#begin(log, (signal) => this.#clean(this.#found!, timeMs, signal))
+    else if (log !== null) this.#begin(log, (signal) => this.#cleanUnlisted(this.#found!, timeMs, signal))
+    else if (this.#hasUnlisted) {
+      this.#hasUnlisted = false
+      void this.#options.checkpoint()
+    }
   }
 
   #beginScan(): void {
@@ -207,6 +216,8 @@ export class Cleaning {
   }
 
   #visit(log: PartitionLog, nowMs: number, timeMs: number): void {
+    // A pass would lose track of the holes, and could remove the tombstones of records that a repair brings back.
+    if (log.damage !== null) return
     if (log.isMoving || (this.#undatable.get(log) ?? 0) > nowMs) return
     for (const segment of segmentsToDate(log)) {
       const isDated = segment.firstTimestamp >= 0 && segment.largestTimestamp >= 0
@@ -264,19 +275,32 @@ export class Cleaning {
     }
   }
 
+  /** No durable row lists the segments while the pass may replace them. */
+  async #cleanUnlisted(found: Cleanable, timeMs: number, signal: AbortSignal): Promise<void> {
+    const { drainer, checkpoint } = this.#options
+    const { log } = found
+    await drainer.drainTo(log, log.highWatermark)
+    if (log.damage !== null) return
+    log.beforeRowChange()
+    log.checkpoint.listedFrom = found.endOffset
+    try {
+      // If the topic is deleted and recreated, the checkpoint waits for the new directory, which waits for this pass to
+      // end.
+      await Promise.race([checkpoint(), untilAborted(signal)])
+      await this.#clean(found, timeMs, signal)
+    } finally {
+      log.beforeRowChange()
+      log.checkpoint.listedFrom = 0
+      this.#hasUnlisted = true
+    }
+  }
+
   async #clean(found: Cleanable, timeMs: number, signal: AbortSignal): Promise<void> {
-    const { drainer, checkpoint, clean, replacements, retentionHolds, areAllInSync } = this.#options
+    const { clean, replacements, retentionHolds, areAllInSync } = this.#options
     const { counters, log: lines } = this.#options
     const { log } = found
     const { topic, partition } = log.identity
     const name = `${topic}-${partition}`
-    await drainer.drainTo(log, log.highWatermark)
-    if (log.checkpoint.durableOffset < found.endOffset) {
-      log.beforeRowChange()
-      // If the topic is deleted and recreated, the checkpoint waits for the new directory, which waits for this pass to
-      // end.
-      await Promise.race([checkpoint(), untilAborted(signal)])
-    }
     await retentionHolds.refreshOffsets([log])
     if (log.isClosed || log.isMoving || signal.aborted || log.checkpoint.durableOffset < found.endOffset) return
     const segments = [...log.segments]
@@ -326,11 +350,6 @@ export class Cleaning {
     backoff.retryAtMs = this.#nowMs + waitMs
     const what = isLast ? 'it is marked uncleanable for an hour' : `retrying in ${waitMs / 1000} s`
     this.#options.log.error({ err: error }, `${name} could not be compacted: ${what}`)
+    if (backoff.failures === 1) this.#options.suspect(log)
   }
-}
-
-function untilAborted(signal: AbortSignal): Promise<void> {
-  // The event comes only once.
-  if (signal.aborted) return Promise.resolve()
-  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
 }

@@ -29,14 +29,14 @@ export class SegmentReplacements {
 
   /**
    * `segments` are the log's segments when the pass began. Resolves to false if a replaced one is gone since, or the
-   * log is no longer compacted.
+   * log is damaged or no longer compacted.
    */
   replace(log: PartitionLog, segments: readonly Segment[], change: SegmentChange): Promise<boolean> {
     const { fileChanges, onFailure } = this.#options
     return fileChanges.run(log, async () => {
       const replaced = segments.filter(({ baseOffset }) => change.replaced.includes(baseOffset))
       const isThere = replaced.every((segment) => !segment.isGone && log.segments.includes(segment))
-      if (!isThere || !log.config.cleanupPolicy.compact) return false
+      if (!isThere || !log.config.cleanupPolicy.compact || log.damage !== null) return false
       try {
         await this.#replace(log, replaced, change)
         return true

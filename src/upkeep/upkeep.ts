@@ -1,4 +1,4 @@
-// A shard's background tasks for its logs: retention, compaction and scrubbing.
+// A shard's background tasks for its logs: retention, compaction, scrubbing and repairs.
 //
 // Owner: the shard. Each task visits a limited number of logs a tick, and does its I/O asynchronously. Between `open`
 // and `close` all logs are recovered and the journal is open.
@@ -18,10 +18,13 @@ import type { LogManager } from '../storage/log-manager.ts'
 import type { Storage } from '../storage/storage.ts'
 import { Cleaning, type CleaningState, type RunCleaning } from './cleaning.ts'
 import type { LogStarts } from './log-starts.ts'
+import { Inspector } from './repair/inspector.ts'
+import type { PeerRequests } from './repair/other-replicas.ts'
+import { Repairs, type ReplicationHooks } from './repair/repairs.ts'
+import { SetAsideExpiry } from './repair/set-aside.ts'
 import { Retention } from './retention.ts'
 import { type HeldState, RetentionHolds, type ShareStartOf } from './retention-holds.ts'
 import { Scrubber } from './scrubber.ts'
-import { type OtherReplicasRecords, SegmentRepairs } from './segment-repairs.ts'
 import { SegmentReplacements } from './segment-replacements.ts'
 import { WallClockGuard } from './wall-clock-guard.ts'
 
@@ -29,7 +32,7 @@ import { WallClockGuard } from './wall-clock-guard.ts'
 export interface UpkeepSetup {
   settings: Settings
   env: Env
-  native: Pick<Native, 'crc32c'>
+  native: Pick<Native, 'crc32c' | 'evictFile'>
   log: Log
   /** Stores how far this shard's partitions are compacted, and resolves when that is durable. */
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
@@ -43,7 +46,7 @@ export interface UpkeepSetup {
 }
 
 export interface UpkeepOptions {
-  shard: UpkeepSetup
+  shard: UpkeepSetup & { readonly directory: string }
   image: MetadataImage
   disk: Disk
   holds: DescriptorHolds
@@ -56,8 +59,11 @@ export interface UpkeepOptions {
   shareStartOf: ShareStartOf
   /** Whether every replica of the log has all committed records. */
   areAllInSync: (log: PartitionLog) => boolean
-  /** The source of repairs for corrupt segments. */
-  replicas: OtherReplicasRecords
+  /** The source of repairs. */
+  peers: PeerRequests
+  replication: ReplicationHooks
+  /** Called when a log has got new damage, and when it has none any more. */
+  onDamageChanged: (log: PartitionLog) => void
   /** Takes the log directory offline. */
   onFailure: (error: Error) => void
   /** Schedules a tick. */
@@ -73,28 +79,20 @@ export class Upkeep {
   readonly #retention: Retention
   readonly #scrubber: Scrubber
   readonly #cleaning: Cleaning
+  readonly #setAside: SetAsideExpiry
+  readonly #onDamageChanged: UpkeepOptions['onDamageChanged']
+  readonly inspector: Inspector
+  readonly repairs: Repairs
 
-  constructor({
-    shard,
-    image,
-    disk,
-    holds,
-    storage,
-    manager,
-    starts,
-    counters,
-    groups,
-    shareStartOf,
-    areAllInSync,
-    replicas,
-    onFailure,
-    wake,
-  }: UpkeepOptions) {
+  constructor(options: UpkeepOptions) {
+    const { shard, image, disk, holds, storage, manager, starts, counters, groups, shareStartOf } = options
+    const { areAllInSync, onFailure, wake } = options
     const { settings, env, native, log, trustedTimeMs } = shard
     const { files, drainer, fileChanges } = storage
     this.#clock = env.clock
     this.#image = image
     this.#settings = settings
+    this.#onDamageChanged = options.onDamageChanged
     this.#guard = new WallClockGuard(settings['millrace.retention.clock.jump.max.ms'], trustedTimeMs, (jumpMs) => {
       if (jumpMs === 0) log.info('the clock is trusted again: retention goes by it')
       else log.warn({ jumpMs: Math.round(jumpMs) }, 'the clock has jumped: retention goes by the time that passes')
@@ -116,12 +114,29 @@ export class Upkeep {
         Number(manager.server('producer.id.expiration.ms') ?? settings['producer.id.expiration.ms']),
     })
     const { crc32c } = native
-    // The scrubber's disk does not wait for free space, because the deletions that free some may wait for the scrubber.
+    // This disk does not wait for free space, because the deletions that free some may wait for its users.
     const { disk: impatient } = env
+    const nowMs = () => env.clock.nowMs()
+    const trustedMs = () => this.trustedMs()
+    const onDamaged = (damaged: PartitionLog) => this.onDamaged(damaged)
+    this.inspector = new Inspector({ disk: impatient, native, fileChanges, nowMs, onDamaged, counters, log })
+    this.#setAside = new SetAsideExpiry({ disk: impatient, directory: shard.directory, trustedMs, log, wake })
+    this.repairs = new Repairs({
+      ...common,
+      ...{ disk: impatient, crc32c, fileChanges, nowMs, wallMs: trustedMs },
+      peers: options.peers,
+      replication: options.replication,
+      sync: (damaged) => storage.directWrites.sync(damaged),
+      checkpoint: () => storage.checkpointAgain(),
+      hasRoom: (bytes) => storage.hasRoomFor(bytes),
+      endCleaning: (damaged) => this.#cleaning.leave(damaged),
+      onSetAside: () => this.#setAside.onSetAside(),
+      onRepaired: options.onDamageChanged,
+    })
     this.#scrubber = new Scrubber({
       disk: impatient,
       fileChanges,
-      repairs: new SegmentRepairs({ disk: impatient, crc32c, fileChanges, replicas }),
+      inspector: this.inspector,
       logs: () => manager.logs,
       crc32c,
       intervalMs: settings['millrace.scrub.interval.ms'],
@@ -142,6 +157,7 @@ export class Upkeep {
       clean: shard.clean,
       checkpoint: () => storage.checkpointAgain(),
       storeCleanOffsets: shard.storeCleanOffsets,
+      suspect: (suspected) => void this.inspector.inspectLog(suspected),
     })
   }
 
@@ -164,7 +180,15 @@ export class Upkeep {
     return this.#cleaning.state
   }
 
+  /** The log has new damage, or was opened with some. */
+  onDamaged(log: PartitionLog): void {
+    this.repairs.add(log)
+    this.#onDamageChanged(log)
+  }
+
   open(nowMs: number): void {
+    this.repairs.open()
+    this.#setAside.open(nowMs)
     this.#retention.open(nowMs)
     this.#scrubber.open(nowMs)
     // The image was still empty when this object was made.
@@ -174,12 +198,13 @@ export class Upkeep {
 
   /** Starts no more work, and resolves when none is in flight. */
   async close(): Promise<void> {
-    await Promise.all([this.#retention.close(), this.#scrubber.close(), this.#cleaning.close()])
+    const tasks = [this.#retention, this.#scrubber, this.#cleaning, this.inspector, this.repairs, this.#setAside]
+    await Promise.all(tasks.map((task) => task.close()))
   }
 
   /** Stops the work on a closed log, and resolves when nothing writes to it any more. */
-  leave(log: PartitionLog): Promise<void> {
-    return this.#cleaning.leave(log)
+  async leave(log: PartitionLog): Promise<void> {
+    await Promise.all([this.#cleaning.leave(log), this.repairs.leave(log)])
   }
 
   /** Called once a tick. */
@@ -187,11 +212,19 @@ export class Upkeep {
     this.#retention.run(nowMs, wallMs)
     this.#scrubber.run(nowMs)
     this.#cleaning.run(nowMs, wallMs)
+    this.repairs.run(nowMs)
+    this.#setAside.run(nowMs)
   }
 
   /** When `run` must be called at the latest: Infinity for never. */
   nextDeadlineMs(): number {
-    return Math.min(this.#retention.nextDeadlineMs(), this.#scrubber.nextDeadlineMs(), this.#cleaning.nextDeadlineMs())
+    return Math.min(
+      this.#retention.nextDeadlineMs(),
+      this.#scrubber.nextDeadlineMs(),
+      this.#cleaning.nextDeadlineMs(),
+      this.repairs.nextDeadlineMs(),
+      this.#setAside.nextDeadlineMs(),
+    )
   }
 
   /** Whether `run` goes on in the next tick. */

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { listOffsets } from '../../src/api/02-list-offsets.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
-import { DURABLE, LOG_END_TIMESTAMP } from '../../src/model/offset-marks.ts'
+import { DURABLE, LOG_END_TIMESTAMP, verifyMark } from '../../src/model/offset-marks.ts'
 import { listOffsetsApi } from '../../src/wire/generated/02-list-offsets.ts'
 import { partitionRecord, topicRecord } from '../metadata/records.ts'
 import { client, imageOf, shardContext, versionsOf } from './harness.ts'
@@ -32,7 +32,22 @@ test.each(versionsOf(listOffsetsApi))(
   'v%i accepts a timestamp, and the special timestamps of its version',
   async (version) => {
     const known: number[] = []
-    for (const mark of [-1, -2, -3, -4, -5, -6, -7, -1000, DURABLE, LOG_END_TIMESTAMP, -(2 ** 52), 0, 5]) {
+    for (const mark of [
+      -1,
+      -2,
+      -3,
+      -4,
+      -5,
+      -6,
+      -7,
+      -1000,
+      DURABLE,
+      LOG_END_TIMESTAMP,
+      -(2 ** 31),
+      verifyMark(7),
+      0,
+      5,
+    ]) {
       const { topics } = await send(version, request(['a', [queried(0, mark)]]), context)
       const { errorCode } = topics[0]!.partitions[0]!
       if (errorCode === ErrorCode.None) known.push(mark)
@@ -41,7 +56,7 @@ test.each(versionsOf(listOffsetsApi))(
     const marks = [-1, -2, ...(version >= 7 ? [-3] : []), ...(version >= 8 ? [-4] : [])]
     if (version >= 9) marks.push(-5)
     if (version >= 11) marks.push(-6)
-    expect(known).toEqual([...marks, DURABLE, LOG_END_TIMESTAMP, 0, 5])
+    expect(known).toEqual([...marks, DURABLE, LOG_END_TIMESTAMP, verifyMark(7), 0, 5])
   },
 )
 

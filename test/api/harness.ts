@@ -16,6 +16,7 @@ import { supportedFeatures } from '../../src/controller/features.ts'
 import { ProducerIdPool } from '../../src/controller/producer-id-pool.ts'
 import type { ControllerSettings } from '../../src/controller/state.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
+import { NO_DAMAGE } from '../../src/model/damage.ts'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { randomUuid } from '../../src/model/uuid.ts'
 import { noQuotas } from '../../src/quota/quotas.ts'
@@ -172,6 +173,8 @@ export async function controlContext(
     changeVoters: async () => null,
     nameVoters: async () => null,
     activeProducers: async (partitions) => partitions.map(() => []),
+    damage: async () => NO_DAMAGE,
+    acceptLoss: async () => undefined,
     describeLogDirs: async () => [],
     load: () => null,
     tier: async () => null,

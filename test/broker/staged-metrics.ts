@@ -20,6 +20,7 @@ export const STATE = {
   arenaHeldBytes: 1 << 20,
   groupHeldBytes: 2048,
   tier: totalOf([]),
+  damage: { replicas: [], repairingCount: 2, lostCount: 1 },
   queueNotices: [],
   cleaning: { dirtyBytes: 700, dirtyRatioMax: 0.25, idleMs: 1500, logsSetAside: 1 },
   isRetentionHeld: true,

@@ -31,7 +31,7 @@ test('the page has exactly the private tags of the schemas, with their numbers a
 })
 
 test('the page has exactly the private timestamps of ListOffsets', () => {
-  const defined = [...Object.values(marks), marks.arrivedWithin(0)].filter(
+  const defined = [...Object.values(marks), marks.arrivedWithin(0), marks.verifyMark(0)].filter(
     (each) => typeof each === 'number' && -each >= PRIVATE_MIN,
   )
   expect(new Set(page.match(/(?<=^\| )-\d+/gm)?.map(Number))).toEqual(new Set(defined))

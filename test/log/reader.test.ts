@@ -18,7 +18,8 @@ test('a read whose records are all deleted meanwhile does not claim that more fo
   segment.drainedBytes = bytes.length
 
   const ends = { highWatermark: 1, drainedOffset: 1, logStartOffset: 0, localStartOffset: 0 }
-  const log = { ...ends, active: segment, tail: null, segmentOf: () => log.active }
+  const undamaged = { damage: null, readableFrom: (offset: number) => offset }
+  const log = { ...ends, ...undamaged, active: segment, tail: null, segmentOf: () => log.active }
   const openToRead = async () => {
     Object.assign(log, { active: new Segment(IDENTITY, 1, 0), logStartOffset: 1, localStartOffset: 1 })
     return file

@@ -85,6 +85,7 @@ export class TwoShards {
           ...{
             verifyJwt: unused,
             onSlowBroker: () => undefined,
+            markDamaged: () => undefined,
             chargeMirror: async () => 0,
             handleRequest: unused,
             createTopics: unused,

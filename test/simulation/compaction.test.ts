@@ -156,7 +156,7 @@ test('the clean part has one record for each key, and tombstones are removed in 
   expect(await disk.list('data/durable-0')).not.toEqual(expect.arrayContaining([expect.stringMatching(/swap|cleaned/)]))
 })
 
-test('a corrupt log is left as it is, and marked uncleanable after some retries; the others are compacted', async () => {
+test('the cleaner reports a corrupt log, and compacts it only after the loss is accepted; the others are compacted', async () => {
   const history = new History()
   let disk = new FakeDisk()
   const first = await newNode(disk, 1, 1, history)
@@ -168,21 +168,20 @@ test('a corrupt log is left as it is, and marked uncleanable after some retries;
   disk = disk.afterProcessKill()
   disk.setBytes(path, corrupt)
   const node = await newNode(disk, 1, 2, history)
-  const cleaning = () => node.shards[0]!.reports.cleaning
-  for (const { topic, partition } of LOGS) node.logOf(topic, partition).roll()
-  for (const waitMs of [0, 30_000, 60_000, 120_000]) {
-    expect(cleaning().logsSetAside).toBe(0)
+  const logs = LOGS.map(({ topic, partition }) => node.logOf(topic, partition))
+  const areClean = async (waitMs: number) => {
     await node.pass(waitMs)
-    for (let i = 0; i < 400; i++) await node.tick()
+    for (let i = 0; i < 400; i++) await node.pass(10)
+    return logs.map(({ cleanOffset, endOffset }) => cleanOffset === endOffset)
   }
-  expect(cleaning().logsSetAside).toBe(1)
-  expect(disk.bytesOf(path)).toEqual(corrupt)
-  const clean = LOGS.map(({ topic, partition }) => node.logOf(topic, partition))
-  expect(clean.map(({ cleanOffset, endOffset }) => cleanOffset === endOffset)).toEqual([false, true, true, true])
-  const passes = countCleaned(node)
-  await node.pass(3_600_000)
-  for (let i = 0; i < 100; i++) await node.tick()
-  expect([countCleaned(node), cleaning().logsSetAside]).toEqual([passes, 1])
+  for (const log of logs) log.roll()
+  for (const waitMs of [0, 30_000, 60_000]) await areClean(waitMs)
+  expect(await areClean(3_600_000)).toEqual([false, true, true, true])
+  const { replicas } = node.shards[0]!.reports.damage
+  expect(replicas).toMatchObject([{ topic: 'durable', partition: 0, state: 'lost' }])
+
+  await node.settle(node.shards[0]!.logs.acceptLoss(replicas[0]!))
+  expect(await areClean(60_000)).toEqual([true, true, true, true])
   await node.close()
 })
 

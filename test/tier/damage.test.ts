@@ -5,6 +5,7 @@ import { Client } from '../../src/client/client.ts'
 import { fetchRecords } from '../../src/client/records.ts'
 import { batchOf } from '../kit/batches.ts'
 import { alterTopic, createTopic, fetch, offsetAt, produce } from '../kit/client.ts'
+import { FIELD, flipBit, storedBatchAt } from '../kit/damage.ts'
 import { storeOf } from '../kit/object-store.ts'
 import { until } from '../kit/until.ts'
 import { fill, numbers, offsetOf, read, TIERED, untilEvicted } from './history.ts'
@@ -107,4 +108,14 @@ test('a compaction that hangs holds up no upload, not even of its own partition'
       await until(async () => (await offsetAt(client, 'state', partition, -6, { version: 11 })).offset === end)
     await until(() => downloads > 0)
   }
+})
+
+test('the tier serves the records that the disk has lost', async () => {
+  const node = await startUploaded({ 'millrace.scrub.interval.ms': 50 })
+  const { path, position } = storedBatchAt(`${node.broker.directory}/events-0`, 150)
+  flipBit(path, position + FIELD.record)
+  await untilEvicted(node.client, 200)
+  expect(await read(node.client)).toEqual(numbers(0, 450))
+  await node.untilStatus('all is well')
+  expect(await offsetOf(node.client, -4)).toBe(200)
 })

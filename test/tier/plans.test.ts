@@ -1,6 +1,7 @@
 // The log has segments of 10 records and 100 bytes from offset 0 to 50. The tier has the first three, dated 1, 2 and 3 s.
 import { expect, test } from 'vitest'
-import type { PartitionLog } from '../../src/log/partition-log.ts'
+import { Damage } from '../../src/log/damage.ts'
+import { PartitionLog } from '../../src/log/partition-log.ts'
 import {
   bytesFrom,
   compactionOf,
@@ -37,6 +38,8 @@ function logOf({
   return {
     ...{ segments: segmentsOf(5), localStartOffset: 0, lastStableOffset: 50, endOffset: 50 },
     tier: { runs, endOffset: 30 },
+    damage: null,
+    readableUpTo: PartitionLog.prototype.readableUpTo,
     config: {
       ...{ cleanupPolicy: { compact: true }, minCleanableDirtyRatio: 0.5 },
       ...{ minCompactionLagMs: 0, maxCompactionLagMs: 1e9, ...config },
@@ -52,6 +55,14 @@ test('an upload begins where the tier ends, and takes neither the active segment
   expect(spans(uploadable(logOf({ lastStableOffset: 39 }), 25))).toBe('25-30')
   expect(spans(sealedWithin(logOf(), 10, 25))).toBe('10-20 20-25')
   expect([19, 20, 50].map((offset) => bytesFrom(logOf(), offset))).toEqual([400, 300, 0])
+})
+
+test('an upload ends before a damaged segment, and before one with a hole that the tier lacks', () => {
+  const damage = new Damage()
+  damage.addHole({ from: 12, to: 14 })
+  expect([0, 20].map((from) => spans(uploadable(logOf({ damage }), from)))).toEqual(['0-10', '20-30 30-40'])
+  damage.segments.add(30)
+  expect(spans(uploadable(logOf({ damage }), 20))).toBe('20-30')
 })
 
 test('one upload is limited in runs and in bytes', () => {

@@ -1,20 +1,23 @@
-// The scrubber, on a shard that is ticked by hand. Sealed segments get their checksums, any corruption in one is found
-// within the interval, and nothing is truncated or rewritten.
-//
-//   SCRUBBED_STEP=1 npx vitest run test/upkeep/scrubber.test.ts --testTimeout 7200000      every byte, instead of a few
+// The scrubber and the repair of a single replica, on a shard that is ticked by hand. Damage in any segment is found
+// within the interval, and costs only the batch that it is in.
+import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { batchOf } from '../kit/batches.ts'
+import { FIELD } from '../kit/damage.ts'
 import { configRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 16 << 20
 const INTERVAL_MS = 3_600_000
-const SEGMENT = 'data/t-0/00000000000000000000.log'
 const COUNT = 12
-const STEP = Number(process.env.SCRUBBED_STEP ?? 0)
-const CHECKSUMS = 'data/t-0/00000000000000000000.checksums'
+const BATCH = batchOf(['v'.repeat(7000)])
+/** The first nine batches fill a segment. */
+const SEALED = 'data/t-0/00000000000000000000.log'
+const ACTIVE = 'data/t-0/00000000000000000009.log'
+/** A scrub and a repair take fewer ticks than this. */
+const TICKS = 100
 
 async function nodeOn(disk: FakeDisk, run: number): Promise<SmallNode> {
   const records = [topicRecord('t', 1), configRecord('t', 'segment.bytes', '65536'), partitionRecord(1, 0)]
@@ -24,57 +27,104 @@ async function nodeOn(disk: FakeDisk, run: number): Promise<SmallNode> {
   return node
 }
 
-/**
- * The positions to corrupt: the first batch's offset, leader epoch, CRC and a record, one in the middle, and the last
- * byte. With `STEP`, every so many bytes.
- */
-function positionsOf(length: number): number[] {
-  if (STEP === 0) return [7, 15, 18, 200, 40_000, length - 1]
-  return Array.from({ length: Math.ceil(length / STEP) }, (_, i) => i * STEP)
-}
-
 const counted = (node: SmallNode, counter: number) => node.shards[0]!.counters.get(counter)
+const holesOf = (node: SmallNode) => node.logOf('t', 0).damage?.holes ?? []
+const setAsideOf = ({ disk }: SmallNode) => [...disk.names.keys()].filter((name) => name.includes('millrace.damaged-'))
 
-/** Lets the interval pass, and the scrubber read what is due. */
+/** Lets the interval pass, and the scrubber and the repair do what is due. */
 async function scrub(node: SmallNode): Promise<void> {
-  const before = counted(node, COUNTER.scrubbedBytes)
   await node.pass(INTERVAL_MS)
-  while (counted(node, COUNTER.scrubbedBytes) === before) await node.tick()
-  for (let i = 0; i < 20; i++) await node.tick()
+  for (let i = 0; i < TICKS; i++) await node.pass(10)
 }
 
-test('corruption in a sealed segment is found, and nothing is truncated', async () => {
-  const disk = new FakeDisk()
-  let node = await nodeOn(disk, 1)
-  // Each takes a block of the arena.
-  for (let i = 0; i < COUNT; i++) {
-    expect((await node.settle(node.append(0, 't', 0, batchOf(['v'.repeat(7000)])))).error).toBe(0)
-  }
-  await node.close()
-  node = await nodeOn(disk.afterProcessKill(), 2)
-  expect(node.logOf('t', 0).segments).toHaveLength(2)
+/** Both segments are on disk, and have been scrubbed once. */
+async function scrubbedNode(): Promise<SmallNode> {
+  const writer = await nodeOn(new FakeDisk(), 1)
+  for (let i = 0; i < COUNT; i++)
+    expect((await writer.settle(writer.append(0, 't', 0, Buffer.from(BATCH)))).error).toBe(0)
+  await writer.close()
+  const node = await nodeOn(writer.disk.afterProcessKill(), 2)
   await scrub(node)
-  expect(node.disk.names.has(CHECKSUMS)).toBe(true)
+  expect(node.disk.names.has('data/t-0/00000000000000000000.checksums')).toBe(true)
   expect(counted(node, COUNTER.damagedSegments)).toBe(0)
-  const whole = node.disk.bytesOf(SEGMENT).slice()
-  for (const position of positionsOf(whole.length)) {
-    const corrupt = whole.slice()
-    corrupt[position]! ^= 0x10
-    node.disk.setBytes(SEGMENT, corrupt)
+  return node
+}
+
+function flip(node: SmallNode, path: string, position: number): Uint8Array {
+  const bytes = node.disk.bytesOf(path).slice()
+  bytes[position]! ^= 0x10
+  node.disk.setBytes(path, bytes)
+  return bytes
+}
+
+const { leaderEpoch, ...LOSING_FIELDS } = FIELD
+const CASES = Object.entries(LOSING_FIELDS).flatMap(([field, at]) => [
+  { field, at, path: SEALED, index: 0, offset: 0 },
+  { field, at, path: SEALED, index: 8, offset: 8 },
+  { field, at, path: ACTIVE, index: 1, offset: 10 },
+])
+
+test.each(CASES)(
+  'a flipped bit in the $field at offset $offset costs that batch',
+  async ({ at, path, index, offset }) => {
+    let node = await scrubbedNode()
+    const position = index * BATCH.length
+    const damaged = flip(node, path, position + at)
     await scrub(node)
-    expect(counted(node, COUNTER.damagedSegments), `${position}`).toBe(1)
-    const log = node.logOf('t', 0)
-    const [range] = log.segments[0]!.corruptRanges!
-    expect(range!.from <= position && position < range!.to).toBe(true)
-    expect([log.logStartOffset, log.endOffset, log.segments.length]).toEqual([0, COUNT, 2])
-    expect(Buffer.compare(node.disk.bytesOf(SEGMENT), corrupt)).toBe(0)
-    // Recovery truncates nothing either, and the scrubber finds it again.
-    await node.close()
-    node = await nodeOn(node.disk.afterProcessKill(), 3 + position)
-    expect(Buffer.compare(node.disk.bytesOf(SEGMENT), corrupt)).toBe(0)
-    expect(node.logOf('t', 0).endOffset).toBe(COUNT)
-    node.disk.setBytes(SEGMENT, whole)
+
+    expect(counted(node, COUNTER.damagedSegments)).toBe(1)
+    expect(holesOf(node)).toEqual([{ from: offset, to: offset + 1 }])
+    const rest = Buffer.concat([damaged.subarray(0, position), damaged.subarray(position + BATCH.length)])
+    expect(rest.equals(node.disk.bytesOf(path))).toBe(true)
+    const [setAside] = setAsideOf(node)
+    expect(Buffer.compare(node.disk.bytesOf(setAside!), damaged.subarray(position, position + BATCH.length))).toBe(0)
+
+    // The hole outlives a crash, is found no second time, and its offset is not used again.
+    node = await nodeOn(node.disk.afterProcessKill(), 3)
     await scrub(node)
-    expect(counted(node, COUNTER.damagedSegments)).toBe(0)
+    expect([holesOf(node), counted(node, COUNTER.damagedSegments)]).toEqual([[{ from: offset, to: offset + 1 }], 0])
+    expect((await node.settle(node.append(0, 't', 0, Buffer.from(BATCH)))).error).toBe(0)
+    expect(node.logOf('t', 0).endOffset).toBe(COUNT + 1)
+  },
+)
+
+test('a wrong leader epoch is corrected, and costs nothing', async () => {
+  const node = await scrubbedNode()
+  const whole = node.disk.bytesOf(SEALED).slice()
+  flip(node, SEALED, 3 * BATCH.length + leaderEpoch)
+  await scrub(node)
+  expect([node.logOf('t', 0).damage, counted(node, COUNTER.repairedSegments)]).toEqual([null, 1])
+  expect(Buffer.compare(node.disk.bytesOf(SEALED), whole)).toBe(0)
+})
+
+test('a corrupt index is removed, and is no damage to the replica', async () => {
+  const node = await scrubbedNode()
+  const index = SEALED.replace('.log', '.index')
+  flip(node, index, 7)
+  await scrub(node)
+  expect([node.disk.names.has(index), counted(node, COUNTER.damagedSegments)]).toEqual([false, 0])
+})
+
+test("messages of Kafka's old formats are never cut off", async () => {
+  const node = await scrubbedNode()
+  const bytes = Buffer.from(node.disk.bytesOf(SEALED))
+  bytes[FIELD.magic] = 1
+  bytes.writeUInt32BE(crc32(bytes.subarray(FIELD.magic, BATCH.length)), 12)
+  node.disk.setBytes(SEALED, bytes)
+  await scrub(node)
+  expect([node.logOf('t', 0).damage, bytes.equals(node.disk.bytesOf(SEALED))]).toEqual([null, true])
+})
+
+test('what was set aside expires after a week', async () => {
+  const node = await scrubbedNode()
+  flip(node, SEALED, FIELD.record)
+  await scrub(node)
+  for (const [days, count] of [
+    [6, 1],
+    [2, 0],
+  ] as const) {
+    await node.pass(days * 86_400_000)
+    await scrub(node)
+    expect(setAsideOf(node)).toHaveLength(count)
   }
 })

@@ -12,6 +12,7 @@ import type { ApiError } from '../../controller/commands.ts'
 import { type Allocate, ProducerIdPool } from '../../controller/producer-id-pool.ts'
 import type { Env } from '../../lib/env.ts'
 import { dynamicSetting } from '../../metadata/topic-defaults.ts'
+import { NO_DAMAGE } from '../../model/damage.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { isRetiredProducerId } from '../../model/producer-ids.ts'
 import { randomUuid } from '../../model/uuid.ts'
@@ -24,7 +25,7 @@ import type { NodeSecurity } from '../security/node-security.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 /** The queries that admin requests send to the shards. */
-interface ShardQueries extends Pick<ControlContext, 'activeProducers'> {
+interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLoss'> {
   readonly fullShards: Iterable<number>
   connections(): Promise<ConnectionList[]>
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
@@ -78,6 +79,9 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
+    damage: async () => (await shards?.damage()) ?? NO_DAMAGE,
+    acceptLoss: (acceptance) =>
+      shards?.acceptLoss(acceptance) ?? Promise.reject(new Error('this node is not a broker')),
     addressProblems: () => plane.quorum.addressProblems(),
     balancer: options.balancer,
     connections: async () => joinLists((await shards?.connections()) ?? []),

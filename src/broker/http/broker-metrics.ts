@@ -126,13 +126,9 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
     'unread_deleted_bytes_total',
     'Bytes that retention or compaction deleted before the groups of a retention hold had read them, because the hold reached its limit.',
   ],
-  [
-    'scrubbedBytes',
-    'scrubbed_bytes_total',
-    'Bytes of sealed segments that the scrubber read to verify their checksums.',
-  ],
+  ['scrubbedBytes', 'scrubbed_bytes_total', 'Bytes of segments that the scrubber read to verify their checksums.'],
   ['damagedSegments', 'damaged_segments_total', 'Corrupt segments found.'],
-  ['repairedSegments', 'repaired_segments_total', 'Corrupt segments repaired from another replica.'],
+  ['repairedSegments', 'repaired_segments_total', 'Corrupt segments that were repaired, and lack no records.'],
   ['cleanedLogs', 'cleaner_passes_total', 'Compaction passes of the log cleaner, each over one partition.'],
   ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes read by the log cleaner.'],
   ['cleanerWrittenBytes', 'cleaner_written_bytes_total', 'Bytes written by the log cleaner.'],
@@ -326,6 +322,14 @@ export class BrokerMetrics {
         'groups_held_bytes',
         'Memory that the group coordinators use for members, pending member ids and committed offsets.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.groupHeldBytes })),
+      ),
+      gauge(
+        'damaged_replicas',
+        'Damaged replicas: those that are being repaired, and those with lost records that no other replica has given.',
+        up.flatMap(({ shard, state: { damage } }) => [
+          { labels: { shard, state: 'repairing' }, value: damage.repairingCount },
+          { labels: { shard, state: 'lost' }, value: damage.lostCount },
+        ]),
       ),
       gauge(
         'retention_held',

@@ -7,6 +7,7 @@ import type { Env } from '../../lib/env.ts'
 import { canonicalHostName, isNameOf } from '../../lib/host-name.ts'
 import { balanceSettings } from '../../metadata/balance-state.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import type { DamageMark } from '../../model/damage.ts'
 import { NO_EPOCH } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
@@ -24,6 +25,7 @@ import type { NodeConnector } from '../node-connector.ts'
 import type { Registration } from '../registration.ts'
 import { AlterPartitionManager, type IsrRequester } from './alter-partition-manager.ts'
 import { setClusterMinIsr } from './cluster-min-isr.ts'
+import { DamageMarks } from './damage-marks.ts'
 import { LeaseDriver, type LeaseDriverOptions } from './lease-driver.ts'
 import { LifecycleDriver } from './lifecycle-driver.ts'
 import { LoadReporter, type LoadReporterOptions } from './load-reporter.ts'
@@ -31,6 +33,7 @@ import type { Membership } from './membership.ts'
 import { areOthersInSync } from './others-in-sync.ts'
 import { PeerReach, type PeerReachOptions } from './peer-reach.ts'
 import { ReplicaPlacement } from './replica-placement.ts'
+import { returnLeadershipsAfterRepairs } from './returning-leaders.ts'
 
 /** How long a forwarded request waits for the active controller. It equals the clients' default request.timeout.ms. */
 const FORWARD_MS_MAX = 30_000
@@ -61,6 +64,7 @@ export class ClusterMembership implements Membership {
   #reporter: LoadReporter | null = null
   #placement: ReplicaPlacement | null = null
   #alterPartitions: AlterPartitionManager | null = null
+  #damageMarks: DamageMarks | null = null
   #image: MetadataImage | null = null
   /** This process's first registration, once the image has it. */
   #first: { readonly epoch: number; readonly incarnationId: Uuid } | null = null
@@ -128,6 +132,9 @@ export class ClusterMembership implements Membership {
     const common = { clock: env.clock, image, channel: this.#channel, brokerEpoch: () => this.#brokerEpoch(), log }
     this.#placement = new ReplicaPlacement({ ...common, disk: env.disk, directories, given: settings.given })
     this.#alterPartitions = new AlterPartitionManager({ ...common, nodeId: settings['node.id'] })
+    this.#damageMarks = new DamageMarks({ ...common, directories })
+    if (settings['auto.leader.rebalance.enable'])
+      returnLeadershipsAfterRepairs({ ...common, nodeId: settings['node.id'] })
     setClusterMinIsr(settings['min.insync.replicas'], common)
   }
 
@@ -147,6 +154,7 @@ export class ClusterMembership implements Membership {
   close(): void {
     this.#placement?.close()
     this.#alterPartitions?.close()
+    this.#damageMarks?.close()
     this.#lease?.close()
     this.#lifecycle?.close()
     this.#channel.close()
@@ -177,6 +185,10 @@ export class ClusterMembership implements Membership {
 
   alterIsr(changes: readonly IsrChange[], shard: IsrRequester): void {
     this.#alterPartitions?.submit(changes, shard)
+  }
+
+  markDamaged(marks: readonly DamageMark[]): void {
+    this.#damageMarks?.submit(marks)
   }
 
   onDirectoryLost(lost: Uuid): void {

@@ -65,6 +65,8 @@ export class LoneMembership implements Membership {
   /** A single node's ISR never changes. */
   alterIsr(): void {}
 
+  markDamaged(): void {}
+
   onDisk(): void {}
 
   onSlowBroker(): void {}

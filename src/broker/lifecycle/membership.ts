@@ -1,5 +1,6 @@
 // How this node joins its cluster as a broker, and leaves it. A single node uses its own controller (lone-membership.ts). Any
 // other node sends requests to the active controller (cluster-membership.ts).
+import type { DamageMark } from '../../model/damage.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { QuorumLeader } from '../../raft/quorum-driver.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
@@ -29,6 +30,8 @@ export interface Membership {
   onApplied(offset: number): void
   /** Requests ISR changes for partitions that `shard` leads. The shard gets the response, unless newer metadata arrives first. */
   alterIsr(changes: readonly IsrChange[], shard: IsrRequester): void
+  /** Has the controller mark replicas as damaged, or remove their marks. The metadata shows the result. */
+  markDamaged(marks: readonly DamageMark[]): void
   /** The log directory `lost` has failed. `left` are the directories that are still online. */
   onDirectoryLost(lost: Uuid, left: readonly Uuid[]): void
   /** The disk has run out of space for records, or has space again. */

@@ -8,10 +8,11 @@ import type { Settings } from '../../config/settings.ts'
 import { effectiveTopicConfig, topicConfigs } from '../../config/topic-configs.ts'
 import { DirectoryChoice } from '../../controller/directory-choice.ts'
 import type { Clock, Disk } from '../../lib/env.ts'
+import { groupBy } from '../../lib/group-by.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { serverPropertyOf } from '../../metadata/topic-defaults.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
-import { isUnplaced } from '../../model/directory-ids.ts'
+import { indexOfDirectory, isUnplaced } from '../../model/directory-ids.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { NO_BROKER } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
@@ -21,7 +22,7 @@ import type { ControllerChannel } from '../control/controller-channel.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 
 /** Apache Kafka's controllers accept no more in one request. */
-const REPLICAS_PER_REQUEST_MAX = 2250
+export const REPLICAS_PER_REQUEST_MAX = 2250
 const RETRY_BACKOFF_MS = 500
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
@@ -78,7 +79,8 @@ export class ReplicaPlacement {
   #track(topic: TopicImage, partition: number): void {
     const { replicas, directories } = topic.partitions[partition]!
     const replica = replicas.indexOf(this.#options.directories.metadata.nodeId)
-    const isUnknown = replica >= 0 && !this.#localIds.includes(directories[replica]!)
+    const isUnknown =
+      replica >= 0 && (isUnplaced(directories[replica]) || indexOfDirectory(this.#localIds, directories[replica]!) < 0)
     // This runs for every partition, and usually has nothing to do.
     if (!isUnknown && this.#unplaced.size === 0) return
     const key = keyOf(topic, partition)
@@ -148,23 +150,38 @@ export class ReplicaPlacement {
   async #choose(replicas: readonly Replica[]): Promise<RequestDirectory[]> {
     const { disk, image, directories } = this.#options
     const choice = new DirectoryChoice({ image })
-    const chosen = new Map<Uuid, Map<Uuid, number[]>>()
+    const assignments: Assignment[] = []
     for (const { topic, partition } of replicas) {
       let id = choice.next(directories.metadata.nodeId)
       for (const { path, identity, failure } of directories.all) {
         if (failure === null && (await disk.exists(`${path}/${topic.name}-${partition}`))) id = identity!.directoryId
       }
-      const topics = chosen.get(id) ?? new Map<Uuid, number[]>()
-      chosen.set(id, topics.set(topic.topicId, [...(topics.get(topic.topicId) ?? []), partition]))
+      assignments.push({ topicId: topic.topicId, partition, directoryId: id })
     }
-    return Array.from(chosen, ([id, topics]) => ({
-      id,
-      topics: Array.from(topics, ([topicId, partitions]) => ({
-        topicId,
-        partitions: partitions.map((partitionIndex) => ({ partitionIndex })),
-      })),
-    }))
+    return requestedDirectories(assignments)
   }
+}
+
+export interface Assignment {
+  readonly topicId: Uuid
+  readonly partition: number
+  readonly directoryId: Uuid
+}
+
+export function requestedDirectories(assignments: readonly Assignment[]): RequestDirectory[] {
+  return Array.from(
+    groupBy(assignments, ({ directoryId }) => directoryId),
+    ([id, inDirectory]) => ({
+      id,
+      topics: Array.from(
+        groupBy(inDirectory, ({ topicId }) => topicId),
+        ([topicId, ofTopic]) => ({
+          topicId,
+          partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition })),
+        }),
+      ),
+    }),
+  )
 }
 
 function keyOf({ topicId }: TopicImage, partition: number): string {

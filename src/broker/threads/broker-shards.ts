@@ -11,6 +11,7 @@ import type { Settings } from '../../config/settings.ts'
 import { DiskError, type Env } from '../../lib/env.ts'
 import { followCleanerSettings } from '../../metadata/cleaner-settings.ts'
 import type { ImageCopy, MetadataBatch } from '../../metadata/image.ts'
+import { type DamageMark, type DamageReport, joinDamageReports, type LossAcceptance } from '../../model/damage.ts'
 import type { RequestFaults } from '../../net/requests.ts'
 import type { Log } from '../../observe/log.ts'
 import { packMetadata } from '../../raft/packed-metadata.ts'
@@ -61,6 +62,7 @@ export interface BrokerShardsOptions {
   /** Called with true while any log directory has no space for records, and with false when all have space again. */
   onDisk: (isFull: boolean) => void
   onSlowBroker: (brokerId: number) => void
+  markDamaged: (marks: readonly DamageMark[]) => void
   log: Log
 }
 
@@ -231,6 +233,16 @@ export class BrokerShards {
     return partitions.map((_, i) => found.flatMap((ofShard) => ofShard[i]!))
   }
 
+  async damage(): Promise<DamageReport> {
+    return joinDamageReports(await Promise.all(this.all.map((shard) => shard.call.damage())))
+  }
+
+  /** Rejects with the reason if the loss is not accepted. */
+  async acceptLoss(acceptance: LossAcceptance): Promise<void> {
+    const outcomes = await Promise.all(this.all.map((shard) => shard.call.acceptLoss(acceptance)))
+    if (!outcomes.includes(true)) throw new Error('this broker has no replica of it')
+  }
+
   /** Resolves when all acknowledged records are durable. Only `end` remains to be called. */
   async close(): Promise<ClosedLogs[]> {
     this.#balancer?.close()
@@ -321,6 +333,7 @@ export class BrokerShards {
         onApplied: (offset) => applied.advance(shardIndex, offset),
         alterIsr: (changes) => alterIsr(changes, shard.notify),
         onSlowBroker: this.#options.onSlowBroker,
+        markDamaged: this.#options.markDamaged,
         onDisk: (isFull) => {
           if (isFull) fullShards.add(shardIndex)
           else fullShards.delete(shardIndex)

@@ -13,6 +13,7 @@ import type { MirrorSource } from '../../config/mirror-sources.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { DiskError } from '../../lib/env.ts'
 import type { ImageCopy } from '../../metadata/image.ts'
+import type { DamageMark, DamageReport, LossAcceptance } from '../../model/damage.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { ControlThreadRequests } from '../../net/cold-requests.ts'
 import type { PackedMetadata } from '../../raft/packed-metadata.ts'
@@ -102,6 +103,9 @@ export interface ShardApi {
   isAllReplicated(): boolean
   /** For DescribeLogDirs. */
   logSizes(): readonly LogSize[]
+  damage(): DamageReport
+  /** See `LocalLogs`. */
+  acceptLoss(acceptance: LossAcceptance): Promise<boolean>
   /** For DescribeProducers: one list for each partition, empty if another shard owns it. */
   activeProducers(partitions: readonly PartitionName[]): readonly (readonly ActiveProducer[])[]
 
@@ -145,6 +149,8 @@ export interface ControlApi extends ControlThreadRequests {
   handOver(log: MovedLog): Promise<void>
   /** Requests ISR changes for partitions that the shard leads. `ShardApi.onIsrAltered` follows. */
   alterIsr(changes: readonly IsrChange[]): void
+  /** See `Membership`. */
+  markDamaged(marks: readonly DamageMark[]): void
 
   /** The shard has applied the metadata up to and including `offset`. */
   onApplied(offset: number): void

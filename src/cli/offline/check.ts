@@ -16,7 +16,7 @@ import { PartitionLog } from '../../log/partition-log.ts'
 import { Arena, createArenaMemory } from '../../memory/arena.ts'
 import { MetadataImage } from '../../metadata/image.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
-import { isUnplaced } from '../../model/directory-ids.ts'
+import { indexOfDirectory, isUnplaced } from '../../model/directory-ids.ts'
 import { METADATA_TOPIC } from '../../model/ids.ts'
 import { PartitionMap } from '../../model/partition-map.ts'
 import { type Uuid, uuidToWords, ZERO_UUID } from '../../model/uuid.ts'
@@ -36,7 +36,7 @@ import { type Rows, restoreLogStart, rowsOf, trustedCheckpoints } from '../../st
 import { type EntriesByPartition, logStartOf, NO_ENTRIES } from '../../storage/write/journal-entries.ts'
 import { isBatchIntact } from '../../wire/record-batch.ts'
 import { withFile } from './dump-context.ts'
-import { checkSegments } from './segment-check.ts'
+import { checkSegments, faultsOf } from './segment-check.ts'
 
 /** A longer file cannot be a journal, so no memory is allocated for it. */
 const JOURNAL_FILE_BYTES_MAX = 1 << 30
@@ -211,7 +211,7 @@ class DirectoryCheck {
     const replica = replicas.indexOf(this.#nodeId)
     if (replica < 0) return false
     const id = directories[replica]
-    return isUnplaced(id) ? this.#directory === this.#firstDirectory : id === this.#directoryId
+    return isUnplaced(id) ? this.#directory === this.#firstDirectory : indexOfDirectory([this.#directoryId], id!) === 0
   }
 
   async #checkLog(
@@ -252,17 +252,19 @@ class DirectoryCheck {
       isBatchIntact: (bytes) => isBatchIntact(bytes, this.#native.crc32c),
       nowMs: 0,
     })
+    const holes = recovered.damage?.holes ?? []
     const faults = await checkSegments(
       {
         disk: this.#disk,
         native: this.#native,
-        hasGaps: hasGaps || recovered.isSparse === true,
+        hasGaps: hasGaps || recovered.isSparse === true || holes.length > 0,
         leaderEpochMax: leaderEpoch,
       },
       recovered,
     )
     const rolls = { wallMs: 0, chance: () => 0 }
     this.#logs.set(topicId, partition, new PartitionLog(identity, uuidToWords(topicId), config, recovered, rolls))
+    if (recovered.damage !== undefined) faults.push(...faultsOf(recovered.damage))
     if (faults.length > 0) throw new Error(faults.join('; '))
     const torn = this.#isStartRefused ? null : this.#tornIn(identity.directory)
     if (torn === null) return detailOf(recovered.segments, recovered)

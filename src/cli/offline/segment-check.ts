@@ -1,12 +1,13 @@
 // Reads the segments of one log in full, up to where recovery trusts them without reading.
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { BatchOrder } from '../../log/batch-order.ts'
+import { type Damage, NO_OFFSET } from '../../log/damage.ts'
 import type { RecoveredLog } from '../../log/partition-log.ts'
 import { type BatchVisitor, forEachBatch } from '../../log/read/segment-walk.ts'
-import { OffsetIndex } from '../../log/segment/offset-index.ts'
+import { checkerOfIndexFiles, IndexCheck } from '../../log/segment/index-check.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import { BlockSums, differences, readChecksums } from '../../log/segment/segment-checksums.ts'
-import { TimeIndex } from '../../log/segment/time-index.ts'
+import { holesInWords } from '../../model/damage.ts'
 import type { Native } from '../../native/contract.ts'
 import {
   batchBaseOffset,
@@ -16,10 +17,7 @@ import {
   isBatchIntact,
 } from '../../wire/record-batch.ts'
 import { LONGEST_BATCH_BYTES, withFile } from './dump-context.ts'
-import { IndexCheck } from './index-check.ts'
 import { faultOfRecords } from './records-check.ts'
-
-const INDEX_BYTES_MAX = 512 << 20
 
 export interface SegmentCheckOptions {
   readonly disk: Disk
@@ -36,11 +34,12 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
   const batches = new Batches(options, log.segments[0]!.baseOffset)
   for (const [i, segment] of log.segments.entries()) {
     if (segment.drainedBytes === 0) continue
+    const name = segment.path.slice(segment.identity.directory.length + 1)
+    if (!(await options.disk.exists(segment.path))) return [...faults, `${name}: the file is missing`]
     const isSealed = i < log.segments.length - 1
     // A start rewrites the files of indexes that recovery has loaded, so a power cut may have left anything there.
-    const indexes = isSealed && segment.offsetIndex === null ? await indexesOf(options.disk, segment) : null
+    const indexes = isSealed && segment.offsetIndex === null ? await checkerOfIndexFiles(options.disk, segment) : null
     const fault = await withFile(options.disk, segment.path, (file) => batches.check(file, segment, indexes))
-    const name = segment.path.slice(segment.identity.directory.length + 1)
     // After a corrupt batch the expected offsets are unknown, so the check stops.
     if (fault !== null) return [...faults, `${name}: ${fault}`]
     if (typeof indexes === 'string') faults.push(`${name}: ${indexes}`)
@@ -52,22 +51,12 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
   return faults
 }
 
-/** Resolves to the checker of the segment's indexes, or to the reason why they cannot be checked. */
-async function indexesOf(disk: Disk, segment: Segment): Promise<IndexCheck | string> {
-  const read = async (kind: 'index' | 'timeindex'): Promise<Uint8Array | null> => {
-    const path = segment.indexPath(kind)
-    if (!(await disk.exists(path))) return new Uint8Array(0)
-    return withFile(disk, path, async (file) => {
-      const size = await file.size()
-      if (size > INDEX_BYTES_MAX) return null
-      const bytes = new Uint8Array(size)
-      return bytes.subarray(0, await file.read(bytes, 0))
-    })
-  }
-  const offsets = await read('index')
-  const times = await read('timeindex')
-  if (offsets === null || times === null) return `an index has more than ${INDEX_BYTES_MAX} bytes`
-  return new IndexCheck(segment.baseOffset, OffsetIndex.decode(offsets), TimeIndex.decode(times))
+/** Describes the damage that the broker knows of, or finds at its next start. */
+export function faultsOf({ holes, missingCount, segments, refetchOffset, isShort }: Damage): string[] {
+  const faults = Array.from(segments, (baseOffset) => `the segment at offset ${baseOffset} awaits its repair`)
+  if (holes.length > 0) faults.push(`it lacks ${holesInWords({ holes, missingCount })}`)
+  if (refetchOffset !== NO_OFFSET || isShort) faults.push('it is being copied anew from its leader')
+  return faults
 }
 
 /** Checks the batches of one log, across segment boundaries. */
@@ -110,8 +99,9 @@ class Batches {
           fault = `the batch at offset ${baseOffset}: ${faultInside}`
           return false
         }
-        const measures = { baseOffset, length: bytes.length, maxTimestamp: batchMaxTimestamp(view, at) }
-        if (indexes instanceof IndexCheck) indexes.onBatch(position, batchLastOffset(view, at), measures)
+        if (indexes instanceof IndexCheck) {
+          indexes.onBatch(position, batchLastOffset(view, at), batchMaxTimestamp(view, at))
+        }
         this.#order.take(view, at)
         position += bytes.length
         return true

@@ -24,6 +24,7 @@ import {
 } from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
+import { type AcceptLossOptions, acceptLosses } from './accept-loss.ts'
 import { deleteRecordsOf, expectedDeletion } from './delete-records.ts'
 import { describeTopics } from './describe.ts'
 import { showHotSpots } from './hot.ts'
@@ -104,6 +105,12 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
         options.dryRun ? expectedDeletion(cluster, choice, before) : deleteRecordsOf(terminal, cluster, choice, before),
       )
     })
+  changing(topic.command('accept-loss').description('Give up records that a disk has lost, and that no replica has.'))
+    .argument('<topic[:partition,...]>', 'a topic, or some of its partitions', parseTopicChoice)
+    .option('--force', 'do so although a replica is down that may have them')
+    .action((choice: TopicChoice, options: RemoteOptions & AcceptLossOptions) =>
+      runInCluster(options, terminal, (cluster) => acceptLosses(cluster, choice, options)),
+    )
   changing(topic.command('delete').description('Delete topics and their records.'))
     .argument('<topics...>')
     .option(...IF_EXISTS)

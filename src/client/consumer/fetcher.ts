@@ -3,10 +3,11 @@ import { freeIfAlone } from '../../lib/free-now.ts'
 import { groupBy } from '../../lib/group-by.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { verifyMark } from '../../model/offset-marks.ts'
 import type { PartitionData } from '../../wire/generated/01-fetch.ts'
 import { batchBaseOffset, batchLastOffset } from '../../wire/record-batch.ts'
 import { listOf } from '../../wire/rows.ts'
-import { fetch } from '../apis.ts'
+import { fetch, listOffsets } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { scanBatches } from '../fetched-batches.ts'
 import { SIZE_BYTES } from '../frames.ts'
@@ -50,6 +51,10 @@ interface Source<Each extends Item> {
   /** When it was last part of a request. */
   askedMs: number
   retryAtMs: number
+  /** The batch at this offset has arrived corrupt, and the leader is yet to be asked to check it. */
+  suspectOffset: number | null
+  /** The leader has checked the batch at this offset, and will not repair it. */
+  checkedOffset: number | null
 }
 
 export class Fetcher<Each extends Item> {
@@ -69,7 +74,15 @@ export class Fetcher<Each extends Item> {
   add(of: AssignedPartition<Each>): void {
     const { router, outageMs } = this.#options
     const failures = new Failures(of.name, router.notify, outageMs)
-    this.#sources.set(of.name, { of, failures, askedOf: null, askedMs: 0, retryAtMs: 0 })
+    this.#sources.set(of.name, {
+      of,
+      failures,
+      askedOf: null,
+      askedMs: 0,
+      retryAtMs: 0,
+      suspectOffset: null,
+      checkedOffset: null,
+    })
   }
 
   remove(of: AssignedPartition<Each>): void {
@@ -128,6 +141,7 @@ export class Fetcher<Each extends Item> {
     this.#isBusy.set(leaderId, true)
     for (const source of sources) Object.assign(source, { askedOf: leaderId, askedMs: nowMs })
     try {
+      for (const source of sources) if (source.suspectOffset !== null) await this.#reportCorrupt(leaderId, source)
       await (unlocated.length > 0 ? this.#locate(leaderId, sources) : this.#fetch(leaderId, sources, waitMs))
     } catch (error) {
       if (!isTransient(error)) throw error
@@ -147,6 +161,20 @@ export class Fetcher<Each extends Item> {
         else if (!sources[i]!.of.isStopping) sources[i]!.of.position!.locate(bounds)
       }
     }
+  }
+
+  /** A broker sends its files unread. One that finds them damaged repairs them, or hands the partition to another. */
+  async #reportCorrupt(leaderId: number, source: Source<Each>): Promise<void> {
+    const { leaders, partition } = source.of
+    const offset = source.suspectOffset!
+    const partitions = [{ partitionIndex: partition, currentLeaderEpoch: -1, timestamp: verifyMark(offset) }]
+    const request = { replicaId: -1, isolationLevel: 0, topics: [{ name: leaders.topic, partitions }], timeoutMs: 0 }
+    const { topics } = await this.#at(leaderId, (leader) => leader.request(listOffsets, request))
+    const found = topics[0]?.partitions[0]
+    if (found?.errorCode === ErrorCode.KafkaStorageError) throwIfError(found.errorCode)
+    const isDamaged = found?.timestamp === verifyMark(offset) && found.offset > offset
+    source.suspectOffset = null
+    source.checkedOffset = isDamaged ? null : offset
   }
 
   async #fetch(leaderId: number, all: readonly Source<Each>[], maxWaitMs: number): Promise<void> {
@@ -191,6 +219,8 @@ export class Fetcher<Each extends Item> {
     if (errorCode === ErrorCode.OffsetOutOfRange) {
       position.needsBounds = true
       source.retryAtMs = realClock.nowMs() + BACKOFF_MS
+    } else if (errorCode === ErrorCode.CorruptMessage) {
+      this.#giveUp(source, new Error('it is corrupt on the broker, and no replica has it: see millrace status'))
     } else if (errorCode !== ErrorCode.None) this.#backOff(source, new RefusedError(errorCode, null))
     else {
       source.failures.clear()
@@ -212,9 +242,8 @@ export class Fetcher<Each extends Item> {
       if (end === null) return
       position.advance(end)
     } catch (error) {
-      // The records before the batch are handled first.
-      if (of.work.heldBytes === 0) throw unreadable(of.name, position.offset!, error)
-      source.retryAtMs = realClock.nowMs() + WAIT_MS
+      if (source.checkedOffset === position.offset) this.#giveUp(source, error)
+      else source.suspectOffset = position.offset
       return
     }
     const bytes = records.length + CHUNK_OVERHEAD_BYTES + batches.length * BATCH_OVERHEAD_BYTES
@@ -222,6 +251,13 @@ export class Fetcher<Each extends Item> {
     this.charge(of)
     this.#sources.delete(of.name)
     this.#sources.set(of.name, source)
+  }
+
+  /** Throws once the records before the unreadable batch are handled. */
+  #giveUp(source: Source<Each>, cause: unknown): void {
+    const { name, work, position } = source.of
+    if (work.heldBytes === 0) throw unreadable(name, position!.offset!, cause)
+    source.retryAtMs = realClock.nowMs() + WAIT_MS
   }
 
   #at<Response>(leaderId: number, send: (leader: Client) => Promise<Response>): Promise<Response> {

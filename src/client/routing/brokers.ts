@@ -5,6 +5,7 @@
 // waits once for an unresponsive broker, and reports that broker's part as unknown, with the cause.
 import { chunksOf } from '../../lib/chunks.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import type { MetadataResponsePartition } from '../../wire/generated/03-metadata.ts'
 import type { DescribeClusterResponse } from '../../wire/generated/60-describe-cluster.ts'
 import { describeCluster } from '../apis.ts'
 import { type Client, isRequestFailure, RefusedError, throwIfError } from '../client.ts'
@@ -153,10 +154,15 @@ export class Brokers {
     return new Map((await Promise.all(connected)).sort(([a], [b]) => a - b))
   }
 
+  /** Resolves to the leader and the replicas of each partition. */
+  async statesOf(topic: string): Promise<ReadonlyMap<number, MetadataResponsePartition>> {
+    const { topics } = await metadataOf(this.client, [topic])
+    return new Map(topics[0]!.partitions.map((state) => [state.partitionIndex, state]))
+  }
+
   /** Resolves to the leader epoch of each partition. */
   async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
-    const { topics } = await metadataOf(this.client, [topic])
-    return new Map(topics[0]!.partitions.map(({ partitionIndex, leaderEpoch }) => [partitionIndex, leaderEpoch]))
+    return new Map(Array.from(await this.statesOf(topic), ([partition, { leaderEpoch }]) => [partition, leaderEpoch]))
   }
 
   /** Sends each partition to its leader once. A partition without a reachable leader gets an error code and the values of `nothing`. */

@@ -1,7 +1,7 @@
 // Finds where a fetch must stop for its isolation (Kafka's FetchIsolation), as an offset and as a position in a segment's file. `LogReader`
 // returns nothing beyond it.
 
-import { LOG_END_TIMESTAMP, REPLICA_SYNCED } from '../../model/offset-marks.ts'
+import { LOG_END_TIMESTAMP, offsetToVerifyOf, REPLICA_SYNCED } from '../../model/offset-marks.ts'
 import type { GrowthWatchers } from '../growth-watchers.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { AbortedTransaction } from '../producers/aborted-transactions.ts'
@@ -70,7 +70,11 @@ export function positionOf({ writes }: PartitionLog, segment: Segment, offset: n
   return position < 0 ? writes.positionOf(offset) : position
 }
 
-/** Whether a follower serves this ListOffsets request of a replica too: to show an operator its lag, or to fsync for a coordinator. */
+/**
+ * Whether a follower serves this ListOffsets request too: to show an operator its lag, to fsync for a coordinator, or to
+ * check bytes for a reader.
+ */
 export function isServedByFollowers(timestamp: number, isolation: FetchIsolation): boolean {
+  if (offsetToVerifyOf(timestamp) >= 0) return true
   return (timestamp === LOG_END_TIMESTAMP || timestamp === REPLICA_SYNCED) && isolation === LOG_END
 }

@@ -6,7 +6,7 @@ import type { Disk, DiskFile } from '../../lib/env.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { batchHeaders } from '../segment/index-files.ts'
+import { type BatchHeader, batchHeaders } from '../segment/index-files.ts'
 import type { LoadedIndexes } from '../segment/loaded-indexes.ts'
 import type { OffsetIndex } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -17,9 +17,15 @@ const ROWS_MAX = 1024
 /** About the number of bytes between two index entries. */
 const LOCATE_BYTES = 4096
 
-/** The requested bytes are corrupt on disk. */
-export class CorruptSegmentError extends Error {
-  override name = 'CorruptSegmentError'
+/** The batch at `offset` is in a hole or a damaged segment, or the file does not have it where it should be. */
+export class UnreadableOffsetError extends Error {
+  override name = 'UnreadableOffsetError'
+  readonly offset: number
+
+  constructor({ path }: Segment, offset: number) {
+    super(`${path}: no intact batch holds offset ${offset}`)
+    this.offset = offset
+  }
 }
 
 export class LogReader {
@@ -48,7 +54,7 @@ export class LogReader {
    */
   readMemory(log: PartitionLog, offset: number, bytesMax: number, kind: FetchIsolation | StableRead): boolean {
     const tail = log.tail!
-    const limit = limitOf(log, kind)
+    const limit = limitFrom(log, offset, kind)
     const tables = this.#tables
     if (!tables.begin(Math.min(ROWS_MAX, tail.count), abortedMax(kind))) return false
     let i = tail.indexOf(offset)
@@ -72,7 +78,7 @@ export class LogReader {
     const segment = log.segmentOf(offset)
     const offsets = segment.offsetIndex
     // A file may be open while its index is only on disk.
-    if (offsets === null || segment.corruptRanges !== null) return false
+    if (offsets === null || log.damage !== null) return false
     const file = this.#files.fileOf(segment)
     const position = positionOf(log, segment, offset)
     const limit = limitOf(log, kind)
@@ -90,8 +96,8 @@ export class LogReader {
 
   /**
    * As `readMemory`, from a segment file; the response ends on a batch boundary that the index knows. `onTable` is called while the table
-   * is the open one. Also resolves to false if the log was closed meanwhile, or if slow readers hold too many files. Rejects with a
-   * CorruptSegmentError if the batch at `offset` is corrupt.
+   * is the open one. Also resolves to false if the log was closed meanwhile, or if slow readers hold too many files. Rejects with an
+   * UnreadableOffsetError if the batch at `offset` is damaged.
    */
   async readFile(
     log: PartitionLog,
@@ -103,6 +109,7 @@ export class LogReader {
     // Compaction may have emptied the rest of a segment, or replaced the segment meanwhile.
     for (let from = offset; !log.isClosed && offset >= log.localStartOffset; ) {
       const segment = log.segmentOf(from)
+      if (log.readableFrom(from) > from) throw new UnreadableOffsetError(segment, from)
       const file = await this.#files.openToRead(segment)
       if (file === null) {
         if (segment.isGone) continue
@@ -116,7 +123,8 @@ export class LogReader {
           segment.offsetIndex ??
           (await this.#indexes.load(this.#disk, segment, file, log.config.indexIntervalBytes)).offsets
         const first = await this.#locate(segment, offsets, file, from)
-        const limit = limitOf(log, kind)
+        if (first !== null && first.baseOffset > from && !log.hasGaps) throw new UnreadableOffsetError(segment, from)
+        const limit = limitFrom(log, from, kind)
         let readableBytes = fileLimitOf(log, segment, limit)
         if (readableBytes < 0) {
           readableBytes = (await this.#locate(segment, offsets, file, limit))?.position ?? segment.drainedBytes
@@ -124,8 +132,7 @@ export class LogReader {
         if (log.isClosed) return false
         if (first !== null) {
           if (first.position >= readableBytes) return false
-          const responseEnd = endOfResponse(offsets, readableBytes, first.position, first.length, bytesMax)
-          const end = endBeforeCorruption(segment, offsets, first, responseEnd)
+          const end = endOfResponse(offsets, readableBytes, first.position, first.length, bytesMax)
           if (!this.#tables.begin(1, abortedMax(kind))) return false
           this.#tables.addFile(file.descriptor, holder, first.position, end - first.position)
           this.#tables.hasMore = end < readableBytes || hasMoreAfter(log, segment, limit)
@@ -139,7 +146,9 @@ export class LogReader {
       }
       const next = log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)
       if (next === undefined || next.baseOffset >= limitOf(log, kind)) return false
-      if (!log.hasGaps) throw new Error(`${segment.path}: no batch holds offset ${from}`)
+      if (!log.hasGaps) throw new UnreadableOffsetError(segment, from)
+      const holeOffset = log.readableUpTo(from)
+      if (holeOffset <= next.baseOffset) throw new UnreadableOffsetError(segment, holeOffset)
       from = Math.max(from, next.baseOffset)
       if (!this.isInMemory(log, from)) continue
       if (!this.readMemory(log, from, bytesMax, kind)) return false
@@ -149,20 +158,30 @@ export class LogReader {
     return false
   }
 
-  /** The first batch of the segment whose last offset is not below `offset`; null if there is none. */
-  async #locate(
-    segment: Segment,
-    offsets: OffsetIndex,
-    file: DiskFile,
-    offset: number,
-  ): Promise<{ position: number; length: number } | null> {
+  /**
+   * The first batch of the segment whose last offset is not below `offset`; null if there is none. Rejects if the index
+   * or a header on the way is damaged.
+   */
+  async #locate(segment: Segment, offsets: OffsetIndex, file: DiskFile, offset: number): Promise<BatchHeader | null> {
+    const { drainedBytes } = segment
     const start = offsets.floorPosition(offset - segment.baseOffset)
-    for await (const header of batchHeaders(file, start, segment.drainedBytes, LOCATE_BYTES)) {
+    // An index entry of the active segment may be for a batch that is still in memory.
+    let end = Math.min(start, drainedBytes)
+    for await (const header of batchHeaders(file, start, drainedBytes, LOCATE_BYTES)) {
+      const contradictsIndex = header.position === start && start > 0 && header.lastOffset > offset
+      if (contradictsIndex) throw new UnreadableOffsetError(segment, offset)
       if (header.lastOffset >= offset) return header
+      end = header.position + header.length
     }
-    if (segment.corruptRanges !== null) throw new CorruptSegmentError(segment.path)
+    if (end < drainedBytes) throw new UnreadableOffsetError(segment, offset)
     return null
   }
+}
+
+/** Returns the offset before which a read from `offset` on may take everything. */
+function limitFrom(log: PartitionLog, offset: number, kind: FetchIsolation | StableRead): number {
+  const limit = limitOf(log, kind)
+  return log.damage === null ? limit : Math.min(limit, log.readableUpTo(offset))
 }
 
 function abortedMax(kind: FetchIsolation | StableRead): number {
@@ -191,22 +210,6 @@ function hasMoreAfter(log: PartitionLog, segment: Segment, limit: number): boole
   if (limit <= log.logStartOffset) return false
   if (segment !== active) return log.segmentOf(limit - 1).baseOffset > segment.baseOffset
   return tail !== null && tail.count > 0 && tail.at(0).nextOffset <= limit
-}
-
-/** Returns where a response must end to leave out all bytes that are known to be corrupt. */
-function endBeforeCorruption(
-  segment: Segment,
-  offsets: OffsetIndex,
-  first: { position: number; length: number },
-  end: number,
-): number {
-  const firstEnd = first.position + first.length
-  for (const { from, to } of segment.corruptRanges ?? []) {
-    if (to <= first.position || from >= end) continue
-    if (from < firstEnd) throw new CorruptSegmentError(segment.path)
-    return Math.max(firstEnd, offsets.floorBoundary(from))
-  }
-  return end
 }
 
 function endOfResponse(

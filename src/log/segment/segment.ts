@@ -65,8 +65,6 @@ export class Segment {
   fileDate: { readonly ms: number; readonly bytes: number } | null = null
   /** The time at which the file was last read and found intact; 0 if unknown. See upkeep/scrubber.ts. */
   checkedMs = 0
-  /** The corrupt ranges of the file, which no fetch returns. Null if none are known. */
-  corruptRanges: readonly CorruptRange[] | null = null
   /** Whether the file's name survives a power cut: the directory was fsynced after the file was created. */
   isNameDurable: boolean
   /** For a segment that replaces others, this resolves when its file has its final name. Null after that, and for all others. */
@@ -167,6 +165,8 @@ export class Segment {
   /** Kafka ends a sealed segment's time index with its largest timestamp. */
   seal(): void {
     this.isSealed = true
+    // A check of the active segment has stored no checksums.
+    this.checkedMs = 0
     if (this.largestTimestamp >= 0) this.timeIndex!.maybeAppend(this.largestTimestamp, this.largestTimestampOffset)
   }
 }

@@ -90,6 +90,10 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     return this.#isClosed
   }
 
+  get hasFailed(): boolean {
+    return !this.#isClosed && this.#error === ErrorCode.NotCoordinator
+  }
+
   get isAppending(): boolean {
     return this.#appending.length > 0
   }
@@ -118,7 +122,7 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
   }
 
   /**
-   * The load has failed. Clients get NOT_COORDINATOR, and find no other coordinator until the next start. As in Kafka, ListGroups omits
+   * The load has failed. Clients get NOT_COORDINATOR, and find no other coordinator until a repair or an election. As in Kafka, ListGroups omits
    * this partition's groups.
    */
   fail(): void {

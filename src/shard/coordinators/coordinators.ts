@@ -41,6 +41,8 @@ export interface CoordinatorsOptions
   extends Pick<ShardCore, 'shardIndex' | 'nodeId' | 'clock' | 'log' | 'routes' | 'crc32c' | 'wake'> {
   kinds: readonly CoordinatorKind[]
   scan: Pick<BatchScan, 'batches'>
+  /** Has the log's segments checked for damage. */
+  suspect: (log: PartitionLog) => void
   pieces: Pieces
   appendInternal: CoordinatorHost['appendInternal']
   awaitCommitted: CoordinatorHost['awaitCommitted']
@@ -109,6 +111,15 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     const kind = this.#options.kinds.find(({ topic }) => topic === name)
     const route = kind && this.#options.routes.topicById(topicId)?.partitions[partition]
     if (route !== undefined) this.#coordinateIfLed(kind!, route)
+  }
+
+  /** A coordinator that could not read its partition tries again when that is repaired. */
+  onDamageChanged({ damage, identity }: PartitionLog): void {
+    const route = this.#options.routes.topicById(identity.topicId)?.partitions[identity.partition]
+    const known = route && this.#byHandle.get(route.handle)
+    if (damage !== null || known?.coordinator.hasFailed !== true) return
+    this.#remove(route!.handle)
+    this.#coordinateIfLed(known.kind, route!)
   }
 
   topicDeleted({ name, topicId }: TopicImage): void {
@@ -210,20 +221,28 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   async #read(kind: CoordinatorKind, coordinator: AnyCoordinator, partition: PartitionLog): Promise<void> {
     // Another node may lead by now.
     if (coordinator.isClosed) return
-    const { scan, crc32c, log } = this.#options
+    const { scan, crc32c, suspect, log } = this.#options
     const bytesMax = Math.min(kind.loadBytesMax, REPLAYED_BYTES_MAX)
     const records = new LogRecords(crc32c, partition.logStartOffset, coordinator)
     try {
+      requireWhole(partition)
       for await (const run of scan.batches(partition, bytesMax)) {
         if (coordinator.isClosed) return
         records.add(run)
       }
+      requireWhole(partition)
       coordinator.open(partition.highWatermark >= partition.endOffset)
     } catch (error) {
       if (coordinator.isClosed) return
       coordinator.fail()
       const which = `${partition.identity.topic}-${partition.identity.partition}`
       log.error({ err: error }, `${which} cannot be read: the ${kind.served} of this partition are not served`)
+      if (partition.damage === null) suspect(partition)
     }
   }
+}
+
+/** A group whose last commit is missing would resume at an older offset, or skip to the end. */
+function requireWhole({ damage }: PartitionLog): void {
+  if (damage !== null && !damage.isEmpty) throw new Error('it is damaged, and is read again after its repair')
 }

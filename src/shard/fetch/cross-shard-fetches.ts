@@ -102,7 +102,7 @@ export class CrossShardFetches {
         },
         (failure: Error) =>
           respondWith(() => {
-            result.error = reads.errorOf(failure)
+            result.error = reads.errorOf(failure, log, fetchOffset)
           }),
       )
       .then(wake)

@@ -289,7 +289,7 @@ export class Fetches implements FetchContext, ImageListener {
     reads
       .readFile(log, part.fetchOffset, bytesMax, part.isolation, part.replicaId, (tables) => takeTable(part, tables))
       .catch((failure: Error) => {
-        part.fail(reads.errorOf(failure))
+        part.fail(reads.errorOf(failure, log, part.fetchOffset))
       })
       .then(() => {
         part.call.onRead(part)

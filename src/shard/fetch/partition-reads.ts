@@ -16,7 +16,7 @@ import {
   type StableRead,
   TXN_COMMITTED,
 } from '../../log/read/commit-limit.ts'
-import { CorruptSegmentError, type LogReader } from '../../log/read/reader.ts'
+import { type LogReader, UnreadableOffsetError } from '../../log/read/reader.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import { Codec } from '../../model/codec.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
@@ -33,6 +33,8 @@ export interface PartitionReadsOptions extends Pick<ShardCore, 'image' | 'tables
   reader: Pick<LogReader, 'isInMemory' | 'readMemory' | 'readFile' | 'readOpenFile'>
   tier: () => ShardTier
   aborted: AbortedSearch
+  /** Has the bytes of this offset checked for damage. */
+  suspect: (log: PartitionLog, offset: number) => void
 }
 
 export class PartitionReads {
@@ -70,6 +72,10 @@ export class PartitionReads {
       fetch.replicaId >= 0 &&
       this.#options.replication?.throttles.isLeaderThrottled(log.identity, fetch.replicaId) === true
     if (result.isThrottled) return true
+    if (log.damage !== null && log.readableFrom(fetchOffset) > fetchOffset) {
+      result.error = damageErrorOf(log, fetchOffset)
+      return true
+    }
     if (fetchOffset < log.localStartOffset) this.#readEvicted(log, fetch, bytesMax, result)
     else if (!this.#readHere(log, fetch, bytesMax, result)) return false
     this.#onSent(log, fetch.replicaId, result.byteLength)
@@ -98,10 +104,12 @@ export class PartitionReads {
     })
   }
 
-  /** A client that gets CORRUPT_MESSAGE can skip the record. With KAFKA_STORAGE_ERROR it would retry for ever. */
-  errorOf(failure: Error): ErrorCode {
-    if (failure instanceof CorruptSegmentError) return ErrorCode.CorruptMessage
+  /** Returns the error for a read from `offset` on that has failed. */
+  errorOf(failure: Error, log: PartitionLog, offset: number): ErrorCode {
+    const failedOffset = failure instanceof UnreadableOffsetError ? failure.offset : offset
+    if (log.readableFrom(failedOffset) > failedOffset) return damageErrorOf(log, failedOffset)
     this.#options.onReadFailure(failure)
+    this.#options.suspect(log, failedOffset)
     return ErrorCode.KafkaStorageError
   }
 
@@ -170,6 +178,15 @@ export class PartitionReads {
     const rangeError = log.checkReadable(fetchOffset)
     return replicaId < 0 || rangeError !== ErrorCode.None ? rangeError : countReplica(image, replication, log, fetch)
   }
+}
+
+/**
+ * While a repair is under way, clients get KAFKA_STORAGE_ERROR: they retry, and find the new leader if there is one. At
+ * records that no replica has they get CORRUPT_MESSAGE, which they report to their application.
+ */
+function damageErrorOf({ damage }: PartitionLog, offset: number): ErrorCode {
+  const isInHole = (damage!.holeFrom(offset)?.from ?? Number.POSITIVE_INFINITY) <= offset
+  return isInHole && damage!.isLost ? ErrorCode.CorruptMessage : ErrorCode.KafkaStorageError
 }
 
 /** A waiting fetch, and the state of the log that it last saw. */

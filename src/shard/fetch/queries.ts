@@ -28,6 +28,7 @@ import {
   LOG_BYTES,
   LOG_END_TIMESTAMP,
   MAX_TIMESTAMP,
+  offsetToVerifyOf,
   REPLICA_SYNCED,
   SYNCED,
   timestampOfLoss,
@@ -40,6 +41,8 @@ export interface QueriesOptions {
   lookup: TimeLookup
   tier: () => ShardTier
   commits: CommitWaits
+  /** See `Inspector.verify`. */
+  verify: (log: PartitionLog, offset: number) => Promise<number | null>
   /** Resolves when everything that was written to the log is fsynced. */
   sync: (log: PartitionLog) => Promise<void>
   /** See `LastRun`. */
@@ -67,6 +70,7 @@ export class Queries {
       return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
     }
     if (timestamp === REPLICA_SYNCED) return this.#syncReplica(log)
+    if (offsetToVerifyOf(timestamp) >= 0) return this.#verify(log, timestamp)
     if (isServedAsFollower)
       return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
     try {
@@ -86,6 +90,12 @@ export class Queries {
       this.#options.onReadFailure(failure as Error)
       return { error: ErrorCode.KafkaStorageError, offset: -1, timestamp: -1, leaderEpoch: -1 }
     }
+  }
+
+  async #verify(log: PartitionLog, mark: number): Promise<OffsetResult> {
+    const offset = await this.#options.verify(log, offsetToVerifyOf(mark))
+    if (offset === null) return { error: ErrorCode.KafkaStorageError, offset: -1, timestamp: -1, leaderEpoch: -1 }
+    return { error: ErrorCode.None, offset, timestamp: mark, leaderEpoch: -1 }
   }
 
   async #syncReplica(log: PartitionLog): Promise<OffsetResult> {

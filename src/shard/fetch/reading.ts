@@ -2,6 +2,7 @@
 import { FetchSessions } from '../../api/fetch-sessions.ts'
 import { LIMITS } from '../../config/limits.ts'
 import { RACK_AWARE_SELECTOR } from '../../config/replica-selector.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
 import { AbortedSearch } from '../../log/read/aborted-search.ts'
 import { LogReader } from '../../log/read/reader.ts'
 import { TimeLookup } from '../../log/read/time-lookup.ts'
@@ -31,7 +32,8 @@ export function assembleReading(
   const tier = logs.tier.get
   const aborted = new AbortedSearch(disk, indexes)
   const reader = new LogReader(disk, files, tables, holds, indexes)
-  const reads = new PartitionReads({ ...core, replication, tier, reader, aborted })
+  const verify = (log: PartitionLog, offset: number) => logs.upkeep.inspector.verify(log, offset)
+  const reads = new PartitionReads({ ...core, replication, tier, reader, aborted, suspect: verify })
   const metadataWaitMsMax = core.hasFollowers ? LIMITS.newerMetadataWaitMsMax : 0
   const metadataWaits = new MetadataWaits({ clock, waitMsMax: metadataWaitMsMax, wake })
   const sessionsMax = Math.ceil(settings['max.incremental.fetch.session.cache.slots'] / core.shardCount)
@@ -49,7 +51,7 @@ export function assembleReading(
 
   const commits = new CommitWaits(core)
   const lookup = new TimeLookup(disk, files, arenas, holds, indexes, (search) => background.findRecord(search))
-  const queries = new Queries({ ...core, lookup, tier, commits, sync: (log) => directWrites.sync(log), lossMs })
+  const queries = new Queries({ ...core, lookup, tier, commits, verify, sync: (log) => directWrites.sync(log), lossMs })
   const deletions = new RecordDeletions({ ...core, starts: logs.starts, commits, replication })
   const ownerCalls = new OwnerCalls(core, {
     offsetFor: (log, query) => queries.offsetFor(log, query),

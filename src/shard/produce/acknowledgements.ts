@@ -85,11 +85,12 @@ export class Acknowledgements implements ShardPart {
     return true
   }
 
-  #isSafe(append: Append, { partition }: PartitionLog): boolean {
+  #isSafe(append: Append, { partition, damage }: PartitionLog): boolean {
     const isTrusted = this.wallMs <= this.#lease.trustedUntilWallMs
     if (!isTrusted && !partition.hasInSyncFollower) return false
     if (append.isCommitted) return true
-    if (isTrusted && this.#lease.isHeld && !partition.isBeingRemoved) return true
+    // A damaged leader is about to resign.
+    if (isTrusted && this.#lease.isHeld && !partition.isBeingRemoved && damage === null) return true
     // Below min.insync.replicas, a replica outside the ISR may succeed this leader, and it would lack the record.
     if (this.#lease.isStopping && !partition.hasEnoughInSync) return false
     return partition.isReplicatedTo(append.requiredOffset)

@@ -34,6 +34,8 @@ export class FollowedPartition implements Timed {
   /** The leader epoch and offset of the last request, to which a response refers. */
   requestedEpoch = -1
   requestedOffset = -1
+  /** The leader has confirmed that it has no record at this offset, and that this is no damage; -1 if it has not. */
+  confirmedGap = -1
   /** The disk was full, so the last request was only for the leader's offsets. */
   isRequestedWithoutRoom = false
   /** It is null unless the copy of this replica has been throttled. */

@@ -31,7 +31,15 @@ import {
 import type { Commits } from '../../storage/write/commits.ts'
 import type { DirectWrites } from '../../storage/write/direct-writes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
-import { BATCH_OVERHEAD_BYTES, batchBytes, batchIsTransactional, batchProducerId } from '../../wire/record-batch.ts'
+import {
+  BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
+  batchBaseOffset,
+  batchBytes,
+  batchIsTransactional,
+  batchLeaderEpoch,
+  batchProducerId,
+} from '../../wire/record-batch.ts'
 import type { ShardCore } from '../shard-core.ts'
 
 /** The number of batches that one native call validates. */
@@ -64,8 +72,17 @@ export class FollowerAppends {
    *
    * Returns the error that stopped it, or None. Earlier batches stay appended, up to `log.endOffset`. NotLeaderOrFollower means that the
    * log cannot take the next batch yet, but soon will.
+   *
+   * A follower passes `confirmedGap`, the offset from which its leader has confirmed that records are missing. Any other
+   * gap that the response does not prove stops it with OffsetNotAvailable.
    */
-  append(log: PartitionLog, offset: number, length: number, block: number): ErrorCode {
+  append(
+    log: PartitionLog,
+    offset: number,
+    length: number,
+    block: number,
+    confirmedGap: number | null = null,
+  ): ErrorCode {
     const end = offset + length
     const before = log.endOffset
     for (let from = offset; from < end; ) {
@@ -76,7 +93,9 @@ export class FollowerAppends {
       this.#validator.validate(this.#run, 1, this.#result, this.#rows)
       const [status, count, , stoppedAt] = this.#result
       for (let i = 0; i < count!; i++) {
-        const error = this.#append(log, i * BATCH_WORDS, block)
+        const at = i * BATCH_WORDS
+        const doubt = confirmedGap === null ? ErrorCode.None : this.#doubt(log, at, end, confirmedGap)
+        const error = doubt === ErrorCode.None ? this.#append(log, at, block) : doubt
         if (error !== ErrorCode.None) return error
       }
       from = stoppedAt!
@@ -89,6 +108,29 @@ export class FollowerAppends {
 
   #isPartialBatch(from: number, end: number): boolean {
     return end - from < BATCH_OVERHEAD_BYTES || batchBytes(this.#options.arena.view, from) > end - from
+  }
+
+  /**
+   * No CRC covers a batch's base offset or its leader epoch. Where either jumps, the next batch must continue from there.
+   * A log without gaps takes its first one only on the leader's word.
+   */
+  #doubt(log: PartitionLog, at: number, end: number, confirmedGap: number): ErrorCode {
+    const rows = this.#rows
+    const baseOffset = fromWords(rows[at + BATCH_BASE_OFFSET]!, rows[at + BATCH_BASE_OFFSET + 1]!)
+    const leaderEpoch = rows[at + BATCH_LEADER_EPOCH]!
+    const isGap = baseOffset > log.endOffset
+    if (!isGap && leaderEpoch <= log.leaderEpochs.latest()) return ErrorCode.None
+
+    const { view } = this.#options.arena
+    const nextAt = rows[at + BATCH_OFFSET]! + rows[at + BATCH_LENGTH]!
+    const hasNext = nextAt + BATCH_HEADER_BYTES <= end
+    if (hasNext) {
+      const lastOffset = baseOffset + rows[at + BATCH_LAST_OFFSET_DELTA]!
+      const isInOrder = batchBaseOffset(view, nextAt) > lastOffset && batchLeaderEpoch(view, nextAt) >= leaderEpoch
+      if (!isInOrder) return ErrorCode.CorruptMessage
+    }
+    const isProven = !isGap || confirmedGap === log.endOffset || (hasNext && log.hasGaps)
+    return isProven ? ErrorCode.None : ErrorCode.OffsetNotAvailable
   }
 
   /** Appends the batch whose row begins at `at`; returns the error that rejects it. */

@@ -24,7 +24,7 @@ export interface FollowedLogs {
   truncations: Pick<Truncations, 'truncate' | 'truncateFully'>
   starts: Pick<LogStarts, 'advance'>
   tier: () => ShardTier
-  replicas: Pick<ReplicaRecords, 'read'>
+  replicas: Pick<ReplicaRecords, 'read' | 'verify'>
   followerAppends: Pick<FollowerAppends, 'append'>
   directWrites: Pick<DirectWrites, 'whenWritten' | 'sync'>
   isDiskFull: () => boolean
@@ -43,6 +43,11 @@ export class FollowerChanges {
   /** Removes the records from `offset` on. */
   truncate(log: PartitionLog, offset: number): Promise<void> {
     return this.#run(() => this.#options.truncations.truncate(log, offset))
+  }
+
+  /** Removes all records, and keeps the log start offset. */
+  empty(log: PartitionLog): Promise<void> {
+    return this.#run(() => this.#options.truncations.truncateFully(log, log.localStartOffset))
   }
 
   /** Truncates the log fully, and starts it at `offset`, which is beyond its end. */
@@ -76,6 +81,12 @@ export class FollowerChanges {
     log.markLate()
     arena.release(block)
     return log.endOffset > requestedOffset ? bytes.length : 0
+  }
+
+  /** Has the leader check its bytes at this log's end. Resolves to true if it finds them intact. */
+  async questionLeader({ log, leaderId }: FollowedPartition): Promise<boolean> {
+    const { endOffset } = log
+    return (await this.#options.replicas.verify(leaderId, log, endOffset)) === endOffset
   }
 
   /** Whether the batch at `offset` in the arena was rejected only because the log is empty, and starts within that batch. */

@@ -94,6 +94,12 @@ export class ReplicaFetcherManager implements ImageListener {
     if (partition !== undefined) this.#fetchers.get(partition.leaderId)?.onRead(partition)
   }
 
+  /** See `ReplicaFetcher`. Resolves to false if the log is not followed. */
+  async refetch(log: PartitionLog, offset: number): Promise<boolean> {
+    const partition = this.#find(log.identity.topicId, log.identity.partition)
+    return partition?.log === log && this.#fetchers.get(partition.leaderId)!.refetch(partition, offset)
+  }
+
   // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
 
   /** Some log is being truncated or fsynced for its leader. */

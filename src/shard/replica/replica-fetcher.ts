@@ -154,6 +154,18 @@ export class ReplicaFetcher implements LinkUser {
     if (!partition.isRead) this.#partitions.markDirty(partition)
   }
 
+  /** Truncates the log, so that it is fetched again from `offset` on. Resolves to false if it is being changed already. */
+  async refetch(partition: FollowedPartition, offset: number): Promise<boolean> {
+    if (partition.heapIndex >= 0) this.#partitions.resume(partition)
+    const { log, isSuspended } = partition
+    if (isSuspended || log.isClosed || log.isTruncating) return false
+    const { changes } = this.#options
+    const truncation = offset > log.localStartOffset ? changes.truncate(log, offset) : changes.empty(log)
+    this.#partitions.suspendDuring(partition, truncation)
+    await truncation
+    return true
+  }
+
   /** Runs once a tick, after the storage's work. */
   run(nowMs: number): void {
     this.#partitions.run(nowMs)
@@ -270,7 +282,7 @@ export class ReplicaFetcher implements LinkUser {
     const hasRoom = !partition.isRequestedWithoutRoom && this.#options.hasRoom(partition)
     const error =
       recordsLength > 0 && hasRoom
-        ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block)
+        ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block, partition.confirmedGap)
         : (ErrorCode.None as ErrorCode)
     this.#options.throttles.onReceived(log.identity, recordsLength)
     this.#options.copies.onFetched(partition, recordsLength, highWatermark)
@@ -287,7 +299,8 @@ export class ReplicaFetcher implements LinkUser {
     }
     if (!hasRoom) this.#partitions.backOff(partition, ErrorCode.KafkaStorageError)
     else if (error !== ErrorCode.None) this.#onRejected(partition, error, data, block)
-    else if (recordsLength > 0 && log.endOffset === requestedOffset) this.#onError(partition, ErrorCode.CorruptMessage)
+    else if (recordsLength > 0 && log.endOffset === requestedOffset)
+      this.#onBadBatch(partition, ErrorCode.CorruptMessage)
     else if (log.tier !== null && highWatermark > log.endOffset && this.#nowMs() >= partition.tierCheckMs) {
       // A replica in the ISR is never behind the high watermark, so no producer waits for this.
       partition.tierCheckMs = this.#nowMs() + TIER_CHECK_MS
@@ -349,13 +362,35 @@ export class ReplicaFetcher implements LinkUser {
   #onRejected(partition: FollowedPartition, error: ErrorCode, data: PartitionData, block: number): void {
     const { recordsOffset, recordsLength, highWatermark } = data
     const { changes } = this.#options
-    if (error !== ErrorCode.OffsetOutOfRange) this.#onError(partition, error)
+    if (error === ErrorCode.NotLeaderOrFollower) this.#onError(partition, error)
+    else if (error === ErrorCode.OffsetNotAvailable) {
+      // After other batches, the next response begins with this one, and may prove its gap.
+      if (partition.log.endOffset === partition.requestedOffset) void this.#confirmGap(partition)
+    } else if (error !== ErrorCode.OffsetOutOfRange) this.#onBadBatch(partition, error)
     else if (changes.startsWithinBatch(partition.log, recordsOffset)) {
       this.#partitions.suspendDuring(
         partition,
         changes.truncateFullyAndAppend(partition.log, recordsOffset, recordsLength, block, highWatermark),
       )
-    } else this.#onError(partition, ErrorCode.CorruptMessage)
+    } else this.#onBadBatch(partition, ErrorCode.CorruptMessage)
+  }
+
+  /** The leader sends its files unread, so it does not know of their damage. */
+  #onBadBatch(partition: FollowedPartition, error: ErrorCode): void {
+    void this.#options.changes.questionLeader(partition)
+    this.#onError(partition, error)
+  }
+
+  async #confirmGap(partition: FollowedPartition): Promise<void> {
+    const { changes, wake } = this.#options
+    const { endOffset } = partition.log
+    this.#partitions.suspend(partition)
+    const isIntact = await changes.questionLeader(partition)
+    if (partition.isGone) return
+    this.#partitions.resume(partition)
+    if (isIntact) partition.confirmedGap = endOffset
+    else this.#onError(partition, ErrorCode.CorruptMessage)
+    wake()
   }
 
   #truncate(partition: FollowedPartition, offset: number): void {

@@ -1,12 +1,15 @@
-// Reads a partition's committed records from another replica, to repair corruption in this one. It fetches as a consumer, which any replica
-// serves (KIP-392).
+// Sends the requests by which a replica repairs itself from the others, or questions its leader. It fetches as a
+// consumer, which any replica serves (KIP-392).
 //
 // Owner: the shard.
 import { fetchRequest } from '../../client/record-requests.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { LATEST, verifyMark } from '../../model/offset-marks.ts'
+import type { Peer, PeerRequests } from '../../upkeep/repair/other-replicas.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../wire/generated/01-fetch.ts'
+import { listOffsetsCodec } from '../../wire/generated/02-list-offsets.ts'
 import type { Reader } from '../../wire/reader.ts'
 import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
@@ -14,8 +17,9 @@ import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 const VERSION = 13
 const codec = inVersion({ ...fetchApi, writeRequest: writeFetchRequest, readResponse: recordsIn }, VERSION)
 const BYTES_MAX = 1 << 20
+const ANY_EPOCH = -1
 
-export class ReplicaRecords {
+export class ReplicaRecords implements PeerRequests {
   readonly #nodeId: number
   readonly #image: MetadataImage
   readonly #others: Brokers
@@ -26,20 +30,44 @@ export class ReplicaRecords {
     this.#others = others
   }
 
-  /** Returns the other replicas in the ISR, the leader first. */
-  holdersOf({ identity }: PartitionLog): number[] {
+  peersOf({ identity }: PartitionLog): Peer[] {
     const partition = this.#image.topics.byId(identity.topicId)?.partitions[identity.partition]
     if (partition === undefined) return []
-    const others = partition.isr.filter((id) => id !== this.#nodeId)
-    return others.sort((a, b) => Number(b === partition.leader) - Number(a === partition.leader))
+    const rankOf = ({ isLeader, isInSync }: Peer) => Number(isLeader) + Number(isInSync)
+    return partition.replicas
+      .filter((brokerId) => brokerId !== this.#nodeId && this.#image.brokers.isAlive(brokerId))
+      .map((brokerId) => ({
+        brokerId,
+        isLeader: brokerId === partition.leader,
+        isInSync: partition.isr.includes(brokerId),
+      }))
+      .sort((a, b) => rankOf(b) - rankOf(a))
   }
 
-  /** Fetches whole batches from the one that holds `offset` on. Resolves to null if the broker returns none. */
   async read(brokerId: number, { identity }: PartitionLog, offset: number): Promise<Uint8Array | null> {
     const request = fetchRequest(identity.topic, [[identity.partition, offset]], { maxBytes: BYTES_MAX })
     request.topics.at(0).topicId = identity.topicId
     const records = await this.#others.send(brokerId, codec, request)
     return records === null || records.length === 0 ? null : records
+  }
+
+  async verify(brokerId: number, log: PartitionLog, offset: number): Promise<number | null> {
+    const mark = verifyMark(offset)
+    const found = await this.#listOffset(brokerId, log, mark, ANY_EPOCH)
+    if (found?.errorCode === ErrorCode.None) return found.timestamp === mark ? found.offset : offset
+    return found?.errorCode === ErrorCode.UnsupportedVersion ? offset : null
+  }
+
+  async leaderEndOffset(brokerId: number, log: PartitionLog): Promise<number | null> {
+    const found = await this.#listOffset(brokerId, log, LATEST, log.partition.leaderEpoch)
+    return found?.errorCode === ErrorCode.None ? found.offset : null
+  }
+
+  async #listOffset(brokerId: number, { identity }: PartitionLog, timestamp: number, currentLeaderEpoch: number) {
+    const partitions = [{ partitionIndex: identity.partition, currentLeaderEpoch, timestamp }]
+    const topics = [{ name: identity.topic, partitions }]
+    const request = { replicaId: this.#nodeId, isolationLevel: 0, topics, timeoutMs: 0 }
+    return (await this.#others.send(brokerId, listOffsetsCodec, request))?.topics[0]?.partitions[0]
   }
 }
 

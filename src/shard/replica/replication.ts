@@ -3,6 +3,7 @@ import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
 import { CopyTargets } from './copy-targets.ts'
 import { CopyThrottle } from './copy-throttle.ts'
+import { DamageFences } from './damage-fences.ts'
 import type { FollowedLogs } from './follower-changes.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LowWatermarkWaits } from './low-watermark-waits.ts'
@@ -21,6 +22,7 @@ export function assembleReplication(
   logs: FollowedLogs,
   alterIsr: ShardOptions['alterIsr'] = () => undefined,
   onSlowBroker: ShardOptions['onSlowBroker'] = () => undefined,
+  markDamaged: ShardOptions['markDamaged'] = () => undefined,
 ) {
   const { links, settings } = core
   const throttles = new ReplicationThrottles(core)
@@ -36,6 +38,7 @@ export function assembleReplication(
     peers,
     slowReplicas: new SlowReplicas({ ...core, peers, copyTargets, throttles, onSlowBroker }),
     isrChanges: new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], alterIsr }),
+    fences: new DamageFences({ ...core, markDamaged }),
     lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain }),
     /** Null without connections to other brokers. */
     followers: links === undefined ? null : new ReplicaFetcherManager({ ...core, ...logs, links, throttles, copies }),

@@ -1,6 +1,7 @@
 // The current state of a shard, for metrics and the health check. net/frame-loop.ts fills it in.
 
 import type { RejectedMarker } from '../../coordinator/transactions/contract.ts'
+import type { DamageReport } from '../../model/damage.ts'
 import type { QueueNotice } from '../../share/contract.ts'
 import type { TierReport } from '../../tier/contract.ts'
 import type { CleaningState } from '../../upkeep/cleaning.ts'
@@ -20,6 +21,7 @@ export interface ShardState {
   isDiskFull: boolean
   cleaning: CleaningState
   tier: TierReport
+  damage: DamageReport
   /** A long list is truncated. */
   queueNotices: readonly QueueNotice[]
   /** The transaction markers that a partition rejects. A long list is truncated. */

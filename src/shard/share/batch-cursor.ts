@@ -21,7 +21,7 @@ export interface BatchCursorOptions {
   runs: FileRuns
   aborted: AbortedSearch
   /** Logs a failed read, and returns its error for the client. */
-  errorOf: (failure: Error) => number
+  errorOf: (failure: Error, log: PartitionLog, offset: number) => number
 }
 
 export class BatchCursor {
@@ -161,7 +161,7 @@ export class BatchCursor {
     const run = this.#runOf(offset, needsBytes)
     if (run === undefined || !runs.maySend(run, offset < this.#log.localStartOffset)) {
       if (run !== undefined) runs.forget(run)
-      this.#read(() => this.#readRun(offset, needsBytes))
+      this.#read(offset, () => this.#readRun(offset, needsBytes))
       return false
     }
     const header = headerOf(run, offset)
@@ -173,7 +173,7 @@ export class BatchCursor {
     if (!run.isFollowed && !this.#isReading) {
       run.isFollowed = true
       const isWanted = run.to < this.#log.drainedOffset && this.#runOf(run.to, needsBytes) === undefined
-      if (isWanted) this.#read(() => this.#readRun(run.to, needsBytes))
+      if (isWanted) this.#read(run.to, () => this.#readRun(run.to, needsBytes))
     }
     return true
   }
@@ -209,17 +209,17 @@ export class BatchCursor {
     }
     const isFound = aborted.run(this.#log, offset)
     if (isFound) keep(aborted)
-    else this.#read(() => aborted.load(this.#log, offset).then(keep))
+    else this.#read(offset, () => aborted.load(this.#log, offset).then(keep))
     return isFound
   }
 
   /** One read is in flight. A failure counts only if a `seek` waits for it, since a read ahead may never be needed. */
-  #read(read: () => Promise<object | null>): void {
+  #read(offset: number, read: () => Promise<object | null>): void {
     if (this.#isReading) return
     this.#isReading = true
     read()
       .catch((failure: Error) => {
-        if (this.isWaiting && !this.#isClosed) this.#error = this.#options.errorOf(failure)
+        if (this.isWaiting && !this.#isClosed) this.#error = this.#options.errorOf(failure, this.#log, offset)
         return null
       })
       .then((result) => {

@@ -5,13 +5,14 @@
 
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { CorruptSegmentError } from '../../log/read/reader.ts'
+import { UnreadableOffsetError } from '../../log/read/reader.ts'
 import { type BatchHeader, batchHeaders } from '../../log/segment/index-files.ts'
 import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { SliceTables } from '../../memory/slices.ts'
+import type { OffsetRange } from '../../model/damage.ts'
 import { BATCH_HEADER_BYTES } from '../../wire/record-batch.ts'
 import type { Lease, ShardTier } from '../tier/shard-tier.ts'
 
@@ -92,23 +93,25 @@ export class FileRuns {
     if (offset < log.localStartOffset && log.tier !== null) return this.#readEvicted(log, offset, withBytes)
     const { files, holds } = this.#options
     const segment = log.segmentOf(offset)
+    if (log.readableFrom(offset) > offset) throw new UnreadableOffsetError(segment, offset)
     const file = await files.openToRead(segment)
     if (file === null) return null
     const holder = files.holderOf(segment)
     holds.hold(holder)
     try {
       const next = log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)
-      const segmentEnd = Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, log.drainedOffset)
+      const wanted = { from: offset, to: log.readableUpTo(offset) }
+      const segmentEnd = Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, log.drainedOffset, wanted.to)
       const start = await this.#positionOf(log, segment, file, offset)
       const chunk = withBytes ? await chunkOf(segment, file, start, isLone ? LONE_RUN_BYTES : OPENED_RUN_BYTES) : null
-      const inChunk = chunk === null ? [] : (await runHeaders(segment, chunk.headers, offset, RUN_BYTES)).headers
+      const inChunk = chunk === null ? [] : (await runHeaders(chunk.headers, wanted, RUN_BYTES)).headers
       // A batch that the chunk does not hold is read alone.
       const headers =
-        inChunk.length > 0 ? inChunk : await fileHeaders(segment, file, start, offset, withBytes ? 0 : RUN_BYTES)
+        inChunk.length > 0 ? inChunk : await fileHeaders(segment, file, start, wanted, withBytes ? 0 : RUN_BYTES)
       const [first, last] = [headers[0], headers.at(-1)]
       if (segment.isGone) return null
       if (first === undefined || last === undefined) {
-        if (!log.hasGaps) throw new Error(`${segment.path}: no batch holds offset ${offset}`)
+        if (!log.hasGaps) throw new UnreadableOffsetError(segment, offset)
         return { segment, from: offset, to: segmentEnd, headers, bytes: null, isFollowed: false }
       }
       const known = headers === inChunk ? chunk!.bytes.subarray(first.position - start) : null
@@ -167,26 +170,22 @@ async function chunkOf({ drainedBytes }: Segment, file: DiskFile, start: number,
 }
 
 /** Rejects if the first batch cannot be reached. */
-async function fileHeaders(segment: Segment, file: DiskFile, start: number, offset: number, bytesMax: number) {
+async function fileHeaders(segment: Segment, file: DiskFile, start: number, wanted: OffsetRange, bytesMax: number) {
   const { drainedBytes } = segment
-  const { headers, end = start } = await runHeaders(segment, batchHeaders(file, start, drainedBytes), offset, bytesMax)
-  if (headers.length === 0 && end < drainedBytes) throw new CorruptSegmentError(segment.path)
+  const { headers, end = start } = await runHeaders(batchHeaders(file, start, drainedBytes), wanted, bytesMax)
+  if (headers.length === 0 && end < drainedBytes) throw new UnreadableOffsetError(segment, wanted.from)
   return headers
 }
 
-/** The headers end before bytes that are known to be corrupt. `end` is the position after the last batch that was passed or taken. */
-async function runHeaders(segment: Segment, all: AsyncIterable<BatchHeader>, offset: number, bytesMax: number) {
+/** Takes the headers of the wanted offsets. `end` is the position after the last batch that was passed or taken. */
+async function runHeaders(all: AsyncIterable<BatchHeader>, wanted: OffsetRange, bytesMax: number) {
   const headers: BatchHeader[] = []
   let end: number | undefined
   for await (const header of all) {
     const { position, length, lastOffset } = header
-    if (
-      lastOffset >= offset &&
-      segment.corruptRanges?.some(({ from, to }) => from < position + length && to > position)
-    )
-      break
+    if (lastOffset >= wanted.to) break
     end = position + length
-    if (lastOffset < offset) continue
+    if (lastOffset < wanted.from) continue
     if (headers.push(header) >= RUN_BATCHES || end - headers[0]!.position >= bytesMax) break
   }
   return { headers, end }

@@ -33,7 +33,7 @@ export function assembleShareGroups(
     ...{ files, indexes, aborted, shareStates },
     tier: tier.get,
     callOwner: ownerCalls.call,
-    errorOf: (failure) => reads.errorOf(failure),
+    errorOf: (failure, log, offset) => reads.errorOf(failure, log, offset),
     deadLetters: new DeadLetters({ ...core, producer, authorizer, createDeadLetterTopic }),
   })
   const overtaken = new OvertakenQueues({ ...core, shareCoordinators, notices: shares.notices })

@@ -34,12 +34,17 @@ export function dueEnd(log: PartitionLog, wallMs: number, isShort: boolean): num
   return active.baseOffset
 }
 
-/** Returns the next sealed segments below the last stable offset. The first begins at `from`, which may lie within it. */
-export function uploadable({ segments, lastStableOffset }: PartitionLog, from: number): Sealed[] {
+/**
+ * Returns the next sealed segments below the last stable offset, and before any damage. The first begins at `from`, which may lie
+ * within it.
+ */
+export function uploadable(log: PartitionLog, from: number): Sealed[] {
+  const { segments, lastStableOffset, damage } = log
   const found: Sealed[] = []
   for (let i = 0, bytes = 0; i + 1 < segments.length && found.length < UPLOADS_MAX && bytes < UPLOAD_BYTES_MAX; i++) {
     const endOffset = segments[i + 1]!.baseOffset
     if (endOffset <= from || endOffset > lastStableOffset) continue
+    if (damage?.segments.has(segments[i]!.baseOffset) || endOffset > log.readableUpTo(from)) break
     found.push({
       segment: segments[i]!,
       baseOffset: found.at(-1)?.endOffset ?? from,
@@ -82,10 +87,12 @@ export function evictableEnd(log: PartitionLog, endMax: number, timeMs: number, 
     runs.find((run) => timeMs - Math.min(dateOfRun(run), run.writtenMs) <= config.tiering.localRetentionMs)
       ?.baseOffset ?? limit
   let spareBytes = bytesFrom(log, 0) - config.tiering.localRetentionBytes
+  // The tier has the records of these holes, and serves them once they are evicted.
+  const holesEnd = log.damage?.holes.findLast(({ to }) => to <= limit)?.to ?? 0
   let end = log.localStartOffset
   for (let i = 1; i < segments.length && segments[i]!.baseOffset <= limit; i++) {
     spareBytes -= segments[i - 1]!.appendedBytes
-    if (!isShort && spareBytes < 0 && segments[i]!.baseOffset > youngOffset) break
+    if (!isShort && end >= holesEnd && spareBytes < 0 && segments[i]!.baseOffset > youngOffset) break
     end = Math.max(end, segments[i]!.baseOffset)
   }
   return end

@@ -24,7 +24,7 @@ export interface ShardTier {
   report(): TierReport
 }
 
-type TieredLogs = Pick<TieringOptions, 'storage' | 'manager' | 'starts' | 'areAllInSync' | 'trustedMs'>
+type TieredLogs = Pick<TieringOptions, 'storage' | 'manager' | 'starts' | 'areAllInSync' | 'trustedMs' | 'inspect'>
 
 export function assembleTier(core: ShardCore, logs: TieredLogs, thread: ShardOptions['tier']): ShardTier {
   const { settings, clock, disk, log, wakeAgain } = core

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Segment } from '../../log/segment/segment.ts'
 import { runsWithin } from '../../log/tier-state.ts'
 import type { CleanerSettings } from '../../metadata/cleaner-settings.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -50,6 +51,8 @@ export interface TieredReplicaOptions extends ComparisonOptions, UploadsOptions 
   cleaner: () => CleanerSettings
   trustedMs: () => number
   areAllInSync: (log: PartitionLog) => boolean
+  /** Has the segment checked for damage. */
+  inspect: (log: PartitionLog, segment: Segment) => Promise<unknown>
   log: Log
 }
 
@@ -130,6 +133,9 @@ export class TieredReplica {
       return false
     } catch (error) {
       this.#isStale = true
+      // An upload that cannot read a segment names its file.
+      const unreadable = log.segments.find(({ path }) => (error as Error).message.includes(path))
+      if (unreadable !== undefined) void this.#options.inspect(log, unreadable)
       throw error
     }
   }
@@ -203,7 +209,7 @@ export class TieredReplica {
     const [{ log }, { call }, marked] = [this, this.#options, this.#marked]
     this.#damages = marked.length === 0 ? new Map() : still(await call('check', this.#place, marked))
     const old = replaceable(log, manifest, ({ name, isPartial = false }) => isPartial || this.#damages.has(name))
-    if (old.length === 0 || this.#isCompacting) return manifest
+    if (old.length === 0 || this.#isCompacting || log.damage !== null) return manifest
     // The next round looks for another.
     this.#isStale = true
     const [from, to] = [Math.max(old[0]!.baseOffset, manifest.startOffset), old.at(-1)!.endOffset]

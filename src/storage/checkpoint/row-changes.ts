@@ -4,7 +4,7 @@
 // Owner: the shard. `changing` is called before anything in a log's row changes (`PartitionLog.beforeRowChange`). If
 // the checkpoint in flight has no row for the log yet, it takes the row then. Appends change no row, because a row ends
 // at the drained offset.
-import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
+import type { PartitionCheckpoint, SealedSegment } from '../../journal/checkpoint-row.ts'
 import type { CheckpointRows } from '../../journal/checkpoint-writer.ts'
 import { KEPT } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -145,6 +145,8 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
     producers: log.producers === null ? [] : [...log.producers.asOf(drainedOffset)],
     followsTransactions: true,
   }
+  if (segment !== log.segments[0]) checkpointRow.sealedSegments = listSegmentsBefore(log, segment)
+  if (log.damage !== null && !log.damage.isEmpty) checkpointRow.damage = log.damage.stored
   if (isWalked(log)) checkpointRow.isWalked = true
   if (log.isSparse) checkpointRow.isSparse = true
   if (log.tier?.stored) checkpointRow.isTiered = true
@@ -154,6 +156,12 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
     checkpointRow.hasStaleTransactions = true
   if (isKept) checkpointRow.kept = keptOf(log, arenas)
   return checkpointRow
+}
+
+function listSegmentsBefore({ segments, checkpoint }: PartitionLog, last: Segment): SealedSegment[] {
+  return segments
+    .filter(({ baseOffset }) => baseOffset >= checkpoint.listedFrom && baseOffset < last.baseOffset)
+    .map(({ baseOffset, appendedBytes }) => ({ baseOffset, bytes: appendedBytes }))
 }
 
 function keptEndOf({ tail, drainedOffset }: PartitionLog): number {

@@ -64,6 +64,12 @@ export class DiskSpace {
     return !this.isShort && this.#freeBytes - bytes >= SPARE_RESERVES * this.#options.reserveBytes
   }
 
+  /** Whether `bytes` can be written for something necessary, without touching the reserve. */
+  async hasRoomFor(bytes: number): Promise<boolean> {
+    const { disk, directory, reserveBytes } = this.#options
+    return !this.isShort && (await disk.freeBytes(directory)) - bytes >= reserveBytes
+  }
+
   /** `appendedBytes` is the total since startup, from producers and from leaders. `undrainedBytes` of them are in memory. */
   run(nowMs: number, appendedBytes: number, undrainedBytes: number): void {
     const { reserveBytes, undrainedBytesReserved, onChange, onStuck } = this.#options

@@ -17,6 +17,7 @@ import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { dirname } from '../../lib/paths.ts'
+import { Damage } from '../../log/damage.ts'
 import { emptyLogAt } from '../../log/empty-log.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import type { RecoveredLog } from '../../log/partition-log.ts'
@@ -32,6 +33,7 @@ import { localProducersFrom } from '../../model/mirror.ts'
 import { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import { endBefore } from '../removal/truncations.ts'
 import { recoverTransactions } from '../transaction-recovery.ts'
+import { openSealedSegments } from './sealed-segments.ts'
 
 export interface RecoveryOptions extends WalkOptions {
   crc32c: Crc32c
@@ -46,7 +48,30 @@ export interface RecoveryOptions extends WalkOptions {
   hasNoDirectory?: boolean
 }
 
+/** The options of one recovery, with the damage that it has found so far. */
+type Recovery = RecoveryOptions & { readonly damage: Damage }
+
 export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
+  const damage = storedDamageOf(options)
+  const recovered = await recoverDirectory({ ...options, damage })
+  const logStartOffset = Math.max(options.logStartOffset, recovered.logStartOffset)
+  const first = recovered.segments.findLast(({ baseOffset }) => baseOffset <= logStartOffset)
+  damage.forgetBefore(logStartOffset, first?.baseOffset ?? 0)
+  return damage.isEmpty ? recovered : { ...recovered, damage }
+}
+
+/** Returns the row's damage, as far as no later truncation has removed it. */
+function storedDamageOf({ checkpointRow, truncationOffset, fullTruncationOffset }: RecoveryOptions): Damage {
+  if (checkpointRow?.damage === undefined) return new Damage()
+  const damage = Damage.of(checkpointRow.damage)
+  const keptOffset = fullTruncationOffset === null ? truncationOffset : 0
+  damage.forgetFrom(keptOffset)
+  const { highWatermark } = checkpointRow
+  if (keptOffset < highWatermark) damage.requiredEnd = Math.max(damage.requiredEnd, highWatermark)
+  return damage
+}
+
+async function recoverDirectory(options: Recovery): Promise<RecoveredLog> {
   const { disk, checkpointRow, fullTruncationOffset } = options
   const { directory } = options.identity
   const isThere = !options.hasNoDirectory && (await disk.exists(directory))
@@ -76,7 +101,7 @@ async function recoverFullyTruncated(
   return { ...empty, leaderEpochs: LeaderEpochs.of(seed.epochs), producers: stateOf(seed.producers, nowMs) }
 }
 
-async function recoverFiles(options: RecoveryOptions, names: readonly string[]): Promise<RecoveredLog> {
+async function recoverFiles(options: Recovery, names: readonly string[]): Promise<RecoveredLog> {
   const { disk, checkpointRow } = options
   const bases = names
     .filter((name) => /^\d{20}\.log$/.test(name))
@@ -97,6 +122,8 @@ async function recoverFiles(options: RecoveryOptions, names: readonly string[]):
     names,
     checkpointRow,
     wasTruncated,
+    damage: options.damage,
+    crc32c: options.crc32c,
     ...promotionOf(options),
     ...found,
   })
@@ -121,7 +148,7 @@ async function hasLeftRowSegment(
  * Recovers a log that was truncated after its row was taken: from the row, without the state of the truncated records.
  */
 async function recoverTruncated(
-  options: RecoveryOptions,
+  options: Recovery,
   bases: number[],
   checkpointRow: PartitionCheckpoint,
 ): Promise<RecoveredLog> {
@@ -165,20 +192,17 @@ async function endIn({ disk, identity }: RecoveryOptions, base: number, offset: 
 }
 
 async function recoverFromRow(
-  options: RecoveryOptions,
+  options: Recovery,
   bases: number[],
   checkpointRow: PartitionCheckpoint,
 ): Promise<RecoveredLog> {
   const { disk, identity, leaderEpoch } = options
   const { directory } = identity
-  const segments: Segment[] = []
   const beyond = bases.filter((base) => base > checkpointRow.segmentBaseOffset)
   for (const base of beyond) await removeSegmentFiles(disk, directory, base)
   // A power cut must not bring the removed files back among later segments.
   if (beyond.length > 0) await disk.syncDirectory(directory)
-  for (const base of bases.filter((each) => each < checkpointRow.segmentBaseOffset)) {
-    segments.push(new Segment(identity, base, await disk.sizeOf(segmentPath(directory, base, 'log'))))
-  }
+  const segments = await openSealedSegments(options, bases, checkpointRow, checkpointRow.segmentBaseOffset)
   segments.push(await recoverActive(options, bases, checkpointRow))
   return {
     leaderEpoch,
@@ -246,7 +270,7 @@ async function openActive(
 
 /** Recovers the part of a log that its row says is fsynced, and walks the batches after it. */
 async function recoverOnward(
-  options: RecoveryOptions,
+  options: Recovery,
   names: readonly string[],
   bases: number[],
   checkpointRow: PartitionCheckpoint,
@@ -266,10 +290,7 @@ async function recoverOnward(
     else if (!isThere) from = logStartOffset
     if (from !== segmentBaseOffset) walked.endOffset = from
   }
-  for (const base of bases.filter((each) => each < from)) {
-    const size = await disk.sizeOf(segmentPath(identity.directory, base, 'log'))
-    walked.segments.push(new Segment(identity, base, size))
-  }
+  for (const segment of await openSealedSegments(options, bases, checkpointRow, from)) walked.segments.push(segment)
   const sealedCount = walked.segments.length
   if (segmentBytes > 0 && from === segmentBaseOffset) {
     const active = segmentOf(identity, checkpointRow)
@@ -281,6 +302,8 @@ async function recoverOnward(
     names,
     checkpointRow,
     wasTruncated: false,
+    damage: options.damage,
+    crc32c: options.crc32c,
     ...promotionOf(options),
     ...walked,
   })

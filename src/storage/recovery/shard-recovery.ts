@@ -271,8 +271,9 @@ async function routesOnDisk(
     const { name, topicId } = topic.image
     const hasDirectory = topicsPresent.has(name) && present.has(`${name}-${partition}`)
     const hasStart = starts.size > 0 && starts.has(`${name} ${partition}`)
-    const wasDrained = (rows.get(topicId, partition)?.drainedOffset ?? 0) > 0
-    if (hasDirectory || hasStart || wasDrained || concernsFiles(journalEntries.get(topicId, partition) ?? NO_ENTRIES)) {
+    const row = rows.get(topicId, partition)
+    const hasState = row !== undefined && (row.drainedOffset > 0 || row.damage !== undefined)
+    if (hasDirectory || hasStart || hasState || concernsFiles(journalEntries.get(topicId, partition) ?? NO_ENTRIES)) {
       found.set(route, hasDirectory)
     }
   }

@@ -16,6 +16,7 @@
 
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
+import { Damage, NO_OFFSET } from '../../log/damage.ts'
 import { ENTRY_LOG_START, ENTRY_TRUNCATE, ENTRY_TRUNCATE_FULLY } from '../../log/entry-kinds.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { NONE_ABORTED } from '../../log/producers/aborted-transactions.ts'
@@ -54,6 +55,8 @@ export interface TruncationsOptions {
   journaled: (log: PartitionLog) => Promise<void>
   /** Called when the log may become direct again. */
   reroute: (log: PartitionLog) => void
+  /** Called when a truncation has found damage. */
+  onDamaged: (log: PartitionLog) => void
   /** Takes the log directory offline. */
   onFailure: (error: Error) => void
 }
@@ -93,15 +96,18 @@ export class Truncations {
   }
 
   async #truncate(log: PartitionLog, offset: number): Promise<void> {
-    const truncated = await this.#truncateSegment(log, log.segmentOf(offset), offset)
+    const segment = log.segmentOf(offset)
+    // The headers of a damaged segment cannot tell where to cut it.
+    const isDamaged = log.damage?.segments.has(segment.baseOffset) === true
+    const truncated = await this.#truncateSegment(log, segment, isDamaged ? segment.baseOffset : offset)
     if (truncated === null) return
     // The log start is within the truncated batch, so nothing is left.
     if (truncated.endOffset < log.localStartOffset) return this.#truncateFully(log, truncated.endOffset)
     // The log begins with a gap, and every batch after it is truncated. The log then ends at its start, as after a
     // crash.
-    const { segment } = truncated
-    const isEmptied = segment.drainedBytes === 0 && segment.baseOffset === log.segments[0]!.baseOffset
-    if (isEmptied && segment.baseOffset > log.localStartOffset) return this.#truncateFully(log, log.localStartOffset)
+    const rest = truncated.segment
+    const isEmptied = rest.drainedBytes === 0 && rest.baseOffset === log.segments[0]!.baseOffset
+    if (isEmptied && rest.baseOffset > log.localStartOffset) return this.#truncateFully(log, log.localStartOffset)
     const producers = await this.#producersAt(log, truncated.endOffset)
     let gone: Segment[] = []
     await this.#options.entries.write(log, ENTRY_TRUNCATE, truncated.endOffset, () => {
@@ -236,7 +242,17 @@ export class Truncations {
     const hasNone = active.aborted?.length === 0 && !(await disk.exists(active.indexPath('txnindex')))
     const isKnown =
       transactions.settledOffset <= endOffset && (hasNone || (await reopenAborted(disk, active, endOffset)))
-    if (!isKnown) log.restoreTransactions(await rebuildTransactions(disk, log))
+    if (isKnown) return
+
+    const { segments, localProducersFrom } = log
+    const damage = log.damage === null ? new Damage() : Damage.of(log.damage.stored)
+    const options = { segments, endOffset, localProducersFrom, crc32c: this.#options.crc32c, damage }
+    log.restoreTransactions(await rebuildTransactions(disk, options))
+    if (damage.refetchOffset === NO_OFFSET) return
+    const known = log.changeDamage()
+    for (const baseOffset of damage.segments) known.segments.add(baseOffset)
+    known.refetchFrom(damage.refetchOffset)
+    this.#options.onDamaged(log)
   }
 
   /** Resolves to null if the segment is gone. */

@@ -18,6 +18,7 @@ export const describeProducersCodec = /* @__PURE__ */ codecOf(
 
 export interface DescribeProducersRequest {
   topics: TopicRequest[]
+  call?: Uint8Array
 }
 
 export function readDescribeProducersRequest(reader: Reader, version: number): DescribeProducersRequest {
@@ -25,14 +26,29 @@ export function readDescribeProducersRequest(reader: Reader, version: number): D
     topics: [],
   }
   into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readTopicRequest)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.call = reader.readBytes(true)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
 export function writeDescribeProducersRequest(writer: Writer, version: number, value: DescribeProducersRequest): void {
   writer.writeArrayCount(value.topics.length, true)
   for (const item of value.topics) writeTopicRequest(writer, version, item)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.call !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeBytes(value.call, true)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface TopicRequest {
@@ -61,6 +77,7 @@ function writeTopicRequest(writer: Writer, _version: number, value: TopicRequest
 export interface DescribeProducersResponse {
   throttleTimeMs: number
   topics: TopicResponse[]
+  callResult?: Uint8Array
 }
 
 export function readDescribeProducersResponse(reader: Reader, version: number): DescribeProducersResponse {
@@ -70,7 +87,14 @@ export function readDescribeProducersResponse(reader: Reader, version: number): 
   }
   into.throttleTimeMs = reader.readInt32()
   into.topics = readItems(reader, version, reader.readArrayCount(true, 3, 88), readTopicResponse)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.callResult = reader.readBytes(true)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -82,7 +106,15 @@ export function writeDescribeProducersResponse(
   writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.topics.length, true)
   for (const item of value.topics) writeTopicResponse(writer, version, item)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.callResult !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeBytes(value.callResult, true)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface TopicResponse {

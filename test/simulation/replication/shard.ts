@@ -178,7 +178,8 @@ export class Shard {
       starts: { advance: ([start]) => this.storage.advanceStart(start!.log, start!.offset) },
       isDiskFull: () => false,
       directWrites: this.storage,
-      replicas: { read: notSimulated },
+      // No disk is damaged here.
+      replicas: { read: notSimulated, verify: async (_brokerId, _log, offset) => offset },
       tier: notSimulated,
     }
     const replication = assembleReplication(core, logs, (changes) => host.alterIsr(changes))
@@ -190,6 +191,7 @@ export class Shard {
       replication,
       tier: notSimulated,
       aborted: null as never,
+      suspect: notSimulated,
       reader: {
         readFile: notSimulated,
         readOpenFile: notSimulated,

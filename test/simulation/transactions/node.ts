@@ -188,6 +188,7 @@ export class Node {
     const services = {
       callOwner: offsetFor as CallOwner,
       awaitMetadata: () => clock.sleep(METADATA_WAIT_MS),
+      suspect: () => undefined,
       takeProducerId: async () => host.takeProducerId(),
     }
     const { coordinators, requests, transactions, markers, localBroker } = assembleCoordination(core, {

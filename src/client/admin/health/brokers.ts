@@ -3,6 +3,7 @@
 import { listOf } from '../../../config/config-value.ts'
 import { OPEN_LISTENERS } from '../../../config/describe.ts'
 import { formatAddress } from '../../../config/listeners.ts'
+import type { DamageReport } from '../../../model/damage.ts'
 import { ErrorCode } from '../../../model/error-codes.ts'
 import { type BrokerTier, describeLogDirsApi } from '../../../wire/generated/35-describe-log-dirs.ts'
 import type { DescribeClusterResponse } from '../../../wire/generated/60-describe-cluster.ts'
@@ -10,6 +11,7 @@ import { type Client, throwIfError } from '../../client.ts'
 import { type Unknown, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { configsOf } from '../configs.ts'
+import { callBroker } from '../private-calls.ts'
 import { isElrOn } from './elr-advice.ts'
 import type { Broker } from './report.ts'
 
@@ -30,6 +32,8 @@ interface BrokerFacts {
   readonly failedDirectories: readonly string[]
   readonly queueNotices?: readonly string[]
   readonly hasMirrors?: boolean | undefined
+  /** Apache Kafka and earlier releases report none. */
+  readonly damage?: DamageReport | undefined
   /** It is missing without tiered topics. */
   readonly tier?: BrokerTier | undefined
   readonly tierAdvice?: readonly string[] | undefined
@@ -50,10 +54,11 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
 }
 
 async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
-  const [directories, results, elr] = await Promise.all([
+  const [directories, results, elr, damage] = await Promise.all([
     broker.request(describeLogDirsApi, { topics: [], onlyLoad: false }),
     configsOf(broker, [{ broker: `${node}` }], [ROLES, AUTHORIZER, OPEN_LISTENERS]),
     isElrOn(broker),
+    callBroker(broker, 'describeDamage', {}),
   ])
   throwIfError(directories.errorCode)
   // Another node that has taken over this one's address rejects the id.
@@ -69,6 +74,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
     queueNotices: directories.queueNotices,
     isElrOn: elr,
+    damage,
     hasMirrors: directories.hasMirrors,
     metadataNotices: directories.metadataNotices,
     tier: directories.tiers?.[0],

@@ -7,6 +7,7 @@ import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import type { Controllers } from './controllers.ts'
+import { judgeDamage } from './damage.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
 import { judgeMirrors } from './mirrors.ts'
 import { queueAdvice } from './queues.ts'
@@ -54,6 +55,7 @@ export function judge(survey: Survey): Status {
   const judged = nodeIdsOf(brokers, quorum).map((node) => judgeNode(node, brokers, quorum, topics))
   const { tier, problems: tierProblems } = judgeTier(brokers)
   const { mirrors, ...ofMirrors } = judgeMirrors(survey.mirrors ?? [])
+  const { damaged, problems: damageProblems } = judgeDamage(brokers)
   const problems = [
     ...('unknown' in controllers ? [noControllerProblem(controllers)] : []),
     ...judged.flatMap(({ problem }) => problem ?? []),
@@ -63,6 +65,7 @@ export function judge(survey: Survey): Status {
       ? [`this user may not describe ${hiddenTopics} of the topics, so their state is unknown`]
       : []),
     ...(transactions === DENIED ? [] : transactionProblems(transactions)),
+    ...damageProblems,
     ...tierProblems,
     ...ofMirrors.problems,
   ]
@@ -86,6 +89,7 @@ export function judge(survey: Survey): Status {
     lacking,
     ...unhealthyTopics(lacking, topics),
     ...(known?.balance && { balance: known.balance }),
+    ...(damaged.length > 0 && { damaged }),
     ...(tier && { tier }),
     ...(mirrors && { mirrors }),
   }

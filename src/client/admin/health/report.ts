@@ -1,6 +1,12 @@
 // The health of a cluster as `millrace status --json` prints it and the console gets it. Types only: the console's page is compiled
 // without Node.
 
+import type { DamagedReplica } from '../../../model/damage.ts'
+
+export interface ReplicaDamage extends DamagedReplica {
+  readonly node: number
+}
+
 export interface Status {
   readonly clusterId: string
   /** True only if `problems` is empty. */
@@ -23,6 +29,8 @@ export interface Status {
   readonly lackingTopicCount: number
   /** It is missing unless the active controller has a balancer. */
   readonly balance?: Balance
+  /** It is missing unless a replica is damaged. A long list is truncated. */
+  readonly damaged?: readonly ReplicaDamage[]
   /** It is missing without mirrors. */
   readonly mirrors?: readonly MirrorStatus[]
   /** The sums over the brokers that responded. It is missing without tiered topics. */

@@ -1,9 +1,34 @@
 // Checks the index files of a sealed segment against its batches, which are passed in order.
 //
 // A missing or short index is not corrupt: it is rebuilt when it is needed.
-import type { OffsetIndex } from '../../log/segment/offset-index.ts'
-import type { BatchMeasures } from '../../log/segment/segment.ts'
-import type { TimeIndex } from '../../log/segment/time-index.ts'
+import type { Disk } from '../../lib/env.ts'
+import { OffsetIndex } from './offset-index.ts'
+import type { Segment } from './segment.ts'
+import { TimeIndex } from './time-index.ts'
+
+const INDEX_BYTES_MAX = 512 << 20
+
+/** Resolves to the checker of the segment's index files, or to the reason why they cannot be checked. */
+export async function checkerOfIndexFiles(disk: Disk, segment: Segment): Promise<IndexCheck | string> {
+  const offsets = await readIndex(disk, segment.indexPath('index'))
+  const times = await readIndex(disk, segment.indexPath('timeindex'))
+  if (offsets === null || times === null) return `an index has more than ${INDEX_BYTES_MAX} bytes`
+  return new IndexCheck(segment.baseOffset, OffsetIndex.decode(offsets), TimeIndex.decode(times))
+}
+
+async function readIndex(disk: Disk, path: string): Promise<Uint8Array | null> {
+  const size = await disk.sizeOf(path)
+  if (size <= 0) return new Uint8Array(0)
+  if (size > INDEX_BYTES_MAX) return null
+
+  const file = await disk.open(path, 'read')
+  try {
+    const bytes = new Uint8Array(size)
+    return bytes.subarray(0, await file.read(bytes, 0))
+  } finally {
+    await file.close()
+  }
+}
 
 export class IndexCheck {
   readonly #baseOffset: number
@@ -22,7 +47,7 @@ export class IndexCheck {
     this.#times = times
   }
 
-  onBatch(position: number, lastOffset: number, { maxTimestamp }: BatchMeasures): void {
+  onBatch(position: number, lastOffset: number, maxTimestamp: number): void {
     const relativeOffset = lastOffset - this.#baseOffset
     this.#checkOffsets(position, relativeOffset)
     this.#largestTimestamp = Math.max(this.#largestTimestamp, maxTimestamp)

@@ -1,0 +1,78 @@
+// Has the controller mark this broker's damaged replicas, and remove the marks again, by AssignReplicasToDirs. A mark is
+// a directory id: see `damagedIdOf`.
+//
+// Owner: the control thread. It tries each request once, because a shard repeats its wish until the metadata shows it.
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { DamageMark } from '../../model/damage.ts'
+import { damagedIdOf, indexOfDirectory } from '../../model/directory-ids.ts'
+import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import type { Uuid } from '../../model/uuid.ts'
+import type { Log } from '../../observe/log.ts'
+import { assignReplicasToDirsApi } from '../../wire/generated/73-assign-replicas-to-dirs.ts'
+import type { ControllerChannel } from '../control/controller-channel.ts'
+import type { DataDirectories } from '../directories/data-directories.ts'
+import { type Assignment, REPLICAS_PER_REQUEST_MAX, requestedDirectories } from './replica-placement.ts'
+
+export interface DamageMarksOptions {
+  readonly image: MetadataImage
+  readonly directories: Pick<DataDirectories, 'ids' | 'metadata'>
+  readonly channel: Pick<ControllerChannel, 'request'>
+  readonly brokerEpoch: () => number
+  readonly log: Log
+}
+
+export class DamageMarks {
+  readonly #options: DamageMarksOptions
+  /** The latest wish for each replica, by topic id and partition. */
+  readonly #wanted = new Map<string, DamageMark>()
+  #isSending = false
+  #isClosed = false
+
+  constructor(options: DamageMarksOptions) {
+    this.#options = options
+  }
+
+  submit(marks: readonly DamageMark[]): void {
+    for (const mark of marks) this.#wanted.set(`${mark.topicId}:${mark.partition}`, mark)
+    if (!this.#isSending) void this.#sendAll()
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  /** One request is in flight at a time, so that they arrive in order. */
+  async #sendAll(): Promise<void> {
+    this.#isSending = true
+    while (this.#wanted.size > 0 && !this.#isClosed) {
+      const next = [...this.#wanted].slice(0, REPLICAS_PER_REQUEST_MAX)
+      for (const [key] of next) this.#wanted.delete(key)
+      await this.#send(next.flatMap(([, mark]) => this.#assignmentOf(mark))).catch((error) => {
+        if (!this.#isClosed)
+          this.#options.log.warn({ err: error }, 'the controller has not learnt of damaged replicas yet')
+      })
+    }
+    this.#isSending = false
+  }
+
+  async #send(assignments: readonly Assignment[]): Promise<void> {
+    if (assignments.length === 0) return
+    const { channel, directories, brokerEpoch } = this.#options
+    const { errorCode } = await channel.request(assignReplicasToDirsApi, {
+      brokerId: directories.metadata.nodeId,
+      brokerEpoch: brokerEpoch(),
+      directories: requestedDirectories(assignments),
+    })
+    if (errorCode !== ErrorCode.None) throw new Error(`the controller rejects the marks: ${errorName(errorCode)}`)
+  }
+
+  /** A replica that the metadata has in none of this broker's directories can have no mark. */
+  #assignmentOf({ topicId, partition, isDamaged }: DamageMark): Assignment | [] {
+    const { image, directories } = this.#options
+    const state = image.topics.byId(topicId)?.partitions[partition]
+    const current = state?.directories[state.replicas.indexOf(directories.metadata.nodeId)]
+    const id: Uuid | undefined = current && directories.ids[indexOfDirectory(directories.ids, current)]
+    if (id === undefined) return []
+    return { topicId, partition, directoryId: isDamaged ? damagedIdOf(id) : id }
+  }
+}

@@ -1,0 +1,18 @@
+// Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one tagged
+// field of a DescribeProducers request without topics, to which any other broker responds with no result.
+import type { DamageReport, LossAcceptance } from './damage.ts'
+
+export interface PrivateCalls {
+  describeDamage: { argument: Record<string, never>; result: DamageReport }
+  acceptLoss: { argument: LossAcceptance; result: null }
+}
+
+export type PrivateMethod = keyof PrivateCalls
+export type ArgumentOf<Method extends PrivateMethod> = PrivateCalls[Method]['argument']
+export type ResultOfCall<Method extends PrivateMethod> = PrivateCalls[Method]['result']
+
+/** A broker responds with neither a result nor an error if it does not know the method. */
+export interface CallOutcome<Method extends PrivateMethod = PrivateMethod> {
+  readonly result?: ResultOfCall<Method>
+  readonly error?: { readonly code: number; readonly message: string }
+}

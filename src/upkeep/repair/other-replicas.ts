@@ -1,0 +1,164 @@
+// Takes the records that a damaged replica lacks from the other replicas, and trusts none of them blindly.
+//
+// Any replica will do, in the ISR or not, because it serves only committed records. After an unclean election it may
+// have other records at the same offsets, but those have another leader epoch.
+import type { Crc32c } from '../../lib/crc32c.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { OffsetRange } from '../../model/damage.ts'
+import {
+  BATCH_HEADER_BYTES,
+  batchBaseOffset,
+  batchBytes,
+  batchLastOffset,
+  batchLeaderEpoch,
+  isBatchIntactAt,
+} from '../../wire/record-batch.ts'
+import { contradictsEpochs } from './segment-inspection.ts'
+
+export interface Peer {
+  readonly brokerId: number
+  readonly isLeader: boolean
+  readonly isInSync: boolean
+}
+
+/** The requests to the other replicas of a log. None of them rejects. */
+export interface PeerRequests {
+  /** Returns the other replicas whose brokers are alive: the leader, then the rest of the ISR, then the others. */
+  peersOf(log: PartitionLog): readonly Peer[]
+  /** Fetches whole batches, starting with the one that contains `offset`. Resolves to null if the broker returns none. */
+  read(brokerId: number, log: PartitionLog, offset: number): Promise<Uint8Array | null>
+  /** See `Inspector.verify`. A broker that does not know the question is believed to be intact. */
+  verify(brokerId: number, log: PartitionLog, offset: number): Promise<number | null>
+  /** Resolves to the leader's log end offset in the current leader epoch, or to null. */
+  leaderEndOffset(brokerId: number, log: PartitionLog): Promise<number | null>
+}
+
+export type TakeBatch = (batch: Uint8Array) => Promise<void>
+
+export class OtherReplicas {
+  readonly #requests: PeerRequests
+  readonly #crc32c: Crc32c
+  readonly #log: PartitionLog
+  readonly #peers: readonly Peer[]
+  readonly #signal: AbortSignal
+  /** The brokers that have supplied records. */
+  readonly used = new Set<number>()
+  /** The leader has confirmed that offsets are missing for good, although this log had no gaps. */
+  hasNewGaps = false
+
+  constructor(requests: PeerRequests, crc32c: Crc32c, log: PartitionLog, peers: readonly Peer[], signal: AbortSignal) {
+    this.#requests = requests
+    this.#crc32c = crc32c
+    this.#log = log
+    this.#peers = peers
+    this.#signal = signal
+  }
+
+  /** Passes the batches of a range to `take`, in order. Resolves to the parts of it that no replica has given. */
+  async copy(range: OffsetRange, take: TakeBatch): Promise<OffsetRange[]> {
+    const missing: OffsetRange[] = []
+    // The log may start within a batch, so a batch may begin before the first offset that is wanted.
+    let firstBaseOffset = range.from
+    let offset = Math.max(range.from, this.#log.localStartOffset)
+    while (offset < range.to) {
+      this.#signal.throwIfAborted()
+      const wanted = { from: offset, to: range.to }
+      const copiedEnd = await this.#copySome(wanted, firstBaseOffset, take)
+      offset = copiedEnd > wanted.from ? copiedEnd : await this.#nextReadable(wanted)
+      if (copiedEnd === wanted.from) missing.push({ from: wanted.from, to: offset })
+      firstBaseOffset = offset
+    }
+    return missing
+  }
+
+  /** Whether a copy of the range would get anything. It costs a few requests. */
+  async haveSomeOf(range: OffsetRange): Promise<boolean> {
+    for (let from = Math.max(range.from, this.#log.localStartOffset); from < range.to; ) {
+      this.#signal.throwIfAborted()
+      const wanted = { from, to: range.to }
+      if ((await this.#copySome(wanted, range.from, async () => undefined)) > from) return true
+      from = await this.#nextReadable(wanted)
+    }
+    return false
+  }
+
+  /** Whether the replicas give the whole range intact. It is transferred for that, and dropped. */
+  async haveAllOf(range: OffsetRange): Promise<boolean> {
+    for (let from = range.from; from < range.to; ) {
+      this.#signal.throwIfAborted()
+      const wanted = { from, to: Number.POSITIVE_INFINITY }
+      from = await this.#copySome(wanted, 0, async () => undefined)
+      if (from > wanted.from) continue
+      await this.#nextReadable(wanted)
+      return false
+    }
+    return true
+  }
+
+  /** Copies the batches of one response. Resolves to the offset up to which the range is complete then. */
+  async #copySome(wanted: OffsetRange, firstBaseOffset: number, take: TakeBatch): Promise<number> {
+    for (const peer of this.#peers) {
+      const records = await this.#requests.read(peer.brokerId, this.#log, wanted.from)
+      const end = records === null ? wanted.from : await this.#takeFrom(peer, records, wanted, firstBaseOffset, take)
+      if (end === wanted.from) continue
+      this.used.add(peer.brokerId)
+      return end
+    }
+    return wanted.from
+  }
+
+  async #takeFrom(
+    peer: Peer,
+    records: Uint8Array,
+    wanted: OffsetRange,
+    firstBaseOffset: number,
+    take: TakeBatch,
+  ): Promise<number> {
+    const view = new DataView(records.buffer, records.byteOffset, records.length)
+    let offset = wanted.from
+    for (let at = 0; at + BATCH_HEADER_BYTES <= records.length && offset < wanted.to; at += batchBytes(view, at)) {
+      const length = batchBytes(view, at)
+      const isWhole = length >= BATCH_HEADER_BYTES && length <= records.length - at
+      if (!isWhole || !isBatchIntactAt(records, view, at, length, this.#crc32c)) break
+
+      const baseOffset = batchBaseOffset(view, at)
+      const endOffset = batchLastOffset(view, at) + 1
+      if (baseOffset < (at === 0 ? firstBaseOffset : offset) || endOffset <= offset) break
+      if (baseOffset > offset && !(await this.#trustsGap(peer, offset, view, at))) break
+      if (baseOffset >= wanted.to) return wanted.to
+      if (endOffset > wanted.to || !this.#hasRightEpoch(peer, baseOffset, batchLeaderEpoch(view, at))) break
+
+      await take(records.subarray(at, at + length))
+      offset = endOffset
+    }
+    return offset
+  }
+
+  /** No CRC covers the base offset of the batch after a gap, so the next batch or the peer must confirm it. */
+  async #trustsGap(peer: Peer, offset: number, view: DataView, at: number): Promise<boolean> {
+    const log = this.#log
+    const nextAt = at + batchBytes(view, at)
+    const hasNext = nextAt + BATCH_HEADER_BYTES <= view.byteLength
+    if (log.hasGaps && hasNext) return batchBaseOffset(view, nextAt) > batchLastOffset(view, at)
+
+    if (!log.hasGaps && !peer.isLeader) return false
+    if ((await this.#requests.verify(peer.brokerId, log, offset)) !== offset) return false
+    this.hasNewGaps ||= !log.hasGaps
+    return true
+  }
+
+  #hasRightEpoch(peer: Peer, baseOffset: number, epoch: number): boolean {
+    const isKnown = this.#log.leaderEpochs.at(baseOffset) >= 0
+    return isKnown ? !contradictsEpochs(this.#log, baseOffset, epoch) : peer.isInSync
+  }
+
+  /** No replica has given the first offset. Asking for the next one also tells each replica to check its bytes. */
+  async #nextReadable({ from, to }: OffsetRange): Promise<number> {
+    let next = to
+    for (const { brokerId } of this.#peers) {
+      const readable = await this.#requests.verify(brokerId, this.#log, from)
+      if (readable !== null && readable > from) next = Math.min(next, readable)
+    }
+    return next
+  }
+}

@@ -1,0 +1,331 @@
+// Repairs the damaged replicas of a shard, one step at a time, until each is whole or nothing more can be done.
+//
+// Owner: the shard. A step rewrites one segment, has a follower copy its log anew, or finds that it has caught up.
+// A replica that no step helps is tried again after a backoff, because another replica may return.
+//
+// The replicas of a compacted topic keep different records. A peer may have dropped a tombstone whose key this replica
+// still has, so its batches cannot simply fill a hole. Such a follower copies the whole log anew instead.
+import { untilAborted } from '../../lib/until-aborted.ts'
+import { type Damage, NO_OFFSET } from '../../log/damage.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import type { Segment } from '../../log/segment/segment.ts'
+import type { DamagedReplica, DamageReport } from '../../model/damage.ts'
+import { COUNTER, type Counters } from '../../observe/counters.ts'
+import type { Log } from '../../observe/log.ts'
+import { OtherReplicas, type Peer, type PeerRequests } from './other-replicas.ts'
+import { SegmentRewrite, type SegmentRewriteOptions } from './segment-rewrite.ts'
+
+/** The first backoff outlasts a usual change of leader. The longest bounds how late a returned replica is noticed. */
+const BACKOFF_MS_MIN = 100
+const BACKOFF_MS_MAX = 10_000
+/** A replica that waits for the controller or for its leader is looked at this often. */
+const WAIT_MS = 100
+const REPORTED_REPLICAS_MAX = 100
+const REPORTED_HOLES_MAX = 100
+
+/** What a repair needs of replication. A single node has none of it. */
+export interface ReplicationHooks {
+  /** Whether the metadata marks this replica as damaged, so that it cannot be elected. */
+  isFenced(log: PartitionLog): boolean
+  /** Truncates a follower, which then fetches the records again. Resolves to false if it is not following now. */
+  refetch(log: PartitionLog, offset: number): Promise<boolean>
+}
+
+export interface RepairsOptions extends SegmentRewriteOptions {
+  readonly peers: PeerRequests
+  readonly replication: ReplicationHooks
+  /** Resolves when no compaction pass works on the log. */
+  readonly endCleaning: (log: PartitionLog) => Promise<void>
+  /** Called when a file was set aside. */
+  readonly onSetAside: () => void
+  /** Called when the log is whole again, or its loss is accepted. */
+  readonly onRepaired: (log: PartitionLog) => void
+  readonly nowMs: () => number
+  readonly counters: Counters
+  readonly log: Log
+  /** Schedules a tick. */
+  readonly wake: () => void
+}
+
+interface Repair {
+  dueMs: number
+  /** The number of steps in a row that have achieved nothing. */
+  failures: number
+  problem: string | null
+  /** The leader's log end offset, as it was asked after the last truncation. */
+  leaderEnd: { readonly leaderEpoch: number; readonly offset: number } | null
+}
+
+/** `waiting` is for the controller or the leader to act. */
+type Outcome = 'progress' | 'waiting' | 'stuck'
+
+export class Repairs {
+  readonly #options: RepairsOptions
+  readonly #repairs = new Map<PartitionLog, Repair>()
+  #step: { readonly log: PartitionLog; readonly abort: AbortController; readonly done: Promise<void> } | null = null
+  #dueMs = Number.POSITIVE_INFINITY
+  #isOpen = false
+
+  constructor(options: RepairsOptions) {
+    this.#options = options
+  }
+
+  get report(): DamageReport {
+    const damaged = [...this.#repairs].flatMap(([log, { problem }]) => (log.isClosed ? [] : describe(log, problem)))
+    const lost = damaged.filter(({ state }) => state === 'lost')
+    const repairing = damaged.filter(({ state }) => state === 'repairing')
+    const replicas = [...lost, ...repairing].slice(0, REPORTED_REPLICAS_MAX)
+    return { replicas, repairingCount: repairing.length, lostCount: lost.length }
+  }
+
+  /** Called once the logs are recovered and the journal is open. */
+  open(): void {
+    this.#isOpen = true
+  }
+
+  /** Resolves when no step is in flight. */
+  async close(): Promise<void> {
+    this.#isOpen = false
+    this.#step?.abort.abort()
+    await this.#step?.done
+  }
+
+  /** Ends the repair of a closed log, and resolves when nothing writes to its directory any more. */
+  async leave(log: PartitionLog): Promise<void> {
+    if (this.#step?.log !== log) return
+    this.#step.abort.abort()
+    await this.#step.done
+  }
+
+  /** The log has new damage. */
+  add(log: PartitionLog): void {
+    this.#repairs.set(log, { dueMs: 0, failures: 0, problem: null, leaderEnd: null })
+    this.#dueMs = 0
+    this.#options.wake()
+  }
+
+  /**
+   * Gives up the records that a leader lacks, so that consumers and followers pass over them. Resolves when that is
+   * durable, and rejects with the reason if it is refused.
+   */
+  async acceptLoss(log: PartitionLog, missingCount: number): Promise<void> {
+    const { checkpoint, log: lines } = this.#options
+    // A repair in flight may be about to bring some of the records back.
+    while (this.#step?.log === log) await this.#step.done
+    const { damage, identity, partition } = log
+    if (damage === null || log.isClosed) throw new Error('this replica lacks no records')
+    if (!partition.isLeader) throw new Error('this replica is not the leader')
+    if (!damage.isLost || damage.segments.size > 0) throw new Error('its repair is still under way')
+    if (damage.missingCount !== missingCount) throw new Error('its missing offsets have just changed: look again')
+
+    const { holes } = damage
+    log.markSparse()
+    log.changeDamage().holes = []
+    damage.refetchOffset = NO_OFFSET
+    const fields = { topic: identity.topic, partition: identity.partition, holes: holes.slice(0, REPORTED_HOLES_MAX) }
+    lines.warn(fields, `an operator has accepted the loss of ${missingCount} offsets`)
+    this.#settle(log)
+    await checkpoint()
+  }
+
+  nextDeadlineMs(): number {
+    return this.#isOpen && this.#step === null ? this.#dueMs : Number.POSITIVE_INFINITY
+  }
+
+  /** Called once a tick. */
+  run(nowMs: number): void {
+    if (nowMs < this.nextDeadlineMs()) return
+    this.#dueMs = Number.POSITIVE_INFINITY
+    for (const [log, repair] of this.#repairs) {
+      if (log.isClosed) this.#repairs.delete(log)
+      else if (repair.dueMs > nowMs) this.#dueMs = Math.min(this.#dueMs, repair.dueMs)
+      else {
+        this.#begin(log, repair)
+        return
+      }
+    }
+  }
+
+  #begin(log: PartitionLog, repair: Repair): void {
+    const { nowMs, wake } = this.#options
+    // The log goes to the end of the map, so that the others get their turns.
+    this.#repairs.delete(log)
+    this.#repairs.set(log, repair)
+    const abort = new AbortController()
+    const done = this.#takeStep(log, repair, abort.signal)
+      .then((outcome) => {
+        repair.problem = null
+        return outcome
+      })
+      .catch((error: Error): Outcome => {
+        if (!abort.signal.aborted && !log.isClosed) this.#onError(log, repair, error)
+        return 'stuck'
+      })
+      .then((outcome) => {
+        repair.failures = outcome === 'stuck' ? repair.failures + 1 : 0
+        const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** repair.failures)
+        repair.dueMs = nowMs() + { progress: 0, waiting: WAIT_MS, stuck: backoffMs }[outcome]
+        this.#step = null
+        this.#dueMs = 0
+        this.#settle(log)
+        wake()
+      })
+    this.#step = { log, abort, done }
+  }
+
+  #onError({ identity }: PartitionLog, repair: Repair, error: Error): void {
+    const fields = { topic: identity.topic, partition: identity.partition, err: error }
+    if (repair.problem !== error.message) this.#options.log.error(fields, 'a damaged replica could not be repaired')
+    repair.problem = error.message
+  }
+
+  /** Ends the repair of a log that lacks nothing any more. */
+  #settle(log: PartitionLog): void {
+    const { checkpoint, onRepaired, log: lines } = this.#options
+    if (log.isClosed || log.damage?.isEmpty !== true) return
+    log.beforeRowChange()
+    log.damage = null
+    this.#repairs.delete(log)
+    lines.info({ topic: log.identity.topic, partition: log.identity.partition }, 'a replica is no longer damaged')
+    onRepaired(log)
+    if (this.#isOpen) void checkpoint()
+  }
+
+  async #takeStep(log: PartitionLog, repair: Repair, signal: AbortSignal): Promise<Outcome> {
+    const { peers: requests, crc32c, endCleaning } = this.#options
+    const { damage, partition } = log
+    if (damage === null || damage.isEmpty) return 'progress'
+    await endCleaning(log)
+
+    const peers = requests.peersOf(log)
+    const hasLastWord = partition.isLeader && !partition.hasHealthyFollower
+    if (!hasLastWord) damage.isLost = false
+    const mayFill = hasLastWord || !log.config.cleanupPolicy.compact
+    const others = new OtherReplicas(requests, crc32c, log, mayFill ? peers : [], signal)
+    const segment = damagedSegmentOf(log, damage) ?? (await fillableSegmentOf(log, damage, others))
+    if (segment !== undefined) return this.#rewrite(log, segment, others, signal)
+
+    const leader = peers.find(({ isLeader }) => isLeader)
+    const needsRefetch = damage.refetchOffset !== NO_OFFSET || (!mayFill && damage.holes.length > 0)
+    if (leader !== undefined && needsRefetch) return this.#refetch(log, leader, repair, signal)
+    if (leader !== undefined && damage.isShort && (await this.#hasCaughtUp(log, leader, repair))) {
+      log.changeDamage().requiredEnd = NO_OFFSET
+      return 'progress'
+    }
+    if (hasLastWord) return this.#goOnAlone(log, damage)
+    return damage.holes.length > 0 && mayFill ? 'stuck' : 'waiting'
+  }
+
+  async #rewrite(log: PartitionLog, segment: Segment, others: OtherReplicas, signal: AbortSignal): Promise<Outcome> {
+    const { counters, onSetAside, log: lines } = this.#options
+    const missingBefore = log.damage!.missingCount
+    const wasDamaged = log.damage!.segments.has(segment.baseOffset)
+    const rewritten = await new SegmentRewrite(this.#options, log, segment, others, signal).run()
+    if (rewritten === null) return 'waiting'
+
+    const { holes, setAsidePath } = rewritten
+    const { topic, partition } = log.identity
+    const fields = { topic, partition, path: segment.path, brokers: [...others.used], setAsidePath }
+    if (setAsidePath !== null) onSetAside()
+    if (holes.length === 0) {
+      counters.add(COUNTER.repairedSegments, 1)
+      lines.info(fields, 'a corrupt segment was repaired')
+    } else {
+      const missing = { ...fields, holes: holes.slice(0, REPORTED_HOLES_MAX) }
+      lines.warn(missing, 'the intact records of a corrupt segment are served again, but it lacks some offsets')
+    }
+    return wasDamaged || log.damage!.missingCount < missingBefore ? 'progress' : 'stuck'
+  }
+
+  /** The leader may need this replica's records too, so they go only after the leader has shown that it has all. */
+  async #refetch(log: PartitionLog, leader: Peer, repair: Repair, signal: AbortSignal): Promise<Outcome> {
+    const { peers, crc32c, replication, checkpoint, log: lines } = this.#options
+    if (!replication.isFenced(log)) return 'waiting'
+    const { leaderEpoch } = log.partition
+    const offset = log.config.cleanupPolicy.compact ? 0 : log.damage!.refetchOffset
+    const from = Math.max(offset, log.localStartOffset)
+    const fromLeader = new OtherReplicas(peers, crc32c, log, [leader], signal)
+    if (!(await fromLeader.haveAllOf({ from, to: log.highWatermark }))) return 'stuck'
+
+    const damage = log.changeDamage()
+    damage.requiredEnd = Math.max(damage.requiredEnd, log.endOffset)
+    await Promise.race([checkpoint(), untilAborted(signal)])
+    signal.throwIfAborted()
+    if (log.partition.leaderEpoch !== leaderEpoch || !replication.isFenced(log)) return 'waiting'
+
+    repair.leaderEnd = null
+    if (!(await replication.refetch(log, from))) return 'waiting'
+    const { topic, partition } = log.identity
+    lines.info({ topic, partition, offset: from, leader: leader.brokerId }, 'copying a damaged replica anew')
+    return 'progress'
+  }
+
+  /** The leader has every committed record, so its log end stands in for records that were never committed. */
+  async #hasCaughtUp(log: PartitionLog, leader: Peer, repair: Repair): Promise<boolean> {
+    const { leaderEpoch } = log.partition
+    if (repair.leaderEnd?.leaderEpoch !== leaderEpoch) {
+      const offset = await this.#options.peers.leaderEndOffset(leader.brokerId, log)
+      if (offset === null) return false
+      repair.leaderEnd = { leaderEpoch, offset }
+    }
+    const isCurrent = log.partition.leaderEpoch === leaderEpoch && !log.isTruncating
+    return isCurrent && log.highWatermark >= repair.leaderEnd.offset
+  }
+
+  /** No other replica can lead, and none has given the missing records. */
+  #goOnAlone(log: PartitionLog, damage: Damage): Outcome {
+    if (log.partition.isr === null) log.changeDamage().requiredEnd = NO_OFFSET
+    if (damage.holes.length === 0) {
+      log.changeDamage().refetchOffset = NO_OFFSET
+      return 'waiting'
+    }
+    const isInTier = damage.holes.at(-1)!.to <= (log.tier?.endOffset ?? 0) && log.config.tiering.copies
+    if (isInTier) damage.isLost = false
+    if (damage.isLost || isInTier) return 'stuck'
+
+    damage.isLost = true
+    const { topic, partition } = log.identity
+    const fields = { topic, partition, holes: damage.holes.slice(0, REPORTED_HOLES_MAX) }
+    const advice = `consumers stop there until a replica returns, or until: millrace topic accept-loss ${topic}:${partition}`
+    this.#options.log.error(fields, `no replica has the records at ${damage.missingCount} offsets, and ${advice}`)
+    log.waits.wakeReaders()
+    return 'stuck'
+  }
+}
+
+function damagedSegmentOf(log: PartitionLog, damage: Damage): Segment | undefined {
+  if (damage.segments.size === 0) return undefined
+  const segment = log.segments.find(({ baseOffset }) => damage.segments.has(baseOffset))
+  if (segment === undefined) log.changeDamage().segments.clear()
+  return segment
+}
+
+/** Resolves to the first segment with a hole for which another replica has records. */
+async function fillableSegmentOf(
+  log: PartitionLog,
+  damage: Damage,
+  others: OtherReplicas,
+): Promise<Segment | undefined> {
+  for (const hole of damage.holes) {
+    for (let from = hole.from; from < Math.min(hole.to, log.endOffset); ) {
+      const segment = log.segmentOf(from)
+      const to = Math.min(hole.to, log.endOffsetOf(segment))
+      if (await others.haveSomeOf({ from, to })) return segment
+      from = to
+    }
+  }
+  return undefined
+}
+
+function describe({ identity, damage, partition }: PartitionLog, problem: string | null): DamagedReplica | [] {
+  if (damage === null) return []
+  return {
+    topic: identity.topic,
+    partition: identity.partition,
+    state: damage.isLost && damage.holes.length > 0 ? 'lost' : 'repairing',
+    isLeader: partition.isLeader,
+    holes: damage.holes.slice(0, REPORTED_HOLES_MAX),
+    missingCount: damage.missingCount,
+    problem,
+  }
+}

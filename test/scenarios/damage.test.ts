@@ -1,0 +1,135 @@
+// The disk of a single node loses records. The node serves the rest, names what is lost, and goes on when it is told to.
+import { rmSync, truncateSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, expect, test } from 'vitest'
+import { ErrorCode } from '../../src/model/error-codes.ts'
+import { millrace } from '../cli/millrace.ts'
+import { batchOf, recordsIn } from '../kit/batches.ts'
+import { type Client, createTopic, fetch, produce } from '../kit/client.ts'
+import { FIELD, flipBit, segmentsIn, storedBatchAt } from '../kit/damage.ts'
+import { commit, committed, findCoordinators } from '../kit/group-client.ts'
+import type { NodeSettings } from '../kit/settings.ts'
+import { TestBroker } from '../kit/test-broker.ts'
+import { until } from '../kit/until.ts'
+
+const COUNT = 250
+const SETTINGS = { 'millrace.http.listener': '127.0.0.1:0', 'offsets.topic.num.partitions': 1 }
+
+let broker: TestBroker
+afterEach(() => broker.destroy())
+
+const command = async (line: string) => (await millrace(line, `127.0.0.1:${broker.port}`)).join('\n')
+const offsetsFrom = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
+const directory = () => join(broker.directory, 'rotten-0')
+
+/** Leaves three segments, and a broker that is stopped. */
+async function fill(): Promise<void> {
+  broker = await TestBroker.start(SETTINGS)
+  const client = await broker.connect()
+  await createTopic(client, 'rotten', 1, { 'segment.bytes': 1 << 20 })
+  for (let i = 0; i < COUNT; i++) {
+    expect((await produce(client, 'rotten', 0, batchOf([`${i}`.padEnd(10_000)]))).errorCode).toBe(0)
+  }
+  await broker.stop()
+}
+
+async function start(settings: NodeSettings = {}): Promise<Client> {
+  await broker.start({ ...SETTINGS, ...settings })
+  return broker.connect()
+}
+
+/** Resolves to the offsets that a consumer gets from `from` on, and to the error at which it stops. */
+async function consume(client: Client, from: number) {
+  const offsets: number[] = []
+  for (;;) {
+    const { errorCode, bytes, highWatermark } = await fetch(client, 'rotten', 0, (offsets.at(-1) ?? from - 1) + 1)
+    if (errorCode !== ErrorCode.None) return { offsets, errorCode }
+    offsets.push(...recordsIn(bytes).map(({ offset }) => offset))
+    if (offsets.at(-1) === highWatermark - 1) return { offsets, errorCode }
+  }
+}
+
+const untilLostAt = (client: Client, offset: number, topic = 'rotten') =>
+  until(async () => (await fetch(client, topic, 0, offset)).errorCode === ErrorCode.CorruptMessage)
+
+test('consumers stop at a lost batch until an operator accepts the loss', async () => {
+  await fill()
+  const { path, position } = storedBatchAt(directory(), 50)
+  flipBit(path, position + FIELD.baseOffset, 1)
+  let client = await start({ 'millrace.scrub.interval.ms': 50 })
+  await untilLostAt(client, 50)
+
+  expect(await consume(client, 0)).toEqual({ offsets: offsetsFrom(0, 50), errorCode: ErrorCode.CorruptMessage })
+  expect(await consume(client, 51)).toEqual({ offsets: offsetsFrom(51, COUNT), errorCode: ErrorCode.None })
+  expect((await produce(client, 'rotten', 0, batchOf(['new']))).baseOffset).toBe(COUNT)
+  expect(await command('status')).toMatch(/^exit 1.*rotten-0 lacks offset 50 on node 1.*topic accept-loss rotten:0/s)
+  expect(await broker.metric('millrace_damaged_replicas')).toBe(1)
+
+  await broker.stop()
+  expect((await millrace(`log check ${broker.directory}`)).join('\n')).toMatch(/^exit 1.*it lacks offset 50/s)
+  client = await start()
+  await untilLostAt(client, 50)
+  expect(await command('topic accept-loss rotten --dry-run')).toMatch(/^exit 0.*gave up offset 50 \(dry run\)/s)
+  expect((await fetch(client, 'rotten', 0, 50)).errorCode).toBe(ErrorCode.CorruptMessage)
+  expect(await command('topic accept-loss rotten:0')).toMatch(/^exit 0.*rotten-0: gave up offset 50/s)
+
+  await broker.crash()
+  client = await start({ 'millrace.scrub.interval.ms': 50 })
+  const rest = [...offsetsFrom(0, 50), ...offsetsFrom(51, COUNT + 1)]
+  expect(await consume(client, 0)).toEqual({ offsets: rest, errorCode: ErrorCode.None })
+  expect(await command('status')).toMatch(/^exit 0/)
+  expect(await command('topic accept-loss rotten:0')).toMatch(/^exit 1.*it has lost no records/s)
+  await broker.stop()
+  expect((await millrace(`log check ${broker.directory}`))[0]).toBe('exit 0')
+})
+
+test.each([
+  ['the first segment is missing', 0, () => rmSync(segmentsIn(directory())[0]!)],
+  ['a later segment is missing', 104, () => rmSync(segmentsIn(directory())[1]!)],
+  [
+    'a segment ends after a whole batch',
+    150,
+    () => truncateSync(segmentsIn(directory())[1]!, storedBatchAt(directory(), 150).position),
+  ],
+])('a start finds that %s, and no consumer skips its records', async (_, offset, harm) => {
+  await fill()
+  const { path } = storedBatchAt(directory(), offset)
+  const segments = segmentsIn(directory())
+  const next = Number(segments[segments.indexOf(path) + 1]!.slice(-24, -4))
+  harm()
+  const client = await start()
+  await untilLostAt(client, offset)
+  expect(await consume(client, 0)).toEqual({ offsets: offsetsFrom(0, offset), errorCode: ErrorCode.CorruptMessage })
+  expect(await consume(client, next)).toEqual({ offsets: offsetsFrom(next, COUNT), errorCode: ErrorCode.None })
+  expect(await command('status')).toContain(`rotten-0 lacks offsets ${offset} to ${next - 1} on node 1`)
+})
+
+test("millrace's consumer has the broker check a batch that arrives corrupt", async () => {
+  await fill()
+  const { path, position } = storedBatchAt(directory(), 240)
+  flipBit(path, position + FIELD.record)
+  await start()
+  const output = await command('consume rotten --from 238 --format %o\\n')
+  expect(output).toMatch(/^exit 1.*the batch at offset 240 cannot be read: .*no replica has it/s)
+  expect(await command('status')).toContain('rotten-0 lacks offset 240 on node 1')
+})
+
+test('a group whose last commit is lost gets no older offset until the loss is accepted', async () => {
+  await fill()
+  let client = await start()
+  await until(async () => (await findCoordinators(client, ['billing'])).coordinators[0]!.errorCode === ErrorCode.None)
+  await until(async () => (await commit(client, 'billing', 'rotten', { 0: 10 }))[0] === ErrorCode.None)
+  expect(await commit(client, 'billing', 'rotten', { 0: 20 })).toEqual([ErrorCode.None])
+  expect(await commit(client, 'audit', 'rotten', { 0: 30 })).toEqual([ErrorCode.None])
+  await broker.stop()
+  const { path, position } = storedBatchAt(join(broker.directory, '__consumer_offsets-0'), 1)
+  flipBit(path, position + FIELD.record)
+
+  client = await start()
+  await untilLostAt(client, 1, '__consumer_offsets')
+  expect((await committed(client, 'billing', 'rotten', [0])).errorCode).toBe(ErrorCode.NotCoordinator)
+  expect(await command('topic accept-loss __consumer_offsets')).toMatch(/^exit 0/)
+  await until(async () => (await committed(client, 'billing', 'rotten', [0])).errorCode === ErrorCode.None)
+  expect((await committed(client, 'billing', 'rotten', [0])).offsets).toEqual({ 0: 10 })
+  expect((await committed(client, 'audit', 'rotten', [0])).offsets).toEqual({ 0: 30 })
+})
