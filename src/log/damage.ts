@@ -21,7 +21,7 @@ export class Damage {
   holes: readonly OffsetRange[] = []
   /** The base offsets of the segments whose files are corrupt, short or missing. Nothing reads them until they are rewritten. */
   readonly segments = new Set<number>()
-  /** Filling the holes is not enough, so the log must be copied anew from this offset on. */
+  /** The log's transactions are not known from this offset on, so it must be copied anew from there. */
   refetchOffset = NO_OFFSET
   /** The log may lack committed records at its end, and must not lead before its high watermark has reached this offset. */
   requiredEnd = NO_OFFSET

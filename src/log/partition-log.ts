@@ -19,7 +19,7 @@ import type { LeaderEpochs } from '../replication/leader-epochs.ts'
 import type { AppendedBatch } from './appended-batch.ts'
 import { type Arrivals, forgetArrivals, newArrivals, noteArrival } from './arrivals.ts'
 import { CheckpointMarks } from './checkpoint-marks.ts'
-import { Damage } from './damage.ts'
+import { Damage, NO_OFFSET } from './damage.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
 import { LogProgress } from './log-progress.ts'
@@ -138,7 +138,11 @@ export class PartitionLog extends LogProgress {
 
   /** Every transaction before this offset has ended, so read_committed consumers may read up to it. */
   get lastStableOffset(): number {
-    return this.transactions?.lastStableOffset(this.highWatermark, this.localStartOffset) ?? this.highWatermark
+    const { transactions, damage, highWatermark, localStartOffset } = this
+    if (transactions === null) return highWatermark
+    const offset = transactions.lastStableOffset(highWatermark, localStartOffset)
+    if (damage === null || damage.refetchOffset === NO_OFFSET) return offset
+    return Math.min(offset, Math.max(damage.refetchOffset, localStartOffset))
   }
 
   /** The leader epoch that the last record was written in; -1 if there is none. */

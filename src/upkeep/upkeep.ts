@@ -88,7 +88,7 @@ export class Upkeep {
     const { shard, image, disk, holds, storage, manager, starts, counters, groups, shareStartOf } = options
     const { areAllInSync, onFailure, wake } = options
     const { settings, env, native, log, trustedTimeMs } = shard
-    const { files, drainer, fileChanges } = storage
+    const { files, drainer, fileChanges, indexes } = storage
     this.#clock = env.clock
     this.#image = image
     this.#settings = settings
@@ -119,7 +119,7 @@ export class Upkeep {
     const nowMs = () => env.clock.nowMs()
     const trustedMs = () => this.trustedMs()
     const onDamaged = (damaged: PartitionLog) => this.onDamaged(damaged)
-    this.inspector = new Inspector({ disk: impatient, native, fileChanges, nowMs, onDamaged, counters, log })
+    this.inspector = new Inspector({ disk: impatient, native, fileChanges, indexes, nowMs, onDamaged, counters, log })
     this.#setAside = new SetAsideExpiry({ disk: impatient, directory: shard.directory, trustedMs, log, wake })
     this.repairs = new Repairs({
       ...common,
@@ -129,6 +129,7 @@ export class Upkeep {
       sync: (damaged) => storage.directWrites.sync(damaged),
       checkpoint: () => storage.checkpointAgain(),
       hasRoom: (bytes) => storage.hasRoomFor(bytes),
+      ensureDirectory: (identity) => storage.directories.ensure(identity),
       endCleaning: (damaged) => this.#cleaning.leave(damaged),
       onSetAside: () => this.#setAside.onSetAside(),
       onRepaired: options.onDamageChanged,

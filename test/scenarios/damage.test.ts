@@ -104,6 +104,17 @@ test.each([
   expect(await command('status')).toContain(`rotten-0 lacks offsets ${offset} to ${next - 1} on node 1`)
 })
 
+test('a node starts without the directory of a partition, and uses none of its offsets again', async () => {
+  await fill()
+  rmSync(directory(), { recursive: true })
+  const client = await start()
+  await untilLostAt(client, 0)
+  expect((await produce(client, 'rotten', 0, batchOf(['new']))).baseOffset).toBe(COUNT)
+  await until(async () => (await command('status')).includes(`rotten-0 lacks offsets 0 to ${COUNT - 1} on node 1`))
+  expect(await command('topic accept-loss rotten')).toMatch(/^exit 0/)
+  expect(await consume(client, 0)).toEqual({ offsets: [COUNT], errorCode: ErrorCode.None })
+})
+
 test("millrace's consumer has the broker check a batch that arrives corrupt", async () => {
   await fill()
   const { path, position } = storedBatchAt(directory(), 240)

@@ -307,9 +307,16 @@ export class SmallNode {
     return this.#nowMs + this.wallAheadMs
   }
 
-  /** Recovers, writes the first checkpoints and opens the journals, in the control thread's order. */
-  async start(): Promise<void> {
+  /**
+   * Recovers, writes the first checkpoints and opens the journals, in the control thread's order. A crash takes only what
+   * was not fsynced, so it rejects if recovery finds damage that the test has not caused.
+   */
+  async start({ mayBeDamaged = false } = {}): Promise<void> {
     const reports = await this.settle(Promise.all(this.shards.map((shard) => shard.recover())))
+    const damaged = this.shards.flatMap(({ logs }) => [...logs.manager.logs]).find(({ damage }) => damage !== null)
+    if (damaged !== undefined && !mayBeDamaged) {
+      throw new Error(`${damaged.identity.directory} is found damaged: ${JSON.stringify(damaged.damage!.stored)}`)
+    }
     for (const { batchesAhead } of reports) this.#batchesAhead += batchesAhead
     await this.settle(Promise.all(this.shards.map((shard) => shard.checkpoint())))
     await this.disk.syncDirectory('data')

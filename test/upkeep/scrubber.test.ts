@@ -23,7 +23,7 @@ async function nodeOn(disk: FakeDisk, run: number): Promise<SmallNode> {
   const records = [topicRecord('t', 1), configRecord('t', 'segment.bytes', '65536'), partitionRecord(1, 0)]
   const overrides = [`millrace.scrub.interval.ms=${INTERVAL_MS}`]
   const node = new SmallNode(disk, 1, run, JOURNAL_BYTES, { offset: 10, epoch: 1, records }, null, overrides)
-  await node.start()
+  await node.start({ mayBeDamaged: true })
   return node
 }
 

@@ -55,7 +55,10 @@ export class ReplicaRecords implements PeerRequests {
     const mark = verifyMark(offset)
     const found = await this.#listOffset(brokerId, log, mark, ANY_EPOCH)
     if (found?.errorCode === ErrorCode.None) return found.timestamp === mark ? found.offset : offset
-    return found?.errorCode === ErrorCode.UnsupportedVersion ? offset : null
+    // Replication needs only ClusterAction, so it must not depend on this question.
+    const isRefused =
+      found?.errorCode === ErrorCode.UnsupportedVersion || found?.errorCode === ErrorCode.TopicAuthorizationFailed
+    return isRefused ? offset : null
   }
 
   async leaderEndOffset(brokerId: number, log: PartitionLog): Promise<number | null> {

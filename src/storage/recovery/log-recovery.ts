@@ -75,6 +75,8 @@ async function recoverDirectory(options: Recovery): Promise<RecoveredLog> {
   const { disk, checkpointRow, fullTruncationOffset } = options
   const { directory } = options.identity
   const isThere = !options.hasNoDirectory && (await disk.exists(directory))
+  // Without its tier state, this replica would take its local start for the log start, and delete the history as a leader.
+  if (!isThere && checkpointRow?.isTiered) throw new Error(`${directory} is missing, and had the state of its tier`)
   const names = isThere ? await recoverSwaps(disk, directory, await disk.list(directory)) : []
   const tier = names.includes(TIER_FILE) ? await loadTier(disk, directory) : undefined
   if (fullTruncationOffset !== null) return recoverFullyTruncated(options, names, fullTruncationOffset, tier)
@@ -203,7 +205,11 @@ async function recoverFromRow(
   // A power cut must not bring the removed files back among later segments.
   if (beyond.length > 0) await disk.syncDirectory(directory)
   const segments = await openSealedSegments(options, bases, checkpointRow, checkpointRow.segmentBaseOffset)
-  segments.push(await recoverActive(options, bases, checkpointRow))
+  if (await lacksRowBytes(options, checkpointRow)) {
+    // The row has all state up to its end, and the journal has what follows. So only this segment needs a repair.
+    options.damage.segments.add(checkpointRow.segmentBaseOffset)
+    segments.push(segmentOf(identity, checkpointRow), new Segment(identity, checkpointRow.drainedOffset, 0))
+  } else segments.push(await recoverActive(options, bases, checkpointRow))
   return {
     leaderEpoch,
     logStartOffset: checkpointRow.logStartOffset,
@@ -213,6 +219,15 @@ async function recoverFromRow(
     producers: await producersOf(options, bases, checkpointRow),
     transactions: null,
   }
+}
+
+/** Whether the segment in which the row ends is missing or short, although its records are not deleted. */
+async function lacksRowBytes(
+  { disk, identity, logStartOffset }: RecoveryOptions,
+  { segmentBaseOffset, segmentBytes, drainedOffset }: PartitionCheckpoint,
+): Promise<boolean> {
+  if (segmentBytes === 0 || logStartOffset >= drainedOffset) return false
+  return (await disk.sizeOf(segmentPath(identity.directory, segmentBaseOffset, 'log'))) < segmentBytes
 }
 
 /** Recovers the segment that contains `checkpointRow.drainedOffset`, as it was at the checkpoint. */

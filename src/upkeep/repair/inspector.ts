@@ -8,6 +8,7 @@ import { Limited } from '../../lib/limited.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { readAround, scanSegment } from '../../log/read/segment-scan.ts'
 import { indexTurns } from '../../log/segment/index-turns.ts'
+import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { Native } from '../../native/contract.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
@@ -33,6 +34,7 @@ export interface InspectorOptions {
   readonly disk: Disk
   readonly native: Pick<Native, 'crc32c' | 'evictFile'>
   readonly fileChanges: FileChanges
+  readonly indexes: LoadedIndexes
   readonly nowMs: () => number
   /** Called when a log has got new damage. */
   readonly onDamaged: (log: PartitionLog) => void
@@ -103,13 +105,14 @@ export class Inspector {
 
   /** Scans from the index entry before the offset to the batch after it. */
   async #looksIntact(log: PartitionLog, segment: Segment, offset: number): Promise<boolean> {
-    const { disk, native } = this.#options
+    const { disk, native, indexes } = this.#options
     await segment.arrival
     const rules = scanRulesOf(log, segment, native.crc32c)
-    // A read loads the index before it fails, so it is missing only where nobody has read.
-    const position = segment.offsetIndex?.floorPosition(offset - 1 - segment.baseOffset) ?? 0
     const file = await disk.open(segment.path, 'read')
     try {
+      const index =
+        segment.offsetIndex ?? (await indexes.load(disk, segment, file, log.config.indexIntervalBytes)).offsets
+      const position = index.floorPosition(offset - 1 - segment.baseOffset)
       const from = position === 0 ? segment.baseOffset : await baseOffsetAt(file, position)
       if (position > 0 && !(from >= segment.baseOffset && from < offset)) return false
 

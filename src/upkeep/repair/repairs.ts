@@ -274,9 +274,11 @@ export class Repairs {
 
   /** No other replica can lead, and none has given the missing records. */
   #goOnAlone(log: PartitionLog, damage: Damage): Outcome {
-    if (log.partition.isr === null) log.changeDamage().requiredEnd = NO_OFFSET
+    const isOnlyReplica = log.partition.isr === null
+    if (isOnlyReplica) log.changeDamage().requiredEnd = NO_OFFSET
     if (damage.holes.length === 0) {
-      log.changeDamage().refetchOffset = NO_OFFSET
+      // Filled holes may have had transactions that this log does not know, so it waits for a successor.
+      if (isOnlyReplica) log.changeDamage().refetchOffset = NO_OFFSET
       return 'waiting'
     }
     const isInTier = damage.holes.at(-1)!.to <= (log.tier?.endOffset ?? 0) && log.config.tiering.copies

@@ -13,6 +13,7 @@ import { cleanedPath, removeCleaned, replacementOf } from '../../cleaner/segment
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { untilAborted } from '../../lib/until-aborted.ts'
+import type { LogIdentity } from '../../log/identity.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { scanSegment } from '../../log/read/segment-scan.ts'
 import { type Segment, segmentPath } from '../../log/segment/segment.ts'
@@ -41,6 +42,8 @@ export interface SegmentRewriteOptions {
   readonly checkpoint: () => Promise<void>
   /** Whether the disk may take this many more bytes, and still has room for acknowledged records. */
   readonly hasRoom: (bytes: number) => Promise<boolean>
+  /** Creates the partition's directory if a start has not found it. */
+  readonly ensureDirectory: (identity: LogIdentity) => Promise<void>
   readonly wallMs: () => number
   /** Takes the log directory offline. */
   readonly onFailure: (error: Error) => void
@@ -83,10 +86,10 @@ export class SegmentRewrite {
 
   /** Resolves to null if the segment is gone, or cannot be replaced at the moment. Rejects once the signal is aborted. */
   async run(): Promise<Rewritten | null> {
-    const { disk, hasRoom } = this.#options
+    const { disk, hasRoom, ensureDirectory } = this.#options
     const { identity, baseOffset, appendedBytes } = this.#segment
     if (!(await hasRoom(appendedBytes))) throw new Error(`the disk has no room for a copy of ${appendedBytes} bytes`)
-    if (!(await disk.exists(identity.directory))) throw new Error(`${identity.directory} is missing`)
+    await this.#unlessAborted(ensureDirectory(identity))
     if (!(await this.#seal())) return null
 
     let isReplaced = false

@@ -15,6 +15,7 @@ import { replaceMethod } from '../replace-method.ts'
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'recovery drops records that a follower has acknowledged': {
     breaks: /a consumer has read beyond the end|was acknowledged, and is lost/,
+    seed: 10,
     install: () =>
       replaceMethod(
         LogManager.prototype,
@@ -44,8 +45,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'truncated records come back after a crash': {
-    breaks: /\.log: \d+ bytes, but \d+ were fsynced/,
-    seed: 11,
+    breaks: /is found damaged/,
+    seed: 41,
     install: () =>
       replaceMethod(
         JournalEntryWriter.prototype,
@@ -75,10 +76,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'an epoch without records is forgotten (KAFKA-7415)': {
     breaks: /epoch \d+ has begun, and -?\d+ is known/,
+    seed: 4,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
   'a coordinator starts without the committed offsets': {
     breaks: /committed \d+, and gets -1/,
+    seed: 4,
     install: () => replaceMethod(GroupMachine.prototype, 'replay', () => () => undefined),
   },
   'a power cut takes a broker out of the eligible leader replicas': {

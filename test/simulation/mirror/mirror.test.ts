@@ -95,6 +95,7 @@ testCanaries<never, Bug>(
     ),
     'a failover does not wait for the followers': {
       breaks: /ends elsewhere|end of the copy/,
+      seed: 10,
       bug: 'ignores followers',
     },
     'a failover aborts nothing': { breaks: /stays open/, bug: 'writes no markers' },

@@ -52,7 +52,7 @@ export const CANARIES: Record<string, Canary> = {
   },
   'a retry time is stored as past': {
     breaks: /forgets the backoff/,
-    seed: 17,
+    seed: 53,
     install: () =>
       around(StateWrites.prototype, 'take', (original) => {
         const write: StateWrite | null = original()
@@ -67,6 +67,7 @@ export const CANARIES: Record<string, Canary> = {
   },
   'a rejected record is not stored as archiving': {
     breaks: /forgets the backoff or the reject/,
+    seed: 47,
     install: () =>
       around(StateWrites.prototype, 'take', (original) => {
         const write: StateWrite | null = original()

@@ -69,7 +69,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'flush-without-fsync': {
     breaks: LOSES_SYNCED,
-    seed: 29,
+    seed: 35,
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
   'reference-before-earlier-segments-are-synced': {
@@ -102,7 +102,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'committed-before-its-intent': {
     breaks: LOSES_SYNCED,
-    seed: 10,
+    seed: 16,
     install: () =>
       around(OnceWrite.prototype, 'onSegmentsSynced', (original, write) => {
         write.onIntentDurable()
@@ -149,7 +149,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
-    seed: 19,
+    seed: 33,
     install: () => {
       let writeEnd = 0
       return together(
@@ -165,19 +165,20 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
+    seed: 7,
     install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
-    seed: 7,
+    seed: 35,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
       }),
   },
   'direct-before-its-row': {
-    breaks: /ends at \d+, but was written to/,
-    seed: 27,
+    breaks: /is not at \d+, but undefined/,
+    seed: 22,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
@@ -223,7 +224,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'batches-left-for-readers-taken-for-new': {
     breaks: /ends at (offset )?\d+, but (was synced|the journal has batches up) to/,
-    seed: 35,
+    seed: 77,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -252,7 +253,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-shrinks-before-its-checkpoint': {
     breaks: /journal write \d+ is missing/,
-    seed: 33,
+    seed: 68,
     install: () => {
       // A checkpoint that is asked for at the same time would usually be quicker than the removal.
       const hasShrunk = new WeakSet<FileRotation>()
@@ -271,8 +272,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'moved-log-left-in-the-old-journal': {
-    breaks: /ends at offset \d+, but the journal has batches up to/,
-    seed: 47,
+    breaks: LOSES_SYNCED,
+    seed: 17,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -307,7 +308,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'changed-row-not-written': {
     breaks: LOSES_SYNCED,
-    seed: 41,
+    seed: 52,
     install: () => replaceMethod(RowChanges.prototype, 'changing', nothing),
   },
   'producers-forgotten': {
@@ -344,7 +345,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: NOT_DURABLE,
-    seed: 41,
+    seed: 58,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
@@ -401,7 +402,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
-    seed: 4,
+    seed: 14,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -439,7 +440,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'gap-written-before-its-row': {
     breaks: /ends at \d+, but was (written|synced) to/,
-    seed: 7,
+    seed: 18,
     install: () =>
       replaceMethod(
         DirectWrites.prototype,
@@ -452,7 +453,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     breaks: /index: another task is writing this file/,
-    seed: 33,
+    seed: 63,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')
