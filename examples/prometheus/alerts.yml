@@ -85,7 +85,7 @@ groups:
           summary: 'A segment on {{ $labels.instance }} is corrupt.'
       - alert: MillraceRepairIsStuck
         expr: millrace_damaged_replicas{state="repairing"} > 0
-        for: 30m
+        for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'A damaged replica on {{ $labels.instance }} is still not repaired: see millrace status.'

@@ -120,7 +120,7 @@ describe.runIf(isFullTier)('check', () => {
     const lines = await millrace(`log check ${directory}`)
     expect(lines[0]).toBe('exit 1')
     expect(lines).toContainEqual(expect.stringMatching(/^trails-0: damaged: .*the offset index points to byte \d+/))
-    expect(lines).toContainEqual(expect.stringMatching(/^orders-0: damaged: .*a batch has offset \d+ instead of/))
+    expect(lines).toContainEqual(expect.stringMatching(/^orders-0: damaged: \d+\.log: the file is missing/))
     expect(lines).toContainEqual(expect.stringMatching(/^old-3: stray: /))
   })
 

@@ -41,6 +41,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['test/docs/security.test.ts', ({ page, heading }) => /acls|quotas/.test(page) || heading === 'Security'],
   ['test/verify/controller-changes.ts', ({ heading }) => heading === 'Add and remove controllers'],
   ['test/cli/apply/apply.test.ts', ({ heading }) => heading === 'Apply a file'],
+  ['test/scenarios/damage.test.ts', ({ heading }) => heading === 'Records that no replica has'],
   ['test/docs/command.test.ts', ({ page }) => page === 'docs/command.md'],
   ['test/docs/sessions.test.ts', () => true],
 ]

@@ -9,6 +9,7 @@ import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/broker/http/security-metrics.ts'
 import { tierMetrics } from '../../src/broker/http/tier-metrics.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
+import { NO_DAMAGE } from '../../src/model/damage.ts'
 import { COUNTER } from '../../src/observe/counters.ts'
 import { totalOf } from '../../src/tier/contract.ts'
 import { late, STATE, shardWith, stage, stagedMirror } from '../broker/staged-metrics.ts'
@@ -51,7 +52,7 @@ function tierOf(report: object) {
 }
 
 function healthyNode(described = {}): Promise<string> {
-  const state = { ...STATE, heldPartitions: [], rejectedMarkers: [] }
+  const state = { ...STATE, heldPartitions: [], rejectedMarkers: [], damage: NO_DAMAGE }
   const shards = [shardWith({ state: async () => state })]
   return stage({
     shards,

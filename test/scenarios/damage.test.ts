@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { millrace } from '../cli/millrace.ts'
+import { parseBlocks, patternOf } from '../docs/manual.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { type Client, createTopic, fetch, produce } from '../kit/client.ts'
 import { FIELD, flipBit, segmentsIn, storedBatchAt } from '../kit/damage.ts'
@@ -20,15 +21,15 @@ afterEach(() => broker.destroy())
 
 const command = async (line: string) => (await millrace(line, `127.0.0.1:${broker.port}`)).join('\n')
 const offsetsFrom = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
-const directory = () => join(broker.directory, 'rotten-0')
+const directory = () => join(broker.directory, 'orders-0')
 
 /** Leaves three segments, and a broker that is stopped. */
 async function fill(): Promise<void> {
   broker = await TestBroker.start(SETTINGS)
   const client = await broker.connect()
-  await createTopic(client, 'rotten', 1, { 'segment.bytes': 1 << 20 })
+  await createTopic(client, 'orders', 1, { 'segment.bytes': 1 << 20 })
   for (let i = 0; i < COUNT; i++) {
-    expect((await produce(client, 'rotten', 0, batchOf([`${i}`.padEnd(10_000)]))).errorCode).toBe(0)
+    expect((await produce(client, 'orders', 0, batchOf([`${i}`.padEnd(10_000)]))).errorCode).toBe(0)
   }
   await broker.stop()
 }
@@ -42,14 +43,21 @@ async function start(settings: NodeSettings = {}): Promise<Client> {
 async function consume(client: Client, from: number) {
   const offsets: number[] = []
   for (;;) {
-    const { errorCode, bytes, highWatermark } = await fetch(client, 'rotten', 0, (offsets.at(-1) ?? from - 1) + 1)
+    const { errorCode, bytes, highWatermark } = await fetch(client, 'orders', 0, (offsets.at(-1) ?? from - 1) + 1)
     if (errorCode !== ErrorCode.None) return { offsets, errorCode }
     offsets.push(...recordsIn(bytes).map(({ offset }) => offset))
     if (offsets.at(-1) === highWatermark - 1) return { offsets, errorCode }
   }
 }
 
-const untilLostAt = (client: Client, offset: number, topic = 'rotten') =>
+/** Runs a command of the manual, and compares its output with the page's. */
+async function expectAsOnPage(nth: number, exit: string): Promise<void> {
+  const blocks = parseBlocks('docs/operating.md').filter(({ heading }) => heading === 'Records that no replica has')
+  const { lines, output } = blocks[nth]!
+  expect(await command(lines[0]!.replace('millrace ', ''))).toMatch(patternOf(`${exit}\n${output}`))
+}
+
+const untilLostAt = (client: Client, offset: number, topic = 'orders') =>
   until(async () => (await fetch(client, topic, 0, offset)).errorCode === ErrorCode.CorruptMessage)
 
 test('consumers stop at a lost batch until an operator accepts the loss', async () => {
@@ -61,24 +69,24 @@ test('consumers stop at a lost batch until an operator accepts the loss', async 
 
   expect(await consume(client, 0)).toEqual({ offsets: offsetsFrom(0, 50), errorCode: ErrorCode.CorruptMessage })
   expect(await consume(client, 51)).toEqual({ offsets: offsetsFrom(51, COUNT), errorCode: ErrorCode.None })
-  expect((await produce(client, 'rotten', 0, batchOf(['new']))).baseOffset).toBe(COUNT)
-  expect(await command('status')).toMatch(/^exit 1.*rotten-0 lacks offset 50 on node 1.*topic accept-loss rotten:0/s)
+  expect((await produce(client, 'orders', 0, batchOf(['new']))).baseOffset).toBe(COUNT)
+  await expectAsOnPage(0, 'exit 1')
   expect(await broker.metric('millrace_damaged_replicas')).toBe(1)
 
   await broker.stop()
   expect((await millrace(`log check ${broker.directory}`)).join('\n')).toMatch(/^exit 1.*it lacks offset 50/s)
   client = await start()
   await untilLostAt(client, 50)
-  expect(await command('topic accept-loss rotten --dry-run')).toMatch(/^exit 0.*gave up offset 50 \(dry run\)/s)
-  expect((await fetch(client, 'rotten', 0, 50)).errorCode).toBe(ErrorCode.CorruptMessage)
-  expect(await command('topic accept-loss rotten:0')).toMatch(/^exit 0.*rotten-0: gave up offset 50/s)
+  expect(await command('topic accept-loss orders --dry-run')).toMatch(/^exit 0.*gave up offset 50 \(dry run\)/s)
+  expect((await fetch(client, 'orders', 0, 50)).errorCode).toBe(ErrorCode.CorruptMessage)
+  await expectAsOnPage(1, 'exit 0')
 
   await broker.crash()
   client = await start({ 'millrace.scrub.interval.ms': 50 })
   const rest = [...offsetsFrom(0, 50), ...offsetsFrom(51, COUNT + 1)]
   expect(await consume(client, 0)).toEqual({ offsets: rest, errorCode: ErrorCode.None })
   expect(await command('status')).toMatch(/^exit 0/)
-  expect(await command('topic accept-loss rotten:0')).toMatch(/^exit 1.*it has lost no records/s)
+  expect(await command('topic accept-loss orders:0')).toMatch(/^exit 1.*it has lost no records/s)
   await broker.stop()
   expect((await millrace(`log check ${broker.directory}`))[0]).toBe('exit 0')
 })
@@ -101,7 +109,7 @@ test.each([
   await untilLostAt(client, offset)
   expect(await consume(client, 0)).toEqual({ offsets: offsetsFrom(0, offset), errorCode: ErrorCode.CorruptMessage })
   expect(await consume(client, next)).toEqual({ offsets: offsetsFrom(next, COUNT), errorCode: ErrorCode.None })
-  expect(await command('status')).toContain(`rotten-0 lacks offsets ${offset} to ${next - 1} on node 1`)
+  expect(await command('status')).toContain(`orders-0 lacks offsets ${offset} to ${next - 1} on node 1`)
 })
 
 test('a node starts without the directory of a partition, and uses none of its offsets again', async () => {
@@ -109,9 +117,9 @@ test('a node starts without the directory of a partition, and uses none of its o
   rmSync(directory(), { recursive: true })
   const client = await start()
   await untilLostAt(client, 0)
-  expect((await produce(client, 'rotten', 0, batchOf(['new']))).baseOffset).toBe(COUNT)
-  await until(async () => (await command('status')).includes(`rotten-0 lacks offsets 0 to ${COUNT - 1} on node 1`))
-  expect(await command('topic accept-loss rotten')).toMatch(/^exit 0/)
+  expect((await produce(client, 'orders', 0, batchOf(['new']))).baseOffset).toBe(COUNT)
+  await until(async () => (await command('status')).includes(`orders-0 lacks offsets 0 to ${COUNT - 1} on node 1`))
+  expect(await command('topic accept-loss orders')).toMatch(/^exit 0/)
   expect(await consume(client, 0)).toEqual({ offsets: [COUNT], errorCode: ErrorCode.None })
 })
 
@@ -120,27 +128,27 @@ test("millrace's consumer has the broker check a batch that arrives corrupt", as
   const { path, position } = storedBatchAt(directory(), 240)
   flipBit(path, position + FIELD.record)
   await start()
-  const output = await command('consume rotten --from 238 --format %o\\n')
+  const output = await command('consume orders --from 238 --format %o\\n')
   expect(output).toMatch(/^exit 1.*the batch at offset 240 cannot be read: .*no replica has it/s)
-  expect(await command('status')).toContain('rotten-0 lacks offset 240 on node 1')
+  expect(await command('status')).toContain('orders-0 lacks offset 240 on node 1')
 })
 
 test('a group whose last commit is lost gets no older offset until the loss is accepted', async () => {
   await fill()
   let client = await start()
   await until(async () => (await findCoordinators(client, ['billing'])).coordinators[0]!.errorCode === ErrorCode.None)
-  await until(async () => (await commit(client, 'billing', 'rotten', { 0: 10 }))[0] === ErrorCode.None)
-  expect(await commit(client, 'billing', 'rotten', { 0: 20 })).toEqual([ErrorCode.None])
-  expect(await commit(client, 'audit', 'rotten', { 0: 30 })).toEqual([ErrorCode.None])
+  await until(async () => (await commit(client, 'billing', 'orders', { 0: 10 }))[0] === ErrorCode.None)
+  expect(await commit(client, 'billing', 'orders', { 0: 20 })).toEqual([ErrorCode.None])
+  expect(await commit(client, 'audit', 'orders', { 0: 30 })).toEqual([ErrorCode.None])
   await broker.stop()
   const { path, position } = storedBatchAt(join(broker.directory, '__consumer_offsets-0'), 1)
   flipBit(path, position + FIELD.record)
 
   client = await start()
   await untilLostAt(client, 1, '__consumer_offsets')
-  expect((await committed(client, 'billing', 'rotten', [0])).errorCode).toBe(ErrorCode.NotCoordinator)
+  expect((await committed(client, 'billing', 'orders', [0])).errorCode).toBe(ErrorCode.NotCoordinator)
   expect(await command('topic accept-loss __consumer_offsets')).toMatch(/^exit 0/)
-  await until(async () => (await committed(client, 'billing', 'rotten', [0])).errorCode === ErrorCode.None)
-  expect((await committed(client, 'billing', 'rotten', [0])).offsets).toEqual({ 0: 10 })
-  expect((await committed(client, 'audit', 'rotten', [0])).offsets).toEqual({ 0: 30 })
+  await until(async () => (await committed(client, 'billing', 'orders', [0])).errorCode === ErrorCode.None)
+  expect((await committed(client, 'billing', 'orders', [0])).offsets).toEqual({ 0: 10 })
+  expect((await committed(client, 'audit', 'orders', [0])).offsets).toEqual({ 0: 30 })
 })

@@ -51,17 +51,32 @@ async function damageOf(
 async function accept(
   cluster: Cluster,
   damage: DamagedReplica,
-  { leaderId, replicaNodes }: MetadataResponsePartition,
+  state: MetadataResponsePartition,
   { dryRun, force }: AcceptLossOptions,
 ): Promise<DamagedReplica> {
   if (damage.state !== 'lost') throw new Error('its repair is still under way')
-  const down = replicaNodes.filter((node) => !cluster.addresses.has(node))
+  const down = await downReplicas(cluster, damage, state)
   if (down.length > 0 && !force) {
     throw new Error(`node ${down.join(', ')} is down, and may have ${holesInWords(damage)}: start it, or add --force`)
   }
 
   const { topic, partition, missingCount } = damage
   const acceptance = { topic, partition, missingCount }
-  if (!dryRun) await cluster.call(leaderId, (leader) => callBroker(leader, 'acceptLoss', acceptance))
+  if (!dryRun) await cluster.call(state.leaderId, (leader) => callBroker(leader, 'acceptLoss', acceptance))
   return damage
+}
+
+/** The metadata lists a damaged replica as offline too, but the leader has asked that one. */
+async function downReplicas(
+  cluster: Cluster,
+  { topic, partition }: TopicPartition,
+  { replicaNodes, offlineReplicas }: MetadataResponsePartition,
+): Promise<number[]> {
+  const down: number[] = []
+  for (const node of replicaNodes) {
+    const report = await cluster.call(node, (broker) => callBroker(broker, 'describeDamage', {})).catch(() => null)
+    const isDamaged = report?.replicas.some((each) => each.topic === topic && each.partition === partition) === true
+    if (report === null || (offlineReplicas.includes(node) && !isDamaged)) down.push(node)
+  }
+  return down
 }
