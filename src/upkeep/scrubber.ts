@@ -43,6 +43,8 @@ export class Scrubber {
   /** The logs that the sweep has yet to visit; null between sweeps. The iterator survives across ticks. */
   #remaining: IterableIterator<PartitionLog> | null = null
   #due: { log: PartitionLog; segment: Segment }[] = []
+  /** These segments were read before they were final, so they are read once more for their checksums. */
+  readonly #withoutChecksums = new WeakSet<Segment>()
   #step: Promise<void> | null = null
   /** The time from which the next piece may be read. `#resume` wakes the read that waits for it. */
   #pieceMs = 0
@@ -113,8 +115,8 @@ export class Scrubber {
     let count = 0
     for (const log of this.#remaining) {
       for (const segment of log.segments) {
-        const hasBytes = segment === log.active ? segment.drainedBytes > 0 : isFinal(log, segment)
-        if (hasBytes && segment.checkedMs <= beforeMs) this.#due.push({ log, segment })
+        const isDue = segment.checkedMs <= beforeMs || (this.#withoutChecksums.has(segment) && isFinal(log, segment))
+        if (isDue && (segment.drainedBytes > 0 || isFinal(log, segment))) this.#due.push({ log, segment })
       }
       if (++count === LOGS_PER_TICK || this.#due.length >= LOGS_PER_TICK) return
     }
@@ -123,6 +125,7 @@ export class Scrubber {
 
   async #scrub(log: PartitionLog, segment: Segment): Promise<void> {
     const { disk, inspector, wallMs } = this.#options
+    this.#withoutChecksums.delete(segment)
     if (segment.isGone) return
     await this.#throttle(SIDECAR_BYTES)
     // Compaction may still be swapping it in.
@@ -155,8 +158,8 @@ export class Scrubber {
     counters.add(COUNTER.scrubbedBytes, drainedBytes)
     if (findings.fault !== null || findings.indexFault !== null) return false
 
-    // A segment that was sealed meanwhile is due again.
-    if (wasFinal || segment === log.active) segment.checkedMs = wallMs()
+    segment.checkedMs = wallMs()
+    if (!wasFinal) this.#withoutChecksums.add(segment)
     // Once the segment is gone, its directory may belong to another topic.
     if (wasFinal) await fileChanges.run(log, () => this.#writeChecksums(segment, modifiedMs, findings.blocks))
     return true

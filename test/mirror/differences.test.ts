@@ -79,6 +79,7 @@ test('a gap in a partition that was empty is reported, also after a restart and 
   await (await west.start()).run('mirror resume east')
   await west.untilStatus(/orders-0 is stopped: the source deleted offsets 0 to 0/)
   await west.untilStatus(/orders-1 is stopped: the source deleted offsets 0 to 0/)
+  await expect.poll(async () => (await west.storedState('orders')).findings).toHaveLength(2)
 
   await west.ok('mirror resume east --discard')
   await expect.poll(() => west.ok('consume orders --until-end')).toEqual(['b', 'b'])

@@ -88,6 +88,18 @@ test.each(CASES)(
   },
 )
 
+test('a segment that is sealed but not fsynced is scrubbed too', async () => {
+  const node = await scrubbedNode()
+  const log = node.logOf('t', 0)
+  await node.settle(node.append(0, 't', 0, Buffer.from(BATCH)))
+  await node.settle(node.shards[0]!.logs.storage.drainer.drainTo(log, log.endOffset))
+  log.roll()
+  expect(log.segments[1]!.syncedBytes).toBeLessThan(log.segments[1]!.drainedBytes)
+  flip(node, ACTIVE, FIELD.record)
+  await scrub(node)
+  expect(holesOf(node)).toEqual([{ from: 9, to: 10 }])
+})
+
 test('a wrong leader epoch is corrected, and costs nothing', async () => {
   const node = await scrubbedNode()
   const whole = node.disk.bytesOf(SEALED).slice()

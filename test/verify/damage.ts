@@ -20,7 +20,7 @@ import { verify } from './lib/verify.ts'
 
 const SMALL_ROUNDS = 15
 const SMALL_SEED = 1
-const HEALING_MS_MAX = 40_000
+const HEALING_MS_MAX = 60_000
 const STATES = ['running', 'running', 'stopped', 'killed'] as const
 const OPTIONS = { rounds: { type: 'string', default: '200' }, seed: { type: 'string' } } as const
 

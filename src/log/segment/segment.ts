@@ -165,8 +165,6 @@ export class Segment {
   /** Kafka ends a sealed segment's time index with its largest timestamp. */
   seal(): void {
     this.isSealed = true
-    // A check of the active segment has stored no checksums.
-    this.checkedMs = 0
     if (this.largestTimestamp >= 0) this.timeIndex!.maybeAppend(this.largestTimestamp, this.largestTimestampOffset)
   }
 }
