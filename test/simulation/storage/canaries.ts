@@ -128,7 +128,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-trusted-across-a-checkpoint': {
     breaks: LOSES_SYNCED,
-    seed: 14,
+    seed: 22,
     install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
   },
   'written-once-before-its-row': {
@@ -149,7 +149,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
-    seed: 33,
+    seed: 63,
     install: () => {
       let writeEnd = 0
       return together(
@@ -170,7 +170,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
-    seed: 35,
+    seed: 36,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
