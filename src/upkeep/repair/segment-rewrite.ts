@@ -65,6 +65,8 @@ export class SegmentRewrite {
   readonly #copy: CleanedSegment
   readonly #setAside: SetAside
   readonly #holes: OffsetRange[] = []
+  /** The segment's name may be either file's then, so the bytes that are set aside must stay. */
+  #hasSwapFailed = false
 
   constructor(
     options: SegmentRewriteOptions,
@@ -96,7 +98,7 @@ export class SegmentRewrite {
     try {
       await this.#withFile((file) => this.#write(file))
       isReplaced = await this.#commit()
-      return isReplaced ? { holes: this.#holes, setAsidePath: this.#setAside.path } : null
+      return isReplaced && !this.#hasSwapFailed ? { holes: this.#holes, setAsidePath: this.#setAside.path } : null
     } finally {
       if (!isReplaced) {
         await this.#copy.close()
@@ -200,7 +202,10 @@ export class SegmentRewrite {
       return await fileChanges.run(log, async () => {
         // Recovery trusts a row for the bytes of the segment in which it ends.
         if (segment.isGone || log.checkpoint.durableOffset < endOffset) return false
-        await this.#swap(endOffset).catch(onFailure)
+        await this.#swap(endOffset).catch((error: Error) => {
+          this.#hasSwapFailed = true
+          onFailure(error)
+        })
         return true
       })
     } finally {
