@@ -1,4 +1,4 @@
-// What one replica of a partition lacks or cannot read. Pure. A healthy log has no such object.
+// `Damage` records what one replica of a partition lacks or cannot read. It is pure, and a healthy log has none.
 //
 // Owner: the shard of the partition. The log's checkpoint row stores it, so call `PartitionLog.beforeRowChange` before
 // any change. upkeep/repair/ finds and repairs the damage.

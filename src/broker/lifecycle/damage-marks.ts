@@ -1,7 +1,7 @@
 // Has the controller mark this broker's damaged replicas, and remove the marks again, by AssignReplicasToDirs. A mark is
 // a directory id: see `damagedIdOf`.
 //
-// Owner: the control thread. It tries each request once, because a shard repeats its wish until the metadata shows it.
+// Owner: the control thread. It tries each request once, because a shard repeats it until the metadata shows it.
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { DamageMark } from '../../model/damage.ts'
 import { damagedIdOf, indexOfDirectory } from '../../model/directory-ids.ts'
@@ -23,7 +23,7 @@ export interface DamageMarksOptions {
 
 export class DamageMarks {
   readonly #options: DamageMarksOptions
-  /** The latest wish for each replica, by topic id and partition. */
+  /** This has the latest request for each replica, by topic id and partition. */
   readonly #wanted = new Map<string, DamageMark>()
   #isSending = false
   #isClosed = false

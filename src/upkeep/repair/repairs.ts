@@ -12,10 +12,10 @@ import type { Segment } from '../../log/segment/segment.ts'
 import type { DamagedReplica, DamageReport } from '../../model/damage.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { Log } from '../../observe/log.ts'
-import { OtherReplicas, type Peer, type PeerRequests } from './other-replicas.ts'
+import { type Peer, type PeerRequests, RepairSources } from './repair-sources.ts'
 import { SegmentRewrite, type SegmentRewriteOptions } from './segment-rewrite.ts'
 
-/** The first backoff outlasts a usual change of leader. The longest bounds how late a returned replica is noticed. */
+/** The backoff doubles after each step that achieves nothing. The longest bounds how late a returned replica is noticed. */
 const BACKOFF_MS_MIN = 100
 const BACKOFF_MS_MAX = 10_000
 /** A replica that waits for the controller or for its leader is looked at this often. */
@@ -23,7 +23,7 @@ const WAIT_MS = 100
 const REPORTED_REPLICAS_MAX = 100
 const REPORTED_HOLES_MAX = 100
 
-/** What a repair needs of replication. A single node has none of it. */
+/** A repair uses replication through these calls. On a single node both return false. */
 export interface ReplicationHooks {
   /** Whether the metadata marks this replica as damaged, so that it cannot be elected. */
   isFenced(log: PartitionLog): boolean
@@ -198,10 +198,10 @@ export class Repairs {
     await endCleaning(log)
 
     const peers = requests.peersOf(log)
-    const hasLastWord = partition.isLeader && !partition.hasHealthyFollower
-    if (!hasLastWord) damage.isLost = false
-    const mayFill = hasLastWord || !log.config.cleanupPolicy.compact
-    const others = new OtherReplicas(requests, crc32c, log, mayFill ? peers : [], signal)
+    const hasNoSuccessor = partition.isLeader && !partition.hasHealthyFollower
+    if (!hasNoSuccessor) damage.isLost = false
+    const mayFill = hasNoSuccessor || !log.config.cleanupPolicy.compact
+    const others = new RepairSources(requests, crc32c, log, mayFill ? peers : [], signal)
     const segment = damagedSegmentOf(log, damage) ?? (await fillableSegmentOf(log, damage, others))
     if (segment !== undefined) return this.#rewrite(log, segment, others, signal)
 
@@ -212,11 +212,11 @@ export class Repairs {
       log.changeDamage().requiredEnd = NO_OFFSET
       return 'progress'
     }
-    if (hasLastWord) return this.#goOnAlone(log, damage)
+    if (hasNoSuccessor) return this.#continueWithoutSuccessor(log, damage)
     return damage.holes.length > 0 && mayFill ? 'stuck' : 'waiting'
   }
 
-  async #rewrite(log: PartitionLog, segment: Segment, others: OtherReplicas, signal: AbortSignal): Promise<Outcome> {
+  async #rewrite(log: PartitionLog, segment: Segment, others: RepairSources, signal: AbortSignal): Promise<Outcome> {
     const { counters, onSetAside, log: lines } = this.#options
     const missingBefore = log.damage!.missingCount
     const wasDamaged = log.damage!.segments.has(segment.baseOffset)
@@ -244,7 +244,7 @@ export class Repairs {
     const { leaderEpoch } = log.partition
     const offset = log.config.cleanupPolicy.compact ? 0 : log.damage!.refetchOffset
     const from = Math.max(offset, log.localStartOffset)
-    const fromLeader = new OtherReplicas(peers, crc32c, log, [leader], signal)
+    const fromLeader = new RepairSources(peers, crc32c, log, [leader], signal)
     if (!(await fromLeader.haveAllOf({ from, to: log.highWatermark }))) return 'stuck'
 
     const damage = log.changeDamage()
@@ -273,7 +273,7 @@ export class Repairs {
   }
 
   /** No other replica can lead, and none has given the missing records. */
-  #goOnAlone(log: PartitionLog, damage: Damage): Outcome {
+  #continueWithoutSuccessor(log: PartitionLog, damage: Damage): Outcome {
     const isOnlyReplica = log.partition.isr === null
     if (isOnlyReplica) log.changeDamage().requiredEnd = NO_OFFSET
     if (damage.holes.length === 0) {
@@ -306,7 +306,7 @@ function damagedSegmentOf(log: PartitionLog, damage: Damage): Segment | undefine
 async function fillableSegmentOf(
   log: PartitionLog,
   damage: Damage,
-  others: OtherReplicas,
+  others: RepairSources,
 ): Promise<Segment | undefined> {
   for (const hole of damage.holes) {
     for (let from = hole.from; from < Math.min(hole.to, log.endOffset); ) {

@@ -23,7 +23,7 @@ import type { OffsetRange } from '../../model/damage.ts'
 import type { FileChanges } from '../../storage/disk/file-changes.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import { batchBaseOffset, batchLastOffset, setBatchLeaderEpoch } from '../../wire/record-batch.ts'
-import type { OtherReplicas } from './other-replicas.ts'
+import type { RepairSources } from './repair-sources.ts'
 import { inspectSegment, MISSING_FILE, openIfThere, type SegmentFile, scanRulesOf } from './segment-inspection.ts'
 import { SetAside } from './set-aside.ts'
 
@@ -60,7 +60,7 @@ export class SegmentRewrite {
   readonly #options: SegmentRewriteOptions
   readonly #log: PartitionLog
   readonly #segment: Segment
-  readonly #others: OtherReplicas
+  readonly #others: RepairSources
   readonly #signal: AbortSignal
   readonly #copy: CleanedSegment
   readonly #setAside: SetAside
@@ -72,7 +72,7 @@ export class SegmentRewrite {
     options: SegmentRewriteOptions,
     log: PartitionLog,
     segment: Segment,
-    others: OtherReplicas,
+    others: RepairSources,
     signal: AbortSignal,
   ) {
     this.#options = options

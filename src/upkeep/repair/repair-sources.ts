@@ -35,7 +35,7 @@ export interface PeerRequests {
 
 export type TakeBatch = (batch: Uint8Array) => Promise<void>
 
-export class OtherReplicas {
+export class RepairSources {
   readonly #requests: PeerRequests
   readonly #crc32c: Crc32c
   readonly #log: PartitionLog
