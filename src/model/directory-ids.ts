@@ -21,8 +21,8 @@ export function isReserved(directory: Uuid): boolean {
 const DAMAGED_PREFIX = 'DAMAGE'
 
 /**
- * Returns the id under which the metadata lists the damaged replicas of a log directory. No broker registers it, so every
- * controller, Apache Kafka's too, takes such a replica for offline, and does not elect it.
+ * Returns the id under which the metadata lists the damaged replicas of a log directory. No broker registers it, so by
+ * KIP-858 a controller takes such a replica for offline, and does not elect it.
  */
 export function damagedIdOf(directory: Uuid): Uuid {
   return DAMAGED_PREFIX + directory.slice(DAMAGED_PREFIX.length)
