@@ -60,12 +60,10 @@ async function reading<Result>(name: string, source: Source, read: (source: Sour
 }
 
 async function survey(source: Source, query: MirrorQuery): Promise<SourceSurvey> {
-  const metadata = await source.metadata(null, null)
-  const wanted = new Set([
+  const { metadata, topics } = await source.surveyChosen((metadata) => [
     ...query.names.flatMap((name) => metadata.topics.get(name) ?? []),
     ...matchingTopics(metadata, query.topics),
   ])
-  const topics = await source.survey([...wanted])
 
   // Only a command of an earlier release asks for groups here. A later one has the coordinator rehearse.
   const remarks = new Remarks()

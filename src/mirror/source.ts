@@ -8,6 +8,7 @@ import { fetchRequest } from '../client/record-requests.ts'
 import { connectTo } from '../client/routing/connect.ts'
 import type { Dial } from '../client/routing/connections.ts'
 import { metadataOf } from '../client/routing/metadata.ts'
+import { isTransient, retrying } from '../client/routing/retries.ts'
 import { Router } from '../client/routing/router.ts'
 import { type ClientSecurity, clientSecurityOf } from '../client/security.ts'
 import { fetchWithinQuota } from '../client/within-quota.ts'
@@ -21,6 +22,8 @@ import type { SurveyedTopic } from '../model/mirror.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { MetadataResponse, MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 
+/** All brokers know a new leader by then, and the command that waits has not timed out. */
+const ELECTION_MS = 5000
 /** New connections read the stores again after this time, so renewed certificates need no restart. */
 const STORES_AGE_MS_MAX = 60_000
 const READ_COMMITTED = 1
@@ -95,6 +98,15 @@ export class Source {
         ends: ends[i]!,
         hasOpenTransaction: `${stables[i]}` !== `${ends[i]}`,
       }
+    })
+  }
+
+  /** Like `survey`, but a leader that has just changed is looked up again, because a command would fail for it. */
+  surveyChosen(choose: (metadata: SourceMetadata) => readonly MetadataResponseTopic[]) {
+    const mayRetry = (error: unknown) => error instanceof RefusedError && isTransient(error)
+    return retrying({ timeoutMs: ELECTION_MS, mayRetry }, async () => {
+      const metadata = await this.metadata(null, null)
+      return { metadata, topics: await this.survey([...new Set(choose(metadata))]) }
     })
   }
 

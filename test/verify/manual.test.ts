@@ -36,6 +36,9 @@ test.runIf(isEquipped).concurrent.for([...HISTORIES, ...PLAYS])(
     const [name, ...flags] = play.split(' ')
     const command = typescriptCommand(new URL(`${name}.ts`, import.meta.url), ...flags)
     const { code, stdout, stderr } = await run(command, { timeoutSeconds: TIMEOUT_SECONDS })
-    expect(code, `${stdout}${stderr}`.slice(-6000)).toBe(0)
+    // A report keeps only the beginning of a message, so the cause comes first.
+    const output = `${stdout}${stderr}`
+    const [cause = ''] = /^ *FAIL .*/m.exec(output) ?? []
+    expect(code, `${cause}\n${output.slice(-6000)}`).toBe(0)
   },
 )
