@@ -7,7 +7,7 @@ import type { PartitionChangeRecord } from '../wire/generated/metadata-records.t
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
 import { changePartition, type RequestedChange } from './partition-change.ts'
-import { circumstancesOf, onlineElection, updatePartitions } from './partition-updates.ts'
+import { circumstancesOf, isActiveBroker, onlineElection, updatePartitions } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 export function assignDirectories(
@@ -27,7 +27,7 @@ export function assignDirectories(
     if (!partition.replicas.includes(brokerId)) return ErrorCode.NotLeaderOrFollower
     // A replica that leaves a lost directory begins empty, so it is no longer eligible to lead. A repaired one is.
     const before = partition.directories[partition.replicas.indexOf(brokerId)]
-    const isRepaired = before === damagedIdOf(directory)
+    const isRepaired = before !== directory && before === damagedIdOf(directory)
     const isEmpty = !isRepaired && !brokers.hasDirectory(brokerId, before) && brokers.hasDirectory(brokerId, directory)
     // Only now does the controller know that a partial copy has more records than this replica.
     const hasPartialCopy = isEmpty && partition.addingReplicas.length > 0
@@ -37,7 +37,10 @@ export function assignDirectories(
       ...((hasPartialCopy || isRepaired) && { election: onlineElection(state, topic) }),
     }
     const circumstances = circumstancesOf(state, topic, partitionId)
-    const record = changePartition(topic.topicId, partitionId, partition, change, circumstances)
+    // The image still has the mark that this change removes.
+    const canLead = (id: number) =>
+      isRepaired && id === brokerId ? isActiveBroker(state, id) : circumstances.canLead(id)
+    const record = changePartition(topic.topicId, partitionId, partition, change, { ...circumstances, canLead })
     if (record !== null) records.push(record)
     if (!brokers.hasDirectory(brokerId, directory)) {
       lost.set(topic, (lost.get(topic) ?? new Set()).add(partitionId))

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { Controller } from '../../src/controller/controller.ts'
 import { MetadataImage } from '../../src/metadata/image.ts'
+import { damagedIdOf } from '../../src/model/directory-ids.ts'
 import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
 import type { RequestPartition } from '../../src/wire/generated/56-alter-partition.ts'
 import { configRecord, uuid } from '../metadata/records.ts'
@@ -184,6 +185,20 @@ describe('with eligible leader replicas', () => {
     const directories = [{ id: uuid(8), topics: [{ topicId: uuid(1), partitions: [{ partitionIndex: 0 }] }] }]
     play.do('assign-directories', { brokerId: 2, brokerEpoch: play.epochOf(2), directories })
     expect(play.state()).toBe('1@0 [1] [3]')
+  })
+
+  test('a replica that is marked as damaged leads only when the mark is removed', () => {
+    const play = threeOf(elr)
+    stop(play, 1, 2, 3)
+    const assign = (id: string) => {
+      const directories = [{ id, topics: [{ topicId: uuid(1), partitions: [{ partitionIndex: 0 }] }] }]
+      play.do('assign-directories', { brokerId: 3, brokerEpoch: play.epochOf(3), directories })
+      return play.state()
+    }
+    assign(damagedIdOf(uuid(5003)))
+    play.beat(3)
+    expect(assign(damagedIdOf(uuid(5003)))).toBe('-1@3 [] [2,3]')
+    expect(assign(uuid(5003))).toBe('3@4 [3] [2]')
   })
 
   test('another replica leads when the node that stopped last comes back without its disk', () => {
