@@ -6,10 +6,11 @@
 //   v0   empty topics mean all       v1   null means all, empty none       v4  the client may forbid auto-creation
 //   v10  topic ids in the response   v12  topics by id                     v13 error of the whole request
 
-import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
+import { validateTopicName } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { OPERATIONS_OMITTED, Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import {
   type MetadataRequest,

@@ -1,9 +1,10 @@
 // DeleteRecords (key 21), versions 0-2: deletes the records before an offset (KIP-107). Runs on the connection's shard,
 // which calls the shards that own the partitions, and responds when each new log start offset is durable.
-import { isInternalTopic } from '../controller/topic-names.ts'
+
 import { forEachLimited } from '../lib/limited.ts'
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import {
   type DeleteRecordsPartition,
   type DeleteRecordsPartitionResult,

@@ -3,9 +3,10 @@
 //
 // Producers send versions up to 3, for one transaction. Partition leaders send version 4 and later, for several
 // (KIP-890).
-import { isInternalTopic } from '../controller/topic-names.ts'
+
 import { Operation } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import type { Unthrottled } from '../wire/codec.ts'
 import {
   type AddPartitionsToTxnRequest,

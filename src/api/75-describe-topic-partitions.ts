@@ -1,10 +1,11 @@
 // DescribeTopicPartitions (key 75), version 0: topic metadata with ELR, in pages of a limited number of partitions
 // (KIP-966). Runs on the connection's shard, from its image. It never creates a topic.
 
-import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
+import { validateTopicName } from '../controller/topic-names.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { OPERATIONS_OMITTED, Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
 import {
   type Cursor,

@@ -1,11 +1,12 @@
 // StreamsGroupHeartbeat (key 88), versions 0-1: joins, keeps and leaves a streams group (KIP-1071). Runs on the connection's shard, which
 // calls the group coordinator, and creates the missing internal topics in the caller's name.
 import { STREAMS_FEATURE } from '../controller/features.ts'
-import { isInternalTopic, validateTopicName } from '../controller/topic-names.ts'
+import { validateTopicName } from '../controller/topic-names.ts'
 import { streamsFailure } from '../coordinator/groups/streams/heartbeats.ts'
 import { StatusCode, topicsOf } from '../coordinator/groups/streams/topology.ts'
 import { Operation } from '../model/acl.ts'
 import { ErrorCode, errorName } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import { createTopicsCodec } from '../wire/generated/19-create-topics.ts'
 import { streamsGroupHeartbeatCodec, type TopicInfo } from '../wire/generated/88-streams-group-heartbeat.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'

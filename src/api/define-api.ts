@@ -13,7 +13,7 @@ import type { SharePartitionKey } from '../coordinator/share/state-apis.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Operation } from '../model/acl.ts'
 import type { Caller } from '../model/caller.ts'
-import type { DamageReport, LossAcceptance } from '../model/damage.ts'
+import type { DamageReport, LossAcceptance, LossRefusal } from '../model/damage.ts'
 import type { ErrorCode } from '../model/error-codes.ts'
 import type { MirrorQuery } from '../model/mirror.ts'
 import type { Uuid } from '../model/uuid.ts'
@@ -135,9 +135,9 @@ export interface ControlContext extends RequestContext {
   nameVoters(isTrial: boolean): Promise<ApiError | null>
   /** Resolves to the producers of each partition, in order. A partition that this node does not host has none. */
   activeProducers(partitions: readonly PartitionName[]): Promise<readonly (readonly ActiveProducer[])[]>
-  damage(): Promise<DamageReport>
+  damage(isComplete?: boolean): Promise<DamageReport>
   /** Rejects with the reason if the loss is not accepted. */
-  acceptLoss(acceptance: LossAcceptance): Promise<void>
+  acceptLosses(acceptances: readonly LossAcceptance[]): Promise<LossRefusal[]>
   /** Resolves to a line for each voter that this leader does not reach at its address. */
   addressProblems(): Promise<string[]>
   /** It is null unless this node is a controller of a cluster. */

@@ -18,13 +18,13 @@ interface Handler<Method extends PrivateMethod> {
 const HANDLERS: { readonly [Method in PrivateMethod]: Handler<Method> } = {
   describeDamage: {
     needs: Operation.Describe,
-    example: {},
-    serve: (_, context) => context.damage(),
+    example: { isComplete: false },
+    serve: ({ isComplete }, context) => context.damage(isComplete),
   },
-  acceptLoss: {
+  acceptLosses: {
     needs: Operation.Alter,
-    example: { topic: '', partition: 0, missingCount: 0 },
-    serve: (acceptance, context) => context.acceptLoss(acceptance).then(() => null),
+    example: { losses: [{ topic: '', partition: 0, missingCount: 0 }] },
+    serve: ({ losses }, context) => context.acceptLosses(losses),
   },
 }
 

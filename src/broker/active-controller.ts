@@ -3,7 +3,7 @@
 // Owner: the control thread. The quorum driver updates it, and the controller channels read it.
 import type { Address } from '../client/connection.ts'
 import { NO_BROKER } from '../model/ids.ts'
-import type { QuorumLeader } from '../raft/quorum-driver.ts'
+import type { QuorumLeader } from '../raft/quorum-options.ts'
 
 export class ActiveController {
   readonly #listenerName: string

@@ -23,14 +23,17 @@ import type { Native } from '../native/contract.ts'
 import { loadNative } from '../native/load.ts'
 import type { RequestFaults } from '../net/requests.ts'
 import { type CounterSnapshot, Counters } from '../observe/counters.ts'
+import { warnOfDamagedFile } from '../observe/damaged-file.ts'
 import { ErrorCounts } from '../observe/error-counts.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
 import { nodeLoadOf } from '../observe/load.ts'
 import type { Log } from '../observe/log.ts'
+import { mendIdentities } from '../raft/store/copies/identity-copy.ts'
 import { hasMetadataLog, locateMetadata } from '../raft/store/metadata-location.ts'
 import { LeaseMemory } from '../shard/produce/lease-memory.ts'
 import type { ClosedLogs } from '../shard/reports/closed-logs.ts'
 import { createSharedMemory, type SharedMemory } from '../shard/shared-memory.ts'
+import { untornTopicsOf } from '../storage/recovery/last-run.ts'
 import { controlContext } from './control/control-context.ts'
 import { ControlPlane } from './control/control-plane.ts'
 import { ControlRequests } from './control/control-requests.ts'
@@ -79,6 +82,7 @@ export interface EngineBroker extends RunningNode {
   readonly shared: SharedMemory
   /** Submits a command to the controller. The metadata of every thread follows. */
   readonly submit: ControlPlane['submit']
+  readonly losses: Pick<BrokerShards, 'damage' | 'acceptLosses'>
   /** Opens a connection that needs no listener and no login. */
   connect(): Duplex
 }
@@ -255,6 +259,10 @@ class LocalBroker implements EngineBroker {
     return this.#engine?.hasListeners ?? true
   }
 
+  get losses(): BrokerShards {
+    return this.#shards
+  }
+
   connect(): Duplex {
     return this.#listeners.connectEngine()
   }
@@ -312,6 +320,8 @@ class LocalBroker implements EngineBroker {
       runEpoch,
       recoveryPoints,
       lossMs: run.lossMs,
+      untornTopics: untornTopicsOf(run.last),
+      fence: (marks) => this.#unlessFailed(this.#membership.fenceDamaged(marks)),
       onImage: (image) => this.#engine?.onImage(image),
       requireKnownBroker: (what) => strays.requireKnownBroker(what),
     })
@@ -421,6 +431,8 @@ class LocalBroker implements EngineBroker {
   async #openDirectories(): Promise<DataDirectories> {
     const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir, 'node.id': nodeId, cluster } = this.#settings
     const { disk } = this.#env
+    for (const path of await mendIdentities(disk, [...paths, metadataLogDir ?? paths[0]!], nodeId))
+      warnOfDamagedFile(this.#log, path)
     const open = async (isAlone: boolean) => {
       const opened = await DataDirectories.open(this.#env, paths, nodeId, this.#native, isAlone, metadataLogDir)
       const { clusterId } = opened.metadata
@@ -478,6 +490,7 @@ class LocalBroker implements EngineBroker {
         this.#controllers?.onLeader(leader)
       },
       onProblem,
+      onMended: (path) => warnOfDamagedFile(this.#log, path),
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane

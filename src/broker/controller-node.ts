@@ -7,11 +7,13 @@ import { ProcessHold } from '../lib/process-hold.ts'
 import { realEnv } from '../lib/real-env.ts'
 import { loadNative } from '../native/load.ts'
 import { type CounterSnapshot, Counters, createCountersMemory } from '../observe/counters.ts'
+import { warnOfDamagedFile } from '../observe/damaged-file.ts'
 import { createErrorCountsMemory, ErrorCounts } from '../observe/error-counts.ts'
 import { createHistogramsMemory } from '../observe/histograms.ts'
 import { LimitedLog } from '../observe/limited-log.ts'
 import type { Log } from '../observe/log.ts'
 import { createBudgetsMemory } from '../quota/budgets.ts'
+import { copyIdentity, mendIdentities } from '../raft/store/copies/identity-copy.ts'
 import { locateMetadata } from '../raft/store/metadata-location.ts'
 import { controlContext } from './control/control-context.ts'
 import { ControlPlane } from './control/control-plane.ts'
@@ -88,6 +90,8 @@ class ControllerNode implements RunningNode {
     const native = loadNative()
     // A controller has no partitions, and needs no other directory.
     const path = await locateMetadata(this.#env.disk, settings['log.dirs'], settings['metadata.log.dir'])
+    const onMended = (mended: string) => warnOfDamagedFile(this.#log, mended)
+    for (const mended of await mendIdentities(this.#env.disk, [path], settings['node.id'])) onMended(mended)
     const directories = await DataDirectories.open(this.#env, [path], settings['node.id'], native, false)
     warnOfMetadataElsewhere(settings, path, this.#log)
     this.#directories = directories
@@ -127,8 +131,10 @@ class ControllerNode implements RunningNode {
       onBatch: (_, image) => security.certificates.follow(image),
       onLeader: (leader) => listeners.onLeader(leader),
       onProblem,
+      onMended,
     })
     this.#plane = plane
+    await copyIdentity(env.disk, path)
     followLogLevel(this.#log, plane.image, settings)
     await security.follow(plane)
     plane.forgetDeletions()

@@ -63,7 +63,8 @@ export async function finishSwap(
   const { baseOffset } = swap
   for (const base of replaced) if (base !== baseOffset) await removeSegmentFiles(disk, directory, base)
   // These files describe the old segment.
-  for (const kind of [...INDEXES, 'txnindex', 'checksums']) await disk.remove(segmentPath(directory, baseOffset, kind))
+  for (const kind of [...INDEXES, 'txnsum', 'txnindex', 'checksums'])
+    await disk.remove(segmentPath(directory, baseOffset, kind))
   await disk.syncDirectory(directory)
   for (const kind of INDEXES) {
     const path = cleanedPath(directory, baseOffset, kind)

@@ -43,7 +43,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'millrace topic delete-records orders --all',
     'millrace topic delete-records orders:0,1 --before 4711',
   ],
-  'topic accept-loss': ['millrace topic accept-loss orders:0 --dry-run', 'millrace topic accept-loss orders:0'],
+  'topic accept-loss': ['millrace topic accept-loss --all --dry-run', 'millrace topic accept-loss orders:0'],
   'topic delete': ['millrace topic delete orders'],
   config: ['millrace config describe --topic orders --all', 'millrace config set --topic orders retention.ms=86400000'],
   'config describe': ['millrace config describe --topic orders --all', 'millrace config describe --broker 1'],

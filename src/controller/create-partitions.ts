@@ -3,6 +3,7 @@
 import { mirrorStateOf } from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import { isReadOnly, readOnlyMessage } from '../model/mirror.ts'
 import type { MetadataRecord } from '../wire/generated/metadata-records.ts'
 import {
@@ -15,7 +16,6 @@ import {
 import type { ApiError, CommandOf, MorePartitions, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import type { ControllerState, Outcome } from './state.ts'
-import { isInternalTopic } from './topic-names.ts'
 
 export function createPartitions(
   state: ControllerState,

@@ -19,6 +19,7 @@ import {
 } from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import {
   isCopying,
   isReadOnly,
@@ -37,7 +38,6 @@ import { addedPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
 import { noChange } from './partition-change.ts'
 import { type ControllerState, type Outcome, PAUSE, type Parts } from './state.ts'
-import { isInternalTopic } from './topic-names.ts'
 
 type Decided = readonly AnyMetadataRecord[] | ApiError
 

@@ -1,15 +1,7 @@
 // Validates topic names. Pure.
-import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../model/ids.ts'
 
 const NAME_LENGTH_MAX = 249
 const LEGAL = /^[a-zA-Z0-9._-]+$/
-
-/** Metadata responses mark these topics as internal. */
-const internalTopics = new Set([OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC])
-
-export function isInternalTopic(name: string): boolean {
-  return internalTopics.has(name)
-}
 
 /** Returns null if the name is legal, and otherwise the error message for the client. */
 export function validateTopicName(name: string): string | null {

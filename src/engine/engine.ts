@@ -22,13 +22,13 @@ import { PLAINTEXT } from '../client/security.ts'
 import { formatAddress } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import { effectiveTopicConfig, topicConfigs, topicSettings } from '../config/topic-configs.ts'
-import { isInternalTopic } from '../controller/topic-names.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
 import { DirectoryInUseError as LockedError } from '../lib/directory-lock.ts'
-import { realEnv } from '../lib/real-env.ts'
+import { realClock, realEnv } from '../lib/real-env.ts'
 import { setImmediate } from '../lib/timers.ts'
 import { type ImageCopy, type MetadataBatch, MetadataImage } from '../metadata/image.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import { randomUuid } from '../model/uuid.ts'
 import type { Native } from '../native/contract.ts'
 import { loadNative } from '../native/load.ts'
@@ -55,13 +55,23 @@ import {
   setupOf,
   type TopicOptions,
 } from './options.ts'
-import { Reads } from './reads.ts'
+import { REPAIR_POLL_MS, Reads } from './reads.ts'
 import { type Durability, TopicLog } from './topic-log.ts'
 
 /** The events of an engine, with their arguments. */
 export interface EngineEvents {
   /** The directory has failed. The `LogDirectoryError` is emitted once, and only if there is a listener. */
   error: [EngineError]
+}
+
+/** The records of one partition that the disk has lost. */
+export interface LostRecords {
+  /** The topic's name. */
+  readonly topic: string
+  /** The partition's number. */
+  readonly partition: number
+  /** Each has the offsets from `from` up to, but without, `to`. */
+  readonly holes: readonly { readonly from: number; readonly to: number }[]
 }
 
 /**
@@ -212,6 +222,23 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     const error = deleted?.error ?? null
     if (error?.code === ErrorCode.UnknownTopicOrPartition) throw new TopicNotFoundError(`there is no topic ${name}`)
     if (error !== null) throw new InvalidTopicError(error.message)
+  }
+
+  /**
+   * Gives up the records that the disk has lost, so that reads go on after them. Resolves to what was given up, and with
+   * `dryRun` to what would be. It waits for the repairs that are under way, and leaves out those that fail.
+   */
+  async acceptLoss({ dryRun = false }: { readonly dryRun?: boolean } = {}): Promise<LostRecords[]> {
+    this.#check()
+    let { replicas } = await this.#broker.losses.damage(true)
+    while (replicas.some(({ state, problem }) => state === 'repairing' && problem === null)) {
+      await realClock.sleep(REPAIR_POLL_MS)
+      this.#check()
+      replicas = (await this.#broker.losses.damage(true)).replicas
+    }
+    const lost = replicas.filter(({ state }) => state === 'lost')
+    const refusals = dryRun ? lost.map(() => null) : await this.#broker.losses.acceptLosses(lost)
+    return lost.flatMap(({ topic, partition, holes }, i) => (refusals[i] === null ? { topic, partition, holes } : []))
   }
 
   /** Resolves when there is room for records again, after `append` has returned false. */

@@ -7,13 +7,14 @@ import { promisify } from 'node:util'
 import { type EngineError, LogReadError, readError } from '../client/log/errors.ts'
 import { batchesOf } from '../client/log/log-batch.ts'
 import type { AppendTarget } from '../client/producer/batch.ts'
+import { plausiblePartOf } from '../client/suspect-batches.ts'
 import type { Crc32c } from '../lib/crc32c.ts'
 import { fromWords } from '../lib/int64.ts'
 import { realClock } from '../lib/real-env.ts'
 import { HIGH_WATERMARK } from '../log/read/commit-limit.ts'
 import { releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../memory/slices.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { LATEST } from '../model/offset-marks.ts'
+import { LATEST, verifyMark } from '../model/offset-marks.ts'
 import type { PartitionReads } from '../node-api/partition-reads.ts'
 import { FetchMessage, FetchResponseMessage } from '../shard/cross-shard/messages/fetch.ts'
 import { OwnerCallMessage, OwnerResultMessage } from '../shard/cross-shard/messages/owner-call.ts'
@@ -23,6 +24,11 @@ import type { CallerChannels } from './caller-channels.ts'
 const NO_EPOCH = -1
 /** A fetch is retried after this backoff if the shard had no memory for the response. */
 const MEMORY_RETRY_MS = 5
+
+/** The repair of a segment of 1 GiB takes less than this on a slow disk. */
+const REPAIR_MS_MAX = 120_000
+export const REPAIR_POLL_MS = 50
+const LOST = 'CORRUPT_MESSAGE'
 
 /** A partition to read from. */
 interface ReadTarget {
@@ -61,12 +67,52 @@ export class Reads {
       fetch: async (offset, bytesMax, signal) => {
         if (offset >= endOffset) await this.#grown(target, endOffset, signal)
         if (signal?.aborted) return { batches: [], nextOffset: offset }
-        const { bytes, highWatermark } = await this.#track(() => this.#fetch(target, offset, bytesMax))
+        const { highWatermark, ...found } = await this.#read(target, offset, bytesMax).catch((error) =>
+          this.#readAtDamage(error, target, offset, signal),
+        )
         endOffset = highWatermark
-        if (bytes.length === 0 && offset < highWatermark) await realClock.sleep(MEMORY_RETRY_MS)
-        return batchesOf(bytes, offset, this.#crc32c, target.name)
+        return found
       },
       close() {},
+    }
+  }
+
+  async #read(target: ReadTarget, offset: number, bytesMax: number) {
+    const { bytes, highWatermark } = await this.#track(() => this.#fetch(target, offset, bytesMax))
+    if (bytes.length === 0 && offset < highWatermark) await realClock.sleep(MEMORY_RETRY_MS)
+    const length = await this.#plausibleLength(target, bytes, offset)
+    return { highWatermark, ...batchesOf(bytes.subarray(0, length), offset, this.#crc32c, target.name) }
+  }
+
+  /** Has the shard check a batch whose base offset is in doubt. Rejects if the first batch is damaged. */
+  async #plausibleLength(target: ReadTarget, bytes: Uint8Array, offset: number): Promise<number> {
+    const { length, suspectOffset } = plausiblePartOf(bytes, offset, false)
+    if (suspectOffset === null) return length
+    const readableOffset = await this.#offsetFor(target, verifyMark(suspectOffset)).catch(() => null)
+    if (length > 0) return length
+    if (readableOffset !== offset) throw new LogReadError(`${target.name}: the batch at offset ${offset} is corrupt`)
+    return plausiblePartOf(bytes, offset, true).length
+  }
+
+  /**
+   * Reads the intact batches before the damage one by one. At the damage it has the shard check its files, and waits for
+   * their repair. It rejects if the records are lost, or if the shard finds them intact.
+   */
+  async #readAtDamage(first: Error, target: ReadTarget, offset: number, signal: AbortSignal | undefined) {
+    const untilMs = realClock.nowMs() + REPAIR_MS_MAX
+    for (let error = first, attempts = 0; ; attempts++) {
+      if (!(error instanceof LogReadError) || error.cause === LOST || signal?.aborted || realClock.nowMs() > untilMs)
+        throw error
+      if (attempts > 0) {
+        const readable = await this.#offsetFor(target, verifyMark(offset)).catch(() => null)
+        if (readable === offset) return this.#read(target, offset, 1)
+        await realClock.sleep(REPAIR_POLL_MS)
+      }
+      try {
+        return await this.#read(target, offset, 1)
+      } catch (next) {
+        error = next as Error
+      }
     }
   }
 
@@ -99,6 +145,11 @@ export class Reads {
     request.currentLeaderEpoch = request.lastFetchedEpoch = NO_EPOCH
     request.supportsZstd = true
     const response = await this.#caller.request(route.shard, request, new FetchResponseMessage())
+    if (response.error === ErrorCode.CorruptMessage) {
+      throw new LogReadError(`${name}: the disk has lost the records at offset ${offset}. See engine.acceptLoss`, {
+        cause: LOST,
+      })
+    }
     if (response.error !== ErrorCode.None) throw readError(response.error, name, offset)
     const { highWatermark, tableOffset, rows, byteLength } = response
     // The bytes get memory of their own, since the caller may keep them.

@@ -13,6 +13,7 @@
 // the previous run intact: its checkpoints in the other slots, its journals untouched.
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
+import { readAround } from '../lib/read-around.ts'
 import {
   decodeBody,
   decodePartHeader,
@@ -101,7 +102,7 @@ export async function lastCheckpointedRun(disk: Disk, directory: string, checksu
     const path = `${directory}/${name}`
     const bytes = new Uint8Array(PART_HEADER_BYTES)
     const file = await disk.open(path, 'read')
-    await file.read(bytes, 0).finally(() => file.close())
+    await readAround(file, bytes, 0).finally(() => file.close())
     last = Math.max(last, decodePartHeader(bytes, path, checksum)?.runEpoch ?? 0)
   }
   return last
@@ -223,12 +224,12 @@ export interface Part {
 /** Returns null if no complete part begins at `position`. */
 async function readPart(file: DiskFile, position: number, size: number, checksum: Crc32c): Promise<Part | null> {
   const head = new Uint8Array(PART_HEADER_BYTES)
-  const headBytes = await file.read(head, position)
+  const headBytes = await readAround(file, head, position)
   const header = decodePartHeader(head.subarray(0, headBytes), file.path, checksum)
   const start = position + PART_HEADER_BYTES
   if (header === null || !(header.bodyBytes >= 0 && header.bodyBytes <= size - start)) return null
   const body = new Uint8Array(header.bodyBytes)
-  if ((await file.read(body, start)) < body.length) return null
+  if ((await readAround(file, body, start)) < body.length) return null
   if (checksum(body, 0, body.length, 0) !== header.bodyChecksum) return null
   return { header, body, end: start + body.length }
 }

@@ -13,6 +13,7 @@
 //
 // If a start crashes before `takenOver`, the logs still count as the other broker's. The next start scans them in full
 // too, and knows how far they were fsynced.
+import { checkedJson, parseCheckedJson } from '../lib/checked-json.ts'
 import type { Disk } from '../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../lib/files.ts'
 import { forEachLimited } from '../lib/limited.ts'
@@ -127,31 +128,20 @@ function unseenRecords(directory: string): Error {
   )
 }
 
-/** Reads the first copy that exists. */
+/** Reads the first copy that is intact. A damaged one counts as missing. */
 async function read({ disk, paths }: IncarnationFiles): Promise<Content | null> {
   for (const directory of paths) {
-    const path = join(directory, FILE)
-    const text = await readSmallFile(disk, path)
-    if (text !== null) return parse(path, text)
+    const content = parseCheckedJson<Content>(await readSmallFile(disk, join(directory, FILE)))
+    if (Array.isArray(content?.incarnations) && typeof content.isClean === 'boolean') return content as Content
   }
   return null
 }
 
 function store(files: IncarnationFiles, content: Content): Promise<void> {
-  return files.each((directory) => replaceSmallFile(files.disk, join(directory, FILE), `${JSON.stringify(content)}\n`))
+  return files.each((directory) => replaceSmallFile(files.disk, join(directory, FILE), `${checkedJson(content)}\n`))
 }
 
 /** For directories of which none may fail. */
 export function incarnationFilesIn(disk: Disk, paths: readonly string[]): IncarnationFiles {
   return { disk, paths, each: (action) => forEachLimited(paths, 1, action) }
-}
-
-function parse(path: string, text: string): Content {
-  try {
-    const content = JSON.parse(text) as Content
-    if (Array.isArray(content.incarnations) && typeof content.isClean === 'boolean') return content
-  } catch {
-    // The error is thrown below.
-  }
-  throw new Error(`${path} is malformed: it has no list of incarnations`)
 }

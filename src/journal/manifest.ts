@@ -13,6 +13,7 @@
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk } from '../lib/env.ts'
 import { getInt64Little, setInt64Little } from '../lib/int64.ts'
+import { readAround } from '../lib/read-around.ts'
 import { journalPath, SHARD_FILE } from './checkpoint.ts'
 import { CorruptJournalError } from './corrupt-journal-error.ts'
 
@@ -93,32 +94,31 @@ export async function hasManifest(place: JournalPlace): Promise<boolean> {
   return (await place.disk.sizeOf(manifestPath(place))) >= MANIFEST_BYTES
 }
 
-/**
- * Resolves to the run's seal, or to 0 if it has none. Throws a CorruptJournalError if a file that the run may have
- * written to is missing or short.
- */
-export async function checkManifest(place: JournalPlace, runEpoch: number): Promise<number> {
-  const { disk, directory, shard } = place
-  const manifest = await readManifest(place)
-  // A run without a manifest had no file yet, or came before format 5. Its files at least have no gap in their numbers.
-  const { files, fileBytes, sealedSequence } =
-    manifest?.runEpoch === runEpoch ? manifest : { files: await countFiles(place), fileBytes: 0, sealedSequence: 0 }
-
-  for (let number = 0; number < files; number++) {
-    const path = journalPath(directory, shard, number)
-    const size = await disk.sizeOf(path)
-    if (size < 0) throw new CorruptJournalError(`${path} is missing, and may have had acknowledged records`)
-    if (size < fileBytes) {
-      throw new CorruptJournalError(
-        `${path} has only ${size} of its ${fileBytes} bytes, and the rest may have had acknowledged records`,
-      )
-    }
-  }
-  return sealedSequence
+/** What a run's journal must have. */
+export interface ExpectedJournal extends Omit<Manifest, 'runEpoch'> {
+  /** The run has left no manifest, or it is damaged. The length of the files and the seal are 0 then. */
+  readonly isGuessed: boolean
 }
 
-export async function isManifestUnreadable(place: JournalPlace): Promise<boolean> {
-  return (await hasManifest(place)) && (await readManifest(place)) === null
+export async function expectedJournal(place: JournalPlace, runEpoch: number): Promise<ExpectedJournal> {
+  const manifest = await readManifest(place)
+  if (manifest?.runEpoch === runEpoch) return { ...manifest, isGuessed: false }
+  // A run without a manifest had no file yet, or came before format 5. Its files at least have no gap in their numbers.
+  return { files: (await journalNumbers(place)).length, fileBytes: 0, sealedSequence: 0, isGuessed: true }
+}
+
+/** Throws a CorruptJournalError if a file that the run may have written to is missing or short. */
+export async function requireFiles(place: JournalPlace, { files, fileBytes }: ExpectedJournal): Promise<void> {
+  for (let number = 0; number < files; number++) {
+    const path = journalPath(place.directory, place.shard, number)
+    const size = await place.disk.sizeOf(path)
+    if (size < 0) throw new CorruptJournalError(`${path} is missing`)
+    if (size < fileBytes) throw new CorruptJournalError(`${path} has only ${size} of its ${fileBytes} bytes`)
+  }
+}
+
+export async function isManifestReadable(place: JournalPlace): Promise<boolean> {
+  return (await readManifest(place)) !== null
 }
 
 export function manifestPath({ directory, shard }: JournalPlace): string {
@@ -130,7 +130,7 @@ async function readManifest(place: JournalPlace): Promise<Manifest | null> {
   const bytes = new Uint8Array(MANIFEST_BYTES)
   const file = await place.disk.open(manifestPath(place), 'read')
   try {
-    await file.read(bytes, 0)
+    await readAround(file, bytes, 0)
   } finally {
     await file.close()
   }
@@ -145,7 +145,9 @@ async function readManifest(place: JournalPlace): Promise<Manifest | null> {
   }
 }
 
-async function countFiles({ disk, directory, shard }: JournalPlace): Promise<number> {
+/** Resolves to the numbers of the journal files that exist. */
+export async function journalNumbers({ disk, directory, shard }: JournalPlace): Promise<number[]> {
   const prefix = `millrace-shard-${shard}.journal-`
-  return (await disk.list(directory)).filter((name) => SHARD_FILE.test(name) && name.startsWith(prefix)).length
+  const names = (await disk.list(directory)).filter((name) => SHARD_FILE.test(name) && name.startsWith(prefix))
+  return names.map((name) => Number(name.slice(prefix.length)))
 }

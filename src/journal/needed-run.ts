@@ -3,18 +3,17 @@
 //
 // Thread: control writes the file once every shard has its first checkpoint, and removes it when a clean shutdown has
 // drained everything.
-import type { Crc32c } from '../lib/crc32c.ts'
+import { checkedJson, parseCheckedJson } from '../lib/checked-json.ts'
 import type { Disk } from '../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../lib/files.ts'
 import { join } from '../lib/paths.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import { CorruptJournalError } from './corrupt-journal-error.ts'
-import { hasManifest, manifestPath } from './manifest.ts'
 
 const FILE = 'millrace.needed-run'
 
 export function storeNeededRun(disk: Disk, directory: string, runEpoch: number): Promise<void> {
-  return replaceSmallFile(disk, join(directory, FILE), `${runEpoch}\n`)
+  return replaceSmallFile(disk, join(directory, FILE), checkedJson({ runEpoch }))
 }
 
 export function hasNeededRun(disk: Disk, directory: string): Promise<boolean> {
@@ -26,35 +25,22 @@ export function removeNeededRun(disk: Disk, directory: string): Promise<void> {
   return disk.remove(join(directory, FILE))
 }
 
-/** Throws a CorruptJournalError unless `checkpoints` are those of the needed run, with its manifests, or later ones. */
+/** Throws a CorruptJournalError unless `checkpoints` are those of the needed run, or later ones. */
 export async function requireNeededRun(
   disk: Disk,
   directory: string,
   checkpoints: readonly Checkpoint[],
-  checksum: Crc32c,
 ): Promise<void> {
-  const neededEpoch = await readNeededRun(disk, directory)
-  const foundEpoch = checkpoints[0]?.runEpoch ?? 0
-  if (foundEpoch < neededEpoch) {
-    throw new CorruptJournalError(
-      `${directory}: the files millrace-shard-* of the last run are missing or damaged, and may have had acknowledged records`,
-    )
-  }
-  if (foundEpoch !== neededEpoch) return
-  for (const { shard } of checkpoints) {
-    const place = { disk, directory, shard, checksum }
-    if (await hasManifest(place)) continue
-    throw new CorruptJournalError(`${manifestPath(place)} is missing or short, so the journal may be incomplete too`)
-  }
+  if ((checkpoints[0]?.runEpoch ?? 0) >= (await readNeededRun(disk, directory))) return
+  throw new CorruptJournalError(
+    `${directory}: the files millrace-shard-* of the last run are missing or damaged, and may have had acknowledged records`,
+  )
 }
 
-/** Resolves to 0 if the directory needs no run. */
-async function readNeededRun(disk: Disk, directory: string): Promise<number> {
-  const path = join(directory, FILE)
-  const text = (await readSmallFile(disk, path))?.trim()
-  if (text === undefined) return 0
-  if (/^\d{1,10}$/.test(text)) return Number(text)
-  throw new CorruptJournalError(
-    `${path} is damaged, so it is unknown which journals are needed. If no millrace-shard-* file is lost, remove it`,
-  )
+/** Resolves to 0 if the directory needs no run. A damaged file still says that it needs one, the first or a later. */
+export async function readNeededRun(disk: Disk, directory: string): Promise<number> {
+  const text = await readSmallFile(disk, join(directory, FILE))
+  if (text === null) return 0
+  const runEpoch = parseCheckedJson<{ runEpoch: number }>(text)?.runEpoch
+  return Number.isSafeInteger(runEpoch) ? runEpoch! : 1
 }

@@ -1,13 +1,14 @@
 // Reads a journal back during recovery: the writes of one run, in sequence, to their end.
 //
 // The journal ends at a torn write, or at stale bytes from an earlier use of the file. A later valid write of the same
-// run proves that it is neither: then fsynced bytes are corrupt, and nothing may be truncated. Likewise the checkpoint
+// run proves that it is neither: then fsynced bytes are corrupt, and salvage.ts takes over. Likewise the checkpoint
 // is corrupt if a write names a later one, because that later one has been relied on.
 //
 // Stragglers are carried forward (storage/checkpoint/carrier.ts), so a batch may appear more than once, and after
 // batches that follow it in its log. The caller takes the entries that continue the log, and has all of it in the end.
 import type { Crc32c } from '../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../lib/env.ts'
+import { readAround } from '../lib/read-around.ts'
 import { ENTRY_APPEND, ENTRY_KIND_MAX, isBatchEntry } from '../log/entry-kinds.ts'
 import type { Arena } from '../memory/arena.ts'
 import { journalPath } from './checkpoint.ts'
@@ -52,7 +53,7 @@ export interface ReplayOptions {
   /** Called after each file. Resolves when nothing needs the file's bytes any more. */
   onFileEnd: () => Promise<void>
   /** Called if the journal ends at a write that has begun but is not intact. */
-  onTorn?: (path: string, position: number, bytes: number) => void
+  onTorn?: (path: string, position: number, bytes: number) => Promise<void>
 }
 
 /** Replays the journal, and resolves to the sequence after its last write. */
@@ -72,13 +73,17 @@ export async function replayJournal(options: ReplayOptions): Promise<number> {
 }
 
 /**
- * Checks the files that `replayJournal` skipped because they have no first write. Throws if one has later writes of the
- * run, since its first write is then corrupt. `next` is the sequence at which the other files end.
+ * Throws if `replayJournal` has skipped a file that has no first write, although it was written to. A crash may have torn
+ * that write, or it is damaged and hides later ones.
  */
-export async function checkHeadlessFiles(options: ReplayOptions, next: number): Promise<void> {
-  const { disk, directory, shard, checksum } = options
+export async function checkHeadlessFiles({ disk, directory, shard, checksum }: ReplayOptions): Promise<void> {
   for (const { path, header } of await fileHeads(disk, directory, shard, checksum)) {
-    if (header === null) await replayFile(options, path, -1, next)
+    if (header !== null) continue
+    const file = await disk.open(path, 'read')
+    const piece = Buffer.alloc(PIECE_BYTES)
+    await file.read(piece, 0).finally(() => file.close())
+    if (!piece.equals(Buffer.alloc(PIECE_BYTES)))
+      throw new CorruptJournalError(`${path}: its first write is not intact`)
   }
 }
 
@@ -103,7 +108,10 @@ async function filesInOrder(options: ReplayOptions): Promise<{ path: string; fir
   return files.sort((a, b) => a.firstSequence - b.firstSequence)
 }
 
-function checkGeneration({ shard, generation }: ReplayOptions, { sequence, checkpointGeneration }: WriteHeader): void {
+export function checkGeneration(
+  { shard, generation }: ReplayOptions,
+  { sequence, checkpointGeneration }: WriteHeader,
+): void {
   if (checkpointGeneration <= generation) return
   throw new CorruptJournalError(
     `checkpoint of shard ${shard}: generation ${checkpointGeneration} was durable when journal write ${sequence} was ` +
@@ -123,7 +131,7 @@ async function fileHeads(
     const path = journalPath(directory, shard, number)
     const file = await disk.open(path, 'read')
     try {
-      heads.push({ path, header: await readHead(file, 0, checksum) })
+      heads.push({ path, header: await readHead(file, 0, await file.size(), checksum) })
     } finally {
       await file.close()
     }
@@ -131,33 +139,29 @@ async function fileHeads(
   return heads
 }
 
-/** Reads the header of the write at `position`. Returns null if there is none, or if its table is corrupt. */
-async function readHead(file: DiskFile, position: number, checksum: Crc32c): Promise<WriteHeader | null> {
+/** Reads the header of the write at `position`. Returns null if there is none within `size`, or if its table is corrupt. */
+export async function readHead(
+  file: DiskFile,
+  position: number,
+  size: number,
+  checksum: Crc32c,
+): Promise<WriteHeader | null> {
   const bytes = new Uint8Array(WRITE_HEADER_BYTES)
-  if ((await file.read(bytes, position)) < WRITE_HEADER_BYTES) return null
-  const header = decodeWriteHeader(new Int32Array(bytes.buffer), 0, (await file.size()) - position)
+  if ((await readAround(file, bytes, position)) < WRITE_HEADER_BYTES) return null
+  const header = decodeWriteHeader(new Int32Array(bytes.buffer), 0, size - position)
   if (header === null) return null
   const table = new Uint8Array(WRITE_HEADER_BYTES + header.entries * JOURNAL_ENTRY_BYTES)
-  await file.read(table, position)
+  await readAround(file, table, position)
   return isTableIntact(table, new Int32Array(table.buffer), 0, header, checksum) ? header : null
 }
 
-/**
- * `first` is the sequence of the file's first write, or -1 if it is unknown. Resolves to the sequence after the last
- * write.
- */
+/** `first` is the sequence of the file's first write. Resolves to the sequence after the last write. */
 async function replayFile(options: ReplayOptions, path: string, first: number, from: number): Promise<number> {
   const { disk, arena, runEpoch } = options
   const file = await disk.open(path, 'read')
   try {
     const size = await file.size()
-    const start = arena.allocate(size)
-    if (start < 0) {
-      throw new Error(
-        `${path}: no ${size} bytes are free to replay it. ` +
-          `If millrace.journal.bytes was lowered, start once with millrace.arena.bytes=${4 * size}`,
-      )
-    }
+    const start = allocateFor(arena, path, size)
     const block = arena.blockOf(start)
     try {
       return await replayWrites(file, start, start + size)
@@ -185,7 +189,7 @@ async function replayFile(options: ReplayOptions, path: string, first: number, f
     for (;;) {
       await fill(Math.min(end, position + WRITE_HEADER_BYTES))
       const header = decodeWriteHeader(arena.words, position, end)
-      const isNext = header !== null && header.runEpoch === runEpoch && (next < 0 || header.sequence === next)
+      const isNext = header !== null && header.runEpoch === runEpoch && header.sequence === next
       if (isNext) await fill(position + header.byteLength)
       if (isNext && isWriteIntact(options, position, header)) {
         checkGeneration(options, header)
@@ -195,26 +199,35 @@ async function replayFile(options: ReplayOptions, path: string, first: number, f
         continue
       }
       if (isNext && next >= from) tornBytes = header.byteLength
-      if (next < 0 || next >= from) break
+      if (next >= from) break
       await fill(end)
       const resumed = nextWriteUpTo(options, position + WRITE_ALIGNMENT, end, next, from)
       if (resumed === null) break
       position = resumed.position
       next = resumed.sequence
     }
-    // If no write could be read, any write that is still needed proves corruption, even the last one.
-    const later = await laterWrite(options, file, position - start, next < 0 ? from - 1 : Math.max(next, from))
+    const later = await laterWrite(options, file, position - start, Math.max(next, from))
     if (later >= 0) {
       throw new CorruptJournalError(
         `${path}: corrupt at byte ${position - start}: journal write ${later} after it is intact`,
       )
     }
-    if (tornBytes > 0) options.onTorn?.(path, position - start, tornBytes)
+    if (tornBytes > 0) await options.onTorn?.(path, position - start, tornBytes)
     return Math.max(next, from)
   }
 }
 
-function isWriteIntact(options: ReplayOptions, start: number, header: WriteHeader): boolean {
+/** Returns the arena offset of `size` bytes for the file. The caller releases their block. */
+export function allocateFor(arena: Arena, path: string, size: number): number {
+  const start = arena.allocate(size)
+  if (start >= 0) return start
+  throw new Error(
+    `${path}: no ${size} bytes are free to replay it. ` +
+      `If millrace.journal.bytes was lowered, start once with millrace.arena.bytes=${4 * size}`,
+  )
+}
+
+export function isWriteIntact(options: ReplayOptions, start: number, header: WriteHeader): boolean {
   const { arena, checksum } = options
   if (!isTableIntact(arena.bytes, arena.words, start, header, checksum)) return false
   let offset = start + WRITE_HEADER_BYTES + header.entries * JOURNAL_ENTRY_BYTES
@@ -230,7 +243,7 @@ function isWriteIntact(options: ReplayOptions, start: number, header: WriteHeade
   return true
 }
 
-function replayWrite(options: ReplayOptions, start: number, header: WriteHeader, block: number): void {
+export function replayWrite(options: ReplayOptions, start: number, header: WriteHeader, block: number): void {
   let offset = start + WRITE_HEADER_BYTES + header.entries * JOURNAL_ENTRY_BYTES
   const entry = newEntry()
   for (let i = 0; i < header.entries; i++) {
@@ -282,7 +295,7 @@ async function laterWrite(
     for (let at = 0; at + WRITE_HEADER_BYTES <= read; at += WRITE_ALIGNMENT) {
       const header = decodeWriteHeader(words, at, size - start)
       if (header === null || header.runEpoch !== runEpoch || header.syncedBefore < expected) continue
-      if ((await readHead(file, start + at, checksum)) !== null) return header.sequence
+      if ((await readHead(file, start + at, size, checksum)) !== null) return header.sequence
     }
   }
   return -1

@@ -8,7 +8,7 @@ const FILE = 'millrace.run'
 
 /**
  * Resolves to the epoch of the run that begins now, once it is durable. It is above `lastCheckpointed` even if the file
- * was lost or is an older copy, because recovery would prefer that run's checkpoints to this one's.
+ * was lost, is damaged or is an older copy, because recovery would prefer that run's checkpoints to this one's.
  */
 export async function nextRunEpoch(disk: Disk, directory: string, lastCheckpointed: number): Promise<number> {
   const next = Math.max(await readRunEpoch(disk, directory), lastCheckpointed) + 1
@@ -16,10 +16,8 @@ export async function nextRunEpoch(disk: Disk, directory: string, lastCheckpoint
   return next
 }
 
-/** Resolves to the epoch of the last run, or to 0 if the directory does not have the file. */
-export async function readRunEpoch(disk: Disk, directory: string): Promise<number> {
-  const path = join(directory, FILE)
-  const last = Number((await readSmallFile(disk, path)) ?? 0)
-  if (Number.isSafeInteger(last) && last >= 0) return last
-  throw new Error(`${path} holds no number. Remove it: the checkpoints have that number too`)
+/** Resolves to the epoch of the last run, or to 0 if the file is missing or damaged. */
+async function readRunEpoch(disk: Disk, directory: string): Promise<number> {
+  const text = (await readSmallFile(disk, join(directory, FILE)))?.trim() ?? ''
+  return /^\d{1,9}$/.test(text) ? Number(text) : 0
 }

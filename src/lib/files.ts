@@ -3,10 +3,11 @@
 
 import { type Disk, DiskError } from './env.ts'
 import { dirname } from './paths.ts'
+import { readAround } from './read-around.ts'
 
 const SMALL_FILE_BYTES_MAX = 16 * 1024 * 1024
 
-/** Returns null if the file does not exist. */
+/** Returns null if the file does not exist. A bad block makes the text malformed, as other damage does. */
 export async function readSmallFile(disk: Disk, path: string, bytesMax = SMALL_FILE_BYTES_MAX): Promise<string | null> {
   if (!(await disk.exists(path))) return null
   const file = await disk.open(path, 'read')
@@ -14,7 +15,7 @@ export async function readSmallFile(disk: Disk, path: string, bytesMax = SMALL_F
     const size = await file.size()
     if (size > bytesMax) throw new DiskError('read', path, 'EFBIG')
     const bytes = new Uint8Array(size)
-    return new TextDecoder().decode(bytes.subarray(0, await file.read(bytes, 0)))
+    return new TextDecoder().decode(bytes.subarray(0, await readAround(file, bytes, 0)))
   } finally {
     await file.close()
   }

@@ -5,9 +5,11 @@
 //
 // Invariant: a hole is durable before the bytes that reveal it are removed from their segment.
 
-import type { OffsetRange } from '../model/damage.ts'
+import { type OffsetRange, withRange } from '../model/damage.ts'
 
 export const NO_OFFSET = -1
+/** This is the `requiredEnd` of a log that has lost its end, and does not know where that was. */
+export const UNKNOWN_END = Number.POSITIVE_INFINITY
 
 export interface StoredDamage {
   readonly holes: readonly OffsetRange[]
@@ -66,14 +68,13 @@ export class Damage {
     return this.holes.find(({ to }) => to > offset)
   }
 
+  /** Whether a hole begins before `offset`, and ends after `baseOffset`. */
+  hasHoleBetween(baseOffset: number, offset: number): boolean {
+    return (this.holeFrom(baseOffset)?.from ?? offset) < offset
+  }
+
   addHole(hole: OffsetRange): void {
-    if (hole.from >= hole.to) return
-    const before = this.holes.filter(({ to }) => to < hole.from)
-    const after = this.holes.filter(({ from }) => from > hole.to)
-    const touching = this.holes.slice(before.length, this.holes.length - after.length)
-    const from = Math.min(hole.from, touching[0]?.from ?? hole.from)
-    const to = Math.max(hole.to, touching.at(-1)?.to ?? hole.to)
-    this.holes = [...before, { from, to }, ...after]
+    this.holes = withRange(this.holes, hole)
   }
 
   removeHole(filled: OffsetRange): void {
@@ -82,6 +83,16 @@ export class Damage {
       { from: Math.max(from, filled.to), to },
     ])
     if (filled.from < filled.to) this.holes = rests.filter(({ from, to }) => from < to)
+  }
+
+  requireEnd(offset: number): void {
+    this.requiredEnd = Math.max(this.requiredEnd, offset)
+  }
+
+  /** Recovery has missed these batches, so it knows nothing of their producers, transactions and leader epochs either. */
+  passOver(missed: OffsetRange): void {
+    this.refetchFrom(missed.from)
+    this.requireEnd(missed.to)
   }
 
   refetchFrom(offset: number): void {

@@ -2,7 +2,7 @@
 
 import { LeaderEpochs } from '../replication/leader-epochs.ts'
 import type { LogIdentity } from './identity.ts'
-import type { RecoveredLog } from './partition-log.ts'
+import type { RecoveredLog } from './recovered-log.ts'
 import { Segment } from './segment/segment.ts'
 
 export function emptyLogAt(identity: LogIdentity, offset: number, leaderEpoch = 0): RecoveredLog {

@@ -13,6 +13,7 @@
 
 import type { TopicSettings } from '../config/topic-configs.ts'
 import { assert, broken } from '../lib/assert.ts'
+import { SKIPPED_OFFSETS } from '../model/damage.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { localProducersFrom } from '../model/mirror.ts'
 import type { LeaderEpochs } from '../replication/leader-epochs.ts'
@@ -26,13 +27,14 @@ import { LogProgress } from './log-progress.ts'
 import { FirstBatches } from './producers/first-batches.ts'
 import { ProducerState, SEQUENCE_OK } from './producers/producer-state.ts'
 import { Transactions } from './producers/transactions.ts'
+import type { RecoveredLog } from './recovered-log.ts'
 import { RetentionHold } from './retention-hold.ts'
 import { snapshotOf, stateOf } from './segment/producer-snapshot.ts'
 import { mustRoll } from './segment/rolling.ts'
 import { SEGMENT_GAP_MAX, type Segment } from './segment/segment.ts'
 import { type RollSource, SegmentList } from './segment/segment-list.ts'
 import { Tail } from './tail.ts'
-import { type Retained, type StoredTier, seedAt, TierState } from './tier-state.ts'
+import { type Retained, seedAt, TierState } from './tier-state.ts'
 import { WaitingBatches } from './waiting-batches.ts'
 
 type Batch = AppendedBatch<PartitionLog>
@@ -78,6 +80,8 @@ export class PartitionLog extends LogProgress {
   tier: TierState | null
   /** It is null while the replica is healthy. */
   damage: Damage | null
+  /** The log has lost its end, in this run or with a loss that was not accepted at its start. */
+  hasLostEnd: boolean
   /** The callers that wait for a truncation or a move to end. */
   #onStable: (() => void)[] | null = null
 
@@ -104,6 +108,7 @@ export class PartitionLog extends LogProgress {
     this.#rows = rows
     this.tier = state.tier ? new TierState(state.tier) : null
     this.damage = state.damage ?? null
+    this.hasLostEnd = (this.damage?.missingCount ?? 0) >= SKIPPED_OFFSETS
   }
 
   /** The first offset that clients can read. */
@@ -178,6 +183,16 @@ export class PartitionLog extends LogProgress {
     this.beforeRowChange()
     this.damage ??= new Damage()
     return this.damage
+  }
+
+  /** The batches from the log's end up to `offset` are lost, and the log continues there. No append may be in flight. */
+  skipHole(offset: number): void {
+    this.hasLostEnd = true
+    this.changeDamage().addHole({ from: this.endOffset, to: offset })
+    this.#beginSegmentAt(offset)
+    this.advanceEnd(offset)
+    this.advanceDurable(offset)
+    this.commit()
   }
 
   /** Returns the first offset from `offset` on that is in no hole, and in no segment that awaits its repair. */
@@ -410,7 +425,10 @@ export class PartitionLog extends LogProgress {
     this.beginAt(offset)
     this.leaderEpochs.truncateBefore(this.logStartOffset)
     if (offset === this.endOffset) this.roll()
-    this.damage?.forgetBefore(offset, this.segmentOf(offset).baseOffset)
+    const { baseOffset } = this.segmentOf(offset)
+    // The first segment keeps its gap, although the offsets are deleted.
+    if (this.damage?.hasHoleBetween(baseOffset, offset)) this.markSparse()
+    this.damage?.forgetBefore(offset, baseOffset)
     this.waits.wakeReaders()
   }
 
@@ -559,7 +577,7 @@ export class PartitionLog extends LogProgress {
     if (damage === null) return
     damage.forgetFrom(offset)
     const isWanted = this.config.mirror?.phase === 'truncating'
-    if (offset < highWatermark && !isWanted) damage.requiredEnd = Math.max(damage.requiredEnd, highWatermark)
+    if (offset < highWatermark && !isWanted) damage.requireEnd(highWatermark)
   }
 
   /** Ends all appends and reads, because the partition has left this shard or its log directory has failed. */
@@ -571,22 +589,4 @@ export class PartitionLog extends LogProgress {
     this.waits.dismissProducers(error)
     this.waits.wakeReaders()
   }
-}
-
-/** The log as recovery found it on disk. */
-export interface RecoveredLog {
-  leaderEpoch: number
-  /** The first offset on this disk, as in checkpoints and journal entries. */
-  logStartOffset: number
-  endOffset: number
-  segments: Segment[]
-  leaderEpochs: LeaderEpochs
-  producers: ProducerState | null
-  transactions: Transactions | null
-  /** See `PartitionLog`. */
-  isSparse?: boolean
-  /** Only a log from another shard has them. */
-  arrivals?: Arrivals
-  tier?: StoredTier
-  damage?: Damage
 }

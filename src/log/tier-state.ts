@@ -1,6 +1,7 @@
 // This module holds what a replica knows about its partition's tier, and the file `millrace.tier` in the partition's directory that keeps part of it.
 //
 // Owner: the shard. Invariant: the file has the log start offset before any segment is evicted. The journal has only the local start.
+import { checkedJson, parseCheckedJson } from '../lib/checked-json.ts'
 import type { Disk } from '../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../lib/files.ts'
 import type { SnapshotProducer } from './producers/producer-state.ts'
@@ -74,22 +75,29 @@ export function dateOfRun({ largestTimestamp, writtenMs }: TieredRun): number {
   return largestTimestamp >= 0 ? largestTimestamp : writtenMs
 }
 
-export async function loadTier(disk: Disk, directory: string): Promise<StoredTier> {
-  const path = `${directory}/${TIER_FILE}`
-  const text = await readSmallFile(disk, path, FILE_BYTES_MAX)
-  try {
-    const { version, ...stored } = JSON.parse(text!)
-    if (version !== VERSION || !(stored.startOffset >= 0 && stored.newestMs >= 0))
-      throw new Error(`it is not of version ${VERSION}`)
-    return stored
-  } catch (error) {
-    throw new Error(`${path} is corrupt, so the log start offset is unknown: ${(error as Error).message}`)
-  }
+/** Resolves to null if the file is missing or damaged. */
+export async function loadTier(disk: Disk, directory: string): Promise<StoredTier | null> {
+  const text = await readSmallFile(disk, `${directory}/${TIER_FILE}`, FILE_BYTES_MAX)
+  const {
+    version,
+    startOffset = -1,
+    newestMs = -1,
+    seed = null,
+  } = parseCheckedJson<StoredTier & { version: number }>(text) ?? {}
+  return version === VERSION && startOffset >= 0 && newestMs >= 0 ? { startOffset, newestMs, seed } : null
+}
+
+/**
+ * Stands in for a lost file, with values by which nothing is deleted too early. The log start offset comes back from the
+ * leader, or from the manifest.
+ */
+export function unknownTier(wallMs: number): StoredTier {
+  return { startOffset: 0, newestMs: wallMs, seed: null }
 }
 
 export async function storeTier(disk: Disk, directory: string, stored: StoredTier | null): Promise<void> {
   const path = `${directory}/${TIER_FILE}`
-  if (stored !== null) return replaceSmallFile(disk, path, JSON.stringify({ version: VERSION, ...stored }))
+  if (stored !== null) return replaceSmallFile(disk, path, checkedJson({ version: VERSION, ...stored }))
   await disk.remove(path)
   await disk.syncDirectory(directory)
 }

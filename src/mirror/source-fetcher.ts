@@ -10,6 +10,7 @@ import { nameOf, type TopicPartition } from '../client/partitions.ts'
 import { fetchRequest } from '../client/record-requests.ts'
 import { metadataOf, NO_LEADER } from '../client/routing/metadata.ts'
 import { BACKOFF_MS, isTransient, pause } from '../client/routing/retries.ts'
+import { isDamagedAt, plausiblePartOf } from '../client/suspect-batches.ts'
 import { startTimeout } from '../client/throttle.ts'
 import { Alarm } from '../lib/alarm.ts'
 import { freeIfAlone } from '../lib/free-now.ts'
@@ -53,6 +54,8 @@ export interface Destination extends TopicPartition {
   /** It is null while the log takes no records. */
   readonly copy: PartitionCopy | null
   problem: string | null
+  /** The log has rejected a batch of the last response as corrupt. */
+  readonly hasCorruptBatch: boolean
   /** Resolves when the bytes are no longer needed. It never rejects. */
   apply(fetched: Fetched): Promise<void>
 }
@@ -80,6 +83,8 @@ class Route {
   /** Partitions that got records longest ago go first, because a response may have no room for the last. */
   servedMs = 0
   retryMs = 0
+  /** The source has found its batch at this offset intact. */
+  checkedOffset = -1
 
   constructor(to: Destination) {
     this.to = to
@@ -194,7 +199,7 @@ export class SourceFetcher {
         const { route, offset } = asked.get(`${topic || topicId} ${data.partitionIndex}`) ?? {}
         recordBytes += Math.max(0, data.recordsLength)
         if (route?.client === client && route.to.copy?.fetchOffset === offset)
-          applied.push(this.#apply(route, data, bytes))
+          applied.push(this.#apply(route, data, bytes, offset!))
       }
     }
     size.onResponse(recordBytes, elapsedMs)
@@ -277,22 +282,32 @@ export class SourceFetcher {
     return { request, asked }
   }
 
-  async #apply(route: Route, data: PartitionData, bytes: Uint8Array): Promise<void> {
+  async #apply(route: Route, data: PartitionData, bytes: Uint8Array, offset: number): Promise<void> {
     const { errorCode, recordsOffset, recordsLength, highWatermark, logStartOffset } = data
     if (errorCode === ErrorCode.OffsetOutOfRange) route.to.copy!.onOutOfRange()
     if (errorCode !== ErrorCode.None) return this.#onError(route, errorCode)
     if (data.preferredReadReplica >= 0)
       return this.#backOff(route, 'the source refers to a follower, and a mirror reads only leaders')
-    const records = new DataView(
-      bytes.buffer,
-      bytes.byteOffset + Math.max(0, recordsOffset),
-      Math.max(0, recordsLength),
-    )
+    const start = Math.max(0, recordsOffset)
+    const fetched = bytes.subarray(start, start + Math.max(0, recordsLength))
+    const { length, suspectOffset } = plausiblePartOf(fetched, offset, route.checkedOffset === offset)
+    if (length === 0 && suspectOffset !== null) return this.#check(route, suspectOffset)
+    const records = new DataView(fetched.buffer, fetched.byteOffset, length)
     route.heardMs = realClock.nowMs()
     if (isWholeBatch(records, 0)) route.servedMs = route.heardMs
     await route.to.apply({ records, highWatermark, logStartOffset })
     // Records that the log cannot take, as on a full disk, must not fill the network again and again.
     if (route.to.problem !== null) route.retryMs = realClock.nowMs() + (recordsLength > 0 ? REFRESH_MS : RETRY_MS)
+    if (suspectOffset !== null) await this.#check(route, suspectOffset)
+    else if (route.to.hasCorruptBatch && route.to.copy !== null) await this.#check(route, route.to.copy.fetchOffset)
+  }
+
+  /** A source that runs millrace repairs what it finds damaged. */
+  async #check(route: Route, offset: number): Promise<void> {
+    if (route.client === null) return
+    const isDamaged = await isDamagedAt(route.client, route.to, offset).catch(() => true)
+    if (isDamaged) this.#backOff(route, `the source's batch at offset ${offset} may be damaged`)
+    else route.checkedOffset = offset
   }
 
   async #listRanges(client: Client, routes: readonly Route[]): Promise<void> {

@@ -1,4 +1,5 @@
 // Defines how a broker reports its damaged replicas, to the controller and to operators.
+import { isInternalTopic } from './internal-topics.ts'
 import type { Uuid } from './uuid.ts'
 
 const HOLES_NAMED_MAX = 5
@@ -16,6 +17,23 @@ export interface OffsetRange {
   readonly to: number
 }
 
+/**
+ * A log whose end is lost skips this many offsets, so that it uses none twice. No journal holds so many records, and
+ * the offsets stay easy to read.
+ */
+export const SKIPPED_OFFSETS = 1_000_000_000
+
+/** Returns the union of ordered ranges that do not touch each other, and of one more. */
+export function withRange(ranges: readonly OffsetRange[], added: OffsetRange): readonly OffsetRange[] {
+  if (added.from >= added.to) return ranges
+  const before = ranges.filter(({ to }) => to < added.from)
+  const after = ranges.filter(({ from }) => from > added.to)
+  const touching = ranges.slice(before.length, ranges.length - after.length)
+  const from = Math.min(added.from, touching[0]?.from ?? added.from)
+  const to = Math.max(added.to, touching.at(-1)?.to ?? added.to)
+  return [...before, { from, to }, ...after]
+}
+
 export interface DamagedReplica {
   readonly topic: string
   readonly partition: number
@@ -26,12 +44,20 @@ export interface DamagedReplica {
   readonly holes: readonly OffsetRange[]
   /** The number of offsets in all holes. */
   readonly missingCount: number
-  /** Why the last attempt at a repair has failed, if an error was the cause. */
+  /** The log may lack records from this offset on, beyond its end; null if it does not. It cannot lead then. */
+  readonly shortFrom: number | null
+  /** Why the last attempt at a repair has failed, if more is to be said than the state does. */
   readonly problem: string | null
 }
 
+/** Puts lost records first. A lost journal concerns a hundred internal partitions, which must not hide the users' topics. */
+export function byUrgency(a: DamagedReplica, b: DamagedReplica): number {
+  const rankOf = ({ state, topic }: DamagedReplica) => (state === 'lost' ? 0 : 2) + Number(isInternalTopic(topic))
+  return rankOf(a) - rankOf(b)
+}
+
 export interface DamageReport {
-  /** The replicas that have lost records come first. A long list is truncated. */
+  /** The most urgent replicas come first. A long list is truncated, unless the whole was asked for. */
   readonly replicas: readonly DamagedReplica[]
   readonly repairingCount: number
   readonly lostCount: number
@@ -46,12 +72,30 @@ export interface LossAcceptance {
   readonly missingCount: number
 }
 
+/** This is null if the loss is accepted, and else the reason why it is not. */
+export type LossRefusal = string | null
+
 export function joinDamageReports(reports: readonly DamageReport[]): DamageReport {
   return {
     replicas: reports.flatMap(({ replicas }) => replicas),
     repairingCount: reports.reduce((sum, { repairingCount }) => sum + repairingCount, 0),
     lostCount: reports.reduce((sum, { lostCount }) => sum + lostCount, 0),
   }
+}
+
+/** For example `offsets 100 to 199, and any records from offset 300 on`. */
+export function lossInWords(replica: Pick<DamagedReplica, 'holes' | 'missingCount' | 'shortFrom'>): string {
+  const { holes, missingCount, shortFrom } = replica
+  const skipped = holes.findLast(({ from, to }) => to - from >= SKIPPED_OFFSETS)
+  const others = {
+    holes: holes.filter((hole) => hole !== skipped),
+    missingCount: missingCount - (skipped ? skipped.to - skipped.from : 0),
+  }
+  const parts = others.missingCount > 0 ? [holesInWords(others)] : []
+  if (skipped !== undefined)
+    parts.push(`any records that it had from offset ${skipped.from} on (it continues at ${skipped.to})`)
+  if (shortFrom !== null) parts.push(`any records that it had from offset ${shortFrom} on`)
+  return parts.join(', and ')
 }
 
 /** For example `offsets 100 to 199, 250`. */

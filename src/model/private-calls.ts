@@ -1,10 +1,10 @@
 // Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one tagged
 // field of a DescribeProducers request without topics, to which any other broker responds with no result.
-import type { DamageReport, LossAcceptance } from './damage.ts'
+import type { DamageReport, LossAcceptance, LossRefusal } from './damage.ts'
 
 export interface PrivateCalls {
-  describeDamage: { argument: Record<string, never>; result: DamageReport }
-  acceptLoss: { argument: LossAcceptance; result: null }
+  describeDamage: { argument: { readonly isComplete: boolean }; result: DamageReport }
+  acceptLosses: { argument: { readonly losses: readonly LossAcceptance[] }; result: readonly LossRefusal[] }
 }
 
 export type PrivateMethod = keyof PrivateCalls

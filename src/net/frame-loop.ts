@@ -4,6 +4,7 @@
 // Thread: the shard's worker. It sleeps only after it has announced that and checked its rings once more
 // (ring/sleep.ts).
 
+import { constants } from 'node:os'
 import type { Call } from '../api/call.ts'
 import { brokerApis } from '../api/table.ts'
 import { LIMITS } from '../config/limits.ts'
@@ -13,6 +14,7 @@ import type { Arena, ArenaView } from '../memory/arena.ts'
 import { Pieces } from '../memory/pieces.ts'
 import { NO_DAMAGE } from '../model/damage.ts'
 import {
+  CLOSED_BY_ERROR,
   CLOSED_BY_PEER,
   COUNTER_WORDS,
   EVENT_CLOSED,
@@ -251,7 +253,7 @@ export class FrameLoop {
       isDiskFull: reports?.isDiskFull ?? false,
       cleaning: reports?.cleaning ?? { dirtyBytes: 0, dirtyRatioMax: 0, idleMs: 0, logsSetAside: 0 },
       tier: reports?.tier ?? totalOf([]),
-      damage: reports?.damage ?? NO_DAMAGE,
+      damage: reports?.damage() ?? NO_DAMAGE,
       queueNotices: reports?.queueNotices ?? [],
       rejectedMarkers: reports?.rejectedMarkers ?? [],
       heldPartitions: reports?.heldPartitions ?? [],
@@ -522,6 +524,8 @@ export class FrameLoop {
   #onClosed(connection: Connection, reason: number, detail: number): void {
     const { log, limits } = this.#options
     logClosed(log, connection, reason, detail, limits.frameBytesMax)
+    const isFileUnreadable = reason === CLOSED_BY_ERROR && detail === constants.errno.EIO
+    if (isFileUnreadable) this.#shard!.core.holds.onSendFailed(this.#options.clock.wallMs())
     this.#throttles.forget(connection)
     // A client may close its side after its last requests. Only calls that wait for more records are cancelled.
     if (reason === CLOSED_BY_PEER) {

@@ -9,6 +9,7 @@ import { fetchRequest } from '../client/record-requests.ts'
 import { batchesIn } from '../client/records.ts'
 import { Failures, RETRY_TIMEOUT_MS } from '../client/routing/retries.ts'
 import type { TopicLeaders } from '../client/routing/topic-leaders.ts'
+import { isDamagedAt, plausiblePartOf } from '../client/suspect-batches.ts'
 import { fetchWithinQuota } from '../client/within-quota.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { batchLeaderEpoch } from '../wire/record-batch.ts'
@@ -33,6 +34,8 @@ export class LeaderReads implements PartitionReads {
   readonly #lane: string
   readonly #check: () => void
   #lastEpoch = -1
+  /** The broker has found its batch at this offset intact. */
+  #checkedOffset = -1
 
   /** `check` throws once the log is closed. */
   constructor(leaders: TopicLeaders, partition: number, isolation: IsolationLevel, check: () => void) {
@@ -65,8 +68,12 @@ export class LeaderReads implements PartitionReads {
       const { endOffset } = data.divergingEpoch
       if (endOffset >= 0) throw new OffsetOutOfRangeError(`${this.#name} was truncated to offset ${endOffset}`)
       const records = bytes.subarray(data.recordsOffset, data.recordsOffset + Math.max(0, data.recordsLength))
+      const { length, suspectOffset } = plausiblePartOf(records, offset, this.#checkedOffset === offset)
+      const partition = { topic: this.#leaders.topic, partition: this.#partition }
+      if (suspectOffset !== null && !(await isDamagedAt(leader, partition, suspectOffset)))
+        this.#checkedOffset = suspectOffset
       let wholeBytes = 0
-      for (const { batch, view } of batchesIn(records)) {
+      for (const { batch, view } of batchesIn(records.subarray(0, length))) {
         wholeBytes += batch.length
         this.#lastEpoch = batchLeaderEpoch(view, 0)
       }

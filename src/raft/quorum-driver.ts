@@ -12,16 +12,11 @@
 // of an append resolves after that. The first disk error is final: every append, then and later, rejects with it, and
 // `failed` resolves to it. Nothing is retried.
 import { Client } from '../client/client.ts'
-import type { Crc32c } from '../lib/crc32c.ts'
-import type { Env } from '../lib/env.ts'
 import { nextTurn } from '../lib/timers.ts'
-import type { MetadataBatch } from '../metadata/image.ts'
-import type { MetadataSnapshot } from '../metadata/snapshot-difference.ts'
 import { ErrorCode } from '../model/error-codes.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import type { AnyMetadataRecord } from '../wire/metadata-record.ts'
 import { Alarm } from './alarm-driver.ts'
-import type { ClusterPlace } from './cluster-place.ts'
 import { type ConnectToNode, QuorumConnections } from './connections-driver.ts'
 import { markSingleNode } from './first-controller.ts'
 import type { QuorumEffect, QuorumEvent } from './machine/quorum-border.ts'
@@ -33,14 +28,11 @@ import type {
   QuorumRequest,
   QuorumResponse,
 } from './machine/quorum-messages.ts'
-import type { QuorumTimes } from './machine/quorum-node.ts'
 import {
   type Destination,
   DYNAMIC_VOTERS,
-  type Endpoint,
   isSameEndpoints,
   isSameReplica,
-  type ReplicaKey,
   STATIC_VOTERS,
   SUPPORTED_KRAFT_VERSIONS,
   type Voter,
@@ -50,9 +42,11 @@ import type { SnapshotId } from './machine/snapshot-id.ts'
 import { VoterSearch } from './machine/voter-search.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
 import { BATCH_RECORDS_MAX, NotLeaderError, Proposals } from './proposals.ts'
+import type { QuorumDriverOptions, QuorumLeader } from './quorum-options.ts'
 import { bootstrapServers, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
+import { MetadataCopies } from './store/copies/metadata-copies.ts'
 import { LocalSnapshots } from './store/local-snapshots.ts'
-import { makeSnapshot, type SnapshotTask } from './store/make-snapshot.ts'
+import { makeSnapshot } from './store/make-snapshot.ts'
 import { QuorumStore } from './store/quorum-store.ts'
 import type { BatchContent } from './store/record-batches.ts'
 import { MetadataEncoder } from './store/record-codec.ts'
@@ -69,52 +63,6 @@ const UNSYNCED_RECORDS_MAX = 10_000
 /** A stopping leader waits this long for the responses to EndQuorumEpoch. */
 const RESIGNATION_MS = 1000
 
-/** `leaderId` is -1 while the leader is unknown. */
-export interface QuorumLeader {
-  readonly epoch: number
-  readonly leaderId: number
-  readonly endpoints: readonly Endpoint[]
-}
-
-export interface QuorumDriverOptions {
-  readonly env: Env
-  readonly logDirectory: string
-  readonly self: ReplicaKey
-  readonly clusterId: string
-  readonly crc32c: Crc32c
-  /** This is null on a lone node, which is a quorum of its own. */
-  readonly cluster: ClusterPlace | null
-  /** Gets each batch once, in offset order. If it throws, the node fails. */
-  onCommitted(batch: MetadataBatch): void
-  /**
-   * A snapshot is the whole state as of its offset, and replaces all before. One may come at any time. If this function
-   * returns a promise, nothing else is handed over until it resolves, except at the start.
-   */
-  onSnapshot(snapshot: MetadataSnapshot): unknown
-  /**
-   * This node leads only once this names it. Everything before its term is then handed over, and `endOffset` is where
-   * the term begins.
-   */
-  onLeader(leader: QuorumLeader): void
-  /** Inspects the recovered metadata before the quorum writes to the disk. If it rejects, so does the start. */
-  onRecovered?(recovered: RecoveredMetadata): Promise<void>
-  /**
-   * This is called once, when this node has first handed over all that the leader has committed. If it throws, the node
-   * fails.
-   */
-  onCurrent?(): void
-  /** Reports a line for the node's log, and may be called often. */
-  onProblem?(what: string): void
-  /** The default opens a socket. */
-  readonly connect?: ConnectToNode
-  readonly times?: QuorumTimes
-  readonly segmentBytesMax?: number
-  /** A snapshot is made after this many bytes of log. */
-  readonly snapshotLogBytes?: number
-  /** Makes snapshots on another thread. By default they are made on this one, in small steps. */
-  makeSnapshot?(task: SnapshotTask): Promise<boolean>
-}
-
 interface PendingResponse {
   resolve(response: QuorumResponse): void
   reject(error: Error): void
@@ -129,6 +77,7 @@ export class QuorumDriver {
   readonly #options: QuorumDriverOptions
   readonly #machine: QuorumMachine
   readonly #store: QuorumStore
+  readonly #copies: MetadataCopies
   readonly #snapshots: LocalSnapshots
   readonly #connections: QuorumConnections
   readonly #addresses: VoterAddresses
@@ -155,10 +104,16 @@ export class QuorumDriver {
   #isStopped = false
   #announceFailure: (error: Error) => void = () => undefined
 
-  private constructor(options: QuorumDriverOptions, recovered: RecoveredMetadata, machine: QuorumMachine) {
+  private constructor(
+    options: QuorumDriverOptions,
+    recovered: RecoveredMetadata,
+    machine: QuorumMachine,
+    copies: MetadataCopies,
+  ) {
     const { env, crc32c, self, clusterId, cluster, times = QUORUM_TIMES } = options
     this.#options = options
     this.#machine = machine
+    this.#copies = copies
     this.#addresses = new VoterAddresses(env.clock, (voter) => this.#probe(voter))
     this.#encoder = new MetadataEncoder(crc32c)
     this.failed = new Promise((resolve) => {
@@ -169,6 +124,7 @@ export class QuorumDriver {
         env,
         crc32c,
         nodeId: self.id,
+        mend: () => copies.mend(),
         onCommitted: (batch) => options.onCommitted(batch),
         onSnapshot: (snapshot) => options.onSnapshot(snapshot),
         onSynced: () => {
@@ -206,19 +162,24 @@ export class QuorumDriver {
    * A lone node has started when it leads and the whole log is handed over. A node of a cluster has started when it
    * takes part in the quorum; `onLeader` and `onCommitted` tell the rest.
    */
-  static async start(options: QuorumDriverOptions): Promise<QuorumDriver> {
+  static async start(given: QuorumDriverOptions): Promise<QuorumDriver> {
+    const copies = new MetadataCopies(given)
+    const options = { ...given, env: { ...given.env, disk: copies.disk } }
+    await copies.mend()
     const { env, logDirectory, crc32c, self, cluster, segmentBytesMax, times = QUORUM_TIMES } = options
     const recovered = await recoverMetadata({
       disk: env.disk,
       logDirectory,
       crc32c,
       isFolded: cluster === null,
+      mend: () => copies.mend(),
       ...(segmentBytesMax === undefined ? {} : { segmentBytesMax }),
     })
     let driver: QuorumDriver | null = null
     try {
       await options.onRecovered?.(recovered)
-      driver = new QuorumDriver(options, recovered, machineAt(self, cluster, recovered, times, env))
+      driver = new QuorumDriver(options, recovered, machineAt(self, cluster, recovered, times, env), copies)
+      await copies.renew()
       if (cluster !== null && cluster.staticVoters !== null && namesVoters(recovered))
         options.onProblem?.(OBSOLETE_VOTERS)
       await markSingleNode(env.disk, recovered, cluster)
@@ -558,6 +519,7 @@ export class QuorumDriver {
       if (id !== null) this.#push(() => this.#adoptSnapshot(id))
     } catch (error) {
       this.#options.onProblem?.(`no snapshot of the metadata could be made: ${(error as Error).message}`)
+      this.#push(() => this.#copies.mend().then(() => null))
     }
   }
 

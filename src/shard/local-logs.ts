@@ -6,10 +6,11 @@ import { Lazy } from '../lib/lazy.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Segment } from '../log/segment/segment.ts'
 import type { RollSource } from '../log/segment/segment-list.ts'
-import type { LossAcceptance } from '../model/damage.ts'
+import type { LossAcceptance, LossRefusal } from '../model/damage.ts'
 import { ShardDirectory } from '../storage/disk/shard-directory.ts'
 import { LogManager } from '../storage/log-manager.ts'
 import { LogMoves } from '../storage/log-moves.ts'
+import { RecoveryNotices } from '../storage/recovery/recovery-notices.ts'
 import {
   NOTHING_RECOVERED,
   type RecoveryReport,
@@ -160,11 +161,20 @@ export class LocalLogs {
     const logs = { storage, manager, starts, areAllInSync }
     const replicas = new ReplicaRecords(nodeId, image, core.brokerRequests)
     const groups = new ClusterGroups({ ...core, apiVersion: BY_NAME_VERSION })
-    this.upkeep = new Upkeep({ ...core, ...logs, ...options, groups, peers: replicas, wake })
+    const appendEmptyBatch = (log: PartitionLog) => {
+      followerAppends.appendEmpty(log)
+      wake()
+    }
+    this.upkeep = new Upkeep({ ...core, ...logs, ...options, groups, peers: replicas, appendEmptyBatch, wake })
     const trustedMs = () => this.upkeep.trustedMs()
     const inspect = (log: PartitionLog, segment: Segment) => this.upkeep.inspector.inspect(log, segment)
     this.tier = new Lazy(
-      () => assembleTier(core, { ...logs, trustedMs, inspect }, shard.tier),
+      () =>
+        assembleTier(
+          core,
+          { ...logs, trustedMs, inspect, rebuildAborted: this.upkeep.abortedIndexes.rebuild },
+          shard.tier,
+        ),
       (tier) => {
         if (storage.isOpen) tier.replicas.open()
         options.onTierBuilt()
@@ -219,16 +229,14 @@ export class LocalLogs {
       recoveryPoints,
       ignoresForeignTier: this.#options.shard.settings['millrace.metadata.ignore'].includes('tiering'),
       nowMs: env.clock.wallMs(),
-      onDiscarded: (path, position, bytes) =>
-        this.#options.shard.log.warn(
-          { path, position, bytes },
-          'the end of a file is not intact, and is discarded: a crash has interrupted its last write, or it is damaged',
-        ),
-      onUnreadableManifest: (path) =>
-        this.#options.shard.log.warn(
-          { path },
-          "a journal's manifest is torn or damaged, so this start cannot tell whether the journal is complete",
-        ),
+      untornTopics: new Set(this.#options.shard.untornTopics),
+      notices: new RecoveryNotices({
+        disk: env.disk,
+        directory,
+        wallMs: env.clock.wallMs(),
+        log: this.#options.shard.log,
+        onDamaged: (log) => this.upkeep.onDamaged(log),
+      }),
     }
   }
 
@@ -240,11 +248,17 @@ export class LocalLogs {
     })
   }
 
-  /** Resolves to false if the partition is not on this shard. See `Repairs.acceptLoss`. */
-  async acceptLoss({ topic, partition, missingCount }: LossAcceptance): Promise<boolean> {
-    const log = this.#routes.logOf(this.#routes.topicByName(topic)?.partitions[partition])
-    if (log !== null) await this.upkeep.repairs.acceptLoss(log, missingCount)
-    return log !== null
+  /** Resolves to one result for each, which is undefined if the partition is not on this shard. See `Repairs.acceptLoss`. */
+  acceptLosses(acceptances: readonly LossAcceptance[]): Promise<(LossRefusal | undefined)[]> {
+    const accept = async ({ topic, partition, missingCount }: LossAcceptance) => {
+      const log = this.#routes.logOf(this.#routes.topicByName(topic)?.partitions[partition])
+      if (log === null) return undefined
+      return this.upkeep.repairs.acceptLoss(log, missingCount).then(
+        () => null,
+        ({ message }: Error) => message,
+      )
+    }
+    return Promise.all(acceptances.map(accept))
   }
 
   /** Drains all acknowledged records into segments: see `Storage.close`. The upkeep must be closed first. */

@@ -60,6 +60,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   recoveryPoints: readonly PartitionOffset[]
   /** See `LastRun`. */
   lossMs: number
+  /** See `ShardRecoveryOptions`. */
+  untornTopics: readonly string[]
   /** The offsets up to which the logs are compacted, as of the start. */
   cleanOffsets: readonly PartitionOffset[]
   /** The reactor's doorbell, which the disk queues ring. */

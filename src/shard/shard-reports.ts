@@ -91,8 +91,8 @@ export class ShardReports {
     return this.#options.shareGroups.built?.shares.notices.report() ?? []
   }
 
-  get damage(): DamageReport {
-    return this.#options.logs.upkeep.repairs.report
+  damage(isComplete = false): DamageReport {
+    return this.#options.logs.upkeep.repairs.report(isComplete)
   }
 
   get cleaning(): CleaningState {

@@ -6,12 +6,12 @@
 
 import type { Settings } from '../config/settings.ts'
 import { type ServerProperty, type TopicSettings, topicSettings } from '../config/topic-configs.ts'
-import { isInternalTopic } from '../controller/topic-names.ts'
 import type { Disk } from '../lib/env.ts'
 import { emptyLogAt } from '../log/empty-log.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import type { LogSummary } from '../log/log-summary.ts'
-import { PartitionLog, type RecoveredLog } from '../log/partition-log.ts'
+import { PartitionLog } from '../log/partition-log.ts'
+import type { RecoveredLog } from '../log/recovered-log.ts'
 import { removeSegmentFiles, type SegmentFiles } from '../log/segment/segment-files.ts'
 import type { RollSource } from '../log/segment/segment-list.ts'
 import { TierState } from '../log/tier-state.ts'
@@ -22,6 +22,7 @@ import { mirroredTopicOf, mirrorStateOf } from '../metadata/mirrors.ts'
 import { serverPropertyOf } from '../metadata/topic-defaults.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import { isReadOnly } from '../model/mirror.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { InternTable } from '../wire/intern.ts'
@@ -415,6 +416,13 @@ export class LogManager implements ImageListener {
     const { topicId, partition } = log.identity
     const route = this.#options.routes.topicById(topicId)!.partitions[partition]!
     if (this.leads(route) && !this.#roles.awaitsTier(log, route.topic.image.partitions[partition]!)) log.beginEpoch()
+  }
+
+  isOnlyReplica({ identity }: PartitionLog): boolean {
+    const { routes, hasFollowers } = this.#options
+    return (
+      !hasFollowers || routes.topicById(identity.topicId)!.image.partitions[identity.partition]!.replicas.length === 1
+    )
   }
 
   /** Whether this broker is the partition's leader according to metadata. */

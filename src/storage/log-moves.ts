@@ -21,7 +21,6 @@ import { indexTurns } from '../log/segment/index-turns.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
 import type { ArenaView } from '../memory/arena.ts'
 import type { Native } from '../native/contract.ts'
-import { isBatchIntact } from '../wire/record-batch.ts'
 import { rowOf } from './checkpoint/row-changes.ts'
 import type { FileChanges } from './disk/file-changes.ts'
 import type { LogManager } from './log-manager.ts'
@@ -167,7 +166,7 @@ export class LogMoves {
       intendedOffset: 0,
       evictFile: native.evictFile,
       crc32c,
-      isBatchIntact: (bytes) => isBatchIntact(bytes, crc32c),
+      mayHaveGrown: false,
       nowMs: wallMs(),
     })
     manager.take(route, { ...state, arrivals }, checkpointRow.highWatermark).markClean(cleanOffset)

@@ -2,11 +2,12 @@
 // order. So one number, the handle, names a partition in messages between shards.
 //
 // Owner: the shard. Only the owning shard's route has the log.
-import { isInternalTopic } from '../controller/topic-names.ts'
+
 import { textHash } from '../lib/text-hash.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { indexOfDirectory, isUnplaced, LOST } from '../model/directory-ids.ts'
+import { isInternalTopic } from '../model/internal-topics.ts'
 import { type Uuid, uuidToWords } from '../model/uuid.ts'
 
 /** A power of two. */

@@ -84,53 +84,59 @@ async function mayHaveUnrecorded({ disk, segments, checkpointRow }: TransactionR
  * incomplete if the log is damaged, so it must then be copied anew from there.
  */
 export async function rebuildTransactions(disk: Disk, options: RebuildOptions): Promise<Transactions> {
-  const { segments, endOffset, localProducersFrom, damage } = options
-  const transactions = new Transactions()
-  const add = (bytes: Uint8Array) => {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-    const aborted = transactions.add(bytes, view, 0)
-    // A mirrored producer's epochs would fence the local one with its id.
-    if (batchBaseOffset(view, 0) < localProducersFrom) transactions.forgetEnded()
-    return aborted
-  }
+  const { segments, endOffset, damage } = options
+  const scan = new TransactionScan(disk, options)
   for (const segment of segments) {
-    const aborted = segment.drainedBytes > 0 ? await abortedIn(disk, segment, options, add) : []
-    await replaceAborted(disk, segment, aborted)
+    await replaceAborted(disk, segment, await scan.abortedIn(segment))
     if (segment !== segments.at(-1)) unload(segment)
   }
-  transactions.settle(endOffset)
+  scan.transactions.settle(endOffset)
   if (damage.firstOffset < endOffset) damage.refetchFrom(damage.firstOffset)
-  return transactions
+  return scan.transactions
 }
 
-async function abortedIn(
-  disk: Disk,
-  segment: Segment,
-  { crc32c, damage }: RebuildOptions,
-  add: (batch: Uint8Array) => AbortedTransaction | null,
-): Promise<AbortedTransaction[]> {
-  const found: AbortedTransaction[] = []
-  if (!(await disk.exists(segment.path))) {
-    damage.segments.add(segment.baseOffset)
-    return found
+type ScanOptions = Omit<RebuildOptions, 'segments' | 'endOffset'>
+
+/** Follows the transactions of a log through its segments, which it must get in order. */
+export class TransactionScan {
+  readonly transactions = new Transactions()
+  readonly #disk: Disk
+  readonly #options: ScanOptions
+
+  constructor(disk: Disk, options: ScanOptions) {
+    this.#disk = disk
+    this.#options = options
   }
 
-  const offsets = { from: segment.baseOffset, to: Number.POSITIVE_INFINITY }
-  const rules = { crc32c, position: 0, size: segment.drainedBytes, offsets, mayLack: () => true }
-  const file = await disk.open(segment.path, 'read')
-  try {
-    await scanSegment(file, rules, {
-      onBatch: (batch, view, at) => {
-        const aborted = batchIsTransactional(view, at) ? add(batch) : null
-        if (aborted !== null) found.push(aborted)
-      },
-      onDamage: () => {
-        damage.segments.add(segment.baseOffset)
-      },
-    })
-    return found
-  } finally {
-    await file.close()
+  async abortedIn(segment: Segment): Promise<AbortedTransaction[]> {
+    const { crc32c, damage, localProducersFrom } = this.#options
+    const found: AbortedTransaction[] = []
+    if (segment.drainedBytes === 0) return found
+    if (!(await this.#disk.exists(segment.path))) {
+      damage.segments.add(segment.baseOffset)
+      return found
+    }
+
+    const offsets = { from: segment.baseOffset, to: Number.POSITIVE_INFINITY }
+    const rules = { crc32c, position: 0, size: segment.drainedBytes, offsets, mayLack: () => true }
+    const file = await this.#disk.open(segment.path, 'read')
+    try {
+      await scanSegment(file, rules, {
+        onBatch: (batch, view, at) => {
+          if (!batchIsTransactional(view, at)) return
+          const aborted = this.transactions.add(batch, new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
+          if (aborted !== null) found.push(aborted)
+          // A mirrored producer's epochs would fence the local one with its id.
+          if (batchBaseOffset(view, at) < localProducersFrom) this.transactions.forgetEnded()
+        },
+        onDamage: () => {
+          damage.segments.add(segment.baseOffset)
+        },
+      })
+      return found
+    } finally {
+      await file.close()
+    }
   }
 }
 

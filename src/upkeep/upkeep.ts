@@ -18,10 +18,11 @@ import type { LogManager } from '../storage/log-manager.ts'
 import type { Storage } from '../storage/storage.ts'
 import { Cleaning, type CleaningState, type RunCleaning } from './cleaning.ts'
 import type { LogStarts } from './log-starts.ts'
+import { AbortedIndexes } from './repair/aborted-indexes.ts'
 import { Inspector } from './repair/inspector.ts'
 import type { PeerRequests } from './repair/repair-sources.ts'
-import { Repairs, type ReplicationHooks } from './repair/repairs.ts'
-import { SetAsideExpiry } from './repair/set-aside.ts'
+import { Repairs, type RepairsOptions, type ReplicationHooks } from './repair/repairs.ts'
+import { SetAsideExpiry } from './repair/set-aside-expiry.ts'
 import { Retention } from './retention.ts'
 import { type HeldState, RetentionHolds, type ShareStartOf } from './retention-holds.ts'
 import { Scrubber } from './scrubber.ts'
@@ -62,6 +63,7 @@ export interface UpkeepOptions {
   /** The source of repairs. */
   peers: PeerRequests
   replication: ReplicationHooks
+  appendEmptyBatch: RepairsOptions['appendEmptyBatch']
   /** Called when a log has got new damage, and when it has none any more. */
   onDamageChanged: (log: PartitionLog) => void
   /** Takes the log directory offline. */
@@ -82,6 +84,7 @@ export class Upkeep {
   readonly #setAside: SetAsideExpiry
   readonly #onDamageChanged: UpkeepOptions['onDamageChanged']
   readonly inspector: Inspector
+  readonly abortedIndexes: AbortedIndexes
   readonly repairs: Repairs
 
   constructor(options: UpkeepOptions) {
@@ -120,12 +123,15 @@ export class Upkeep {
     const trustedMs = () => this.trustedMs()
     const onDamaged = (damaged: PartitionLog) => this.onDamaged(damaged)
     this.inspector = new Inspector({ disk: impatient, native, fileChanges, indexes, nowMs, onDamaged, counters, log })
+    const suspect = (suspected: PartitionLog) => void this.inspector.inspectLog(suspected)
+    this.abortedIndexes = new AbortedIndexes({ disk: impatient, crc32c, fileChanges, suspect, log })
     this.#setAside = new SetAsideExpiry({ disk: impatient, directory: shard.directory, trustedMs, log, wake })
     this.repairs = new Repairs({
       ...common,
       ...{ disk: impatient, crc32c, fileChanges, nowMs, wallMs: trustedMs },
       peers: options.peers,
       replication: options.replication,
+      appendEmptyBatch: options.appendEmptyBatch,
       sync: (damaged) => storage.directWrites.sync(damaged),
       checkpoint: () => storage.checkpointAgain(),
       hasRoom: (bytes) => storage.hasRoomFor(bytes),
@@ -158,7 +164,7 @@ export class Upkeep {
       clean: shard.clean,
       checkpoint: () => storage.checkpointAgain(),
       storeCleanOffsets: shard.storeCleanOffsets,
-      suspect: (suspected) => void this.inspector.inspectLog(suspected),
+      suspect,
     })
   }
 

@@ -174,7 +174,7 @@ export async function controlContext(
     nameVoters: async () => null,
     activeProducers: async (partitions) => partitions.map(() => []),
     damage: async () => NO_DAMAGE,
-    acceptLoss: async () => undefined,
+    acceptLosses: async () => [],
     describeLogDirs: async () => [],
     load: () => null,
     tier: async () => null,

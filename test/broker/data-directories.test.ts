@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { DataDirectories, partitionsByDirectory } from '../../src/broker/directories/data-directories.ts'
+import { checkedJson } from '../../src/lib/checked-json.ts'
 import { realEnv } from '../../src/lib/real-env.ts'
 import { loadNative } from '../../src/native/load.ts'
 import { imageOf } from '../api/harness.ts'
@@ -37,13 +38,20 @@ test('a directory records its format, and one of a later format is refused uncha
     const directories = await open()
     await directories.claim()
     directories.unlock()
-    expect(await readFile(file, 'utf8')).toBe('5\n')
-    await writeFile(file, '6\r\n')
+    const written = await readFile(file, 'utf8')
+    expect(JSON.parse(written).format).toBe(5)
+    const later = checkedJson({ format: 6 })
+    await writeFile(file, later)
     const names = await readdir(path)
     await expect(open()).rejects.toThrow(`${path} has format 6, and this release knows formats up to 5`)
-    expect([await readdir(path), await readFile(file, 'utf8')]).toEqual([names, '6\r\n'])
-    await writeFile(file, 'five')
-    await expect(open()).rejects.toThrow(`${file} is damaged`)
+    expect([await readdir(path), await readFile(file, 'utf8')]).toEqual([names, later])
+
+    // A flipped bit is no later format.
+    await writeFile(file, written.replace('5', '7'))
+    const mended = await open()
+    await mended.claim()
+    mended.unlock()
+    expect(await readFile(file, 'utf8')).toBe(written)
   } finally {
     await rm(path, { recursive: true })
   }

@@ -148,7 +148,9 @@ describe.runIf(isFullTier)('check', () => {
       .map((line) => JSON.parse(line))
       .find(({ log }) => log === 'journal')
     expect(journal.verdict).toBe('damaged')
-    expect(journal.detail).toMatch(/journal-0: corrupt at byte 0: journal write \d+ after it is intact/)
+    expect(journal.detail).toMatch(
+      /journal-0: its first write is not intact; the next start recovers only its intact records/,
+    )
   })
 
   test('each of several directories is checked for its partitions, with the metadata from the first', async () => {

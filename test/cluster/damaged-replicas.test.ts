@@ -1,5 +1,5 @@
 // The disks of a three-node cluster damage some replicas. Each is fenced and repaired, and no record is lost.
-import { rmSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { fetchRecords, produceRecords } from '../../src/client/records.ts'
@@ -19,7 +19,11 @@ let topicCount = 0
 
 beforeAll(async () => {
   // Nothing is scrubbed, so only starts, followers and consumers find the damage.
-  cluster = await SmallCluster.start({ 'min.insync.replicas': 2, 'millrace.scrub.interval.ms': -1 })
+  cluster = await SmallCluster.start({
+    'min.insync.replicas': 2,
+    'millrace.scrub.interval.ms': -1,
+    'unclean.leader.election.interval.ms': 500,
+  })
 })
 afterAll(() => cluster.close())
 
@@ -68,9 +72,11 @@ async function offsetsAt(id: number, topic: string, endOffset: number): Promise<
   return offsets
 }
 
+const untilStatus = (pattern: RegExp) => expect.poll(() => command('status'), { timeout: 20_000 }).toMatch(pattern)
+
 async function expectWhole(topic: string, offsets = offsetsFrom(0, COUNT), replicas = ALL): Promise<void> {
   await cluster.untilReplicas(topic, replicas)
-  await until(async () => (await command('status')).startsWith('exit 0'))
+  await untilStatus(/^exit 0/)
   for (const id of replicas) expect(await offsetsAt(id, topic, offsets.at(-1)! + 1)).toEqual(offsets)
 }
 
@@ -144,4 +150,48 @@ test('a follower passes records that no replica has only after the loss is accep
 
   expect(await command(`topic accept-loss ${topic}`)).toMatch(/^exit 0/)
   await expectWhole(topic, [...offsetsFrom(0, 20), ...offsetsFrom(21, COUNT)], [1, 2])
+})
+
+/** Stops the node as a kill does, and takes its journals. The other topics of this cluster are written no more. */
+async function loseJournals(id: number): Promise<void> {
+  await cluster.kill(id)
+  const data = cluster.dataOf(id)
+  for (const name of readdirSync(data)) if (name.includes('.journal-')) rmSync(join(data, name))
+}
+
+const DURABLE = { 'millrace.durability': 'durable' }
+
+test('a leader that has lost its journal copies its records back', async () => {
+  const topic = await create(DURABLE)
+  await write(topic, 0, 10)
+  await loseJournals(1)
+  await cluster.start(1)
+  await expectWhole(topic, offsetsFrom(0, 10))
+})
+
+test('the last replica in sync leads without its journal only if that takes nothing from the others', async () => {
+  const alone = { ...DURABLE, 'min.insync.replicas': 1 }
+  const [shared, own] = [await create(alone, [1, 2]), await create(alone, [1, 2])]
+  await write(shared, 0, 10)
+  await cluster.stop(2)
+  await write(own, 0, 10)
+  await loseJournals(1)
+  await cluster.start(1)
+  await untilStatus(/and node 2 is down, and may have them/)
+  expect(await command(`topic accept-loss ${own}`)).toMatch(/^exit 1.*node 2 is down/s)
+
+  await cluster.start(2)
+  await untilStatus(/node 2 has more records/)
+  expect(await command(`topic accept-loss ${shared} --force`)).toMatch(/^exit 1.*node 2 has more records/s)
+  expect(await command(`config set --topic ${shared} unclean.leader.election.enable=true`)).toMatch(/^exit 0/)
+
+  await until(async () =>
+    (await command(`topic accept-loss ${own}`)).includes(
+      'any records that it had from offset 0 on (it continues at 1000000000)',
+    ),
+  )
+  await cluster.untilReplicas(own, [1, 2])
+  // The topics of earlier tests that have these two replicas are in the same state.
+  await until(async () => (await command('topic accept-loss --all')).includes('no partition has lost records'))
+  await expectWhole(shared, offsetsFrom(0, 10), [1, 2])
 })

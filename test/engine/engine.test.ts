@@ -136,10 +136,11 @@ describe.runIf(isFullTier)('reading', () => {
     await expect(readAll(log, 0, { bytesMax: 0 })).rejects.toThrow(RangeError)
   })
 
-  test('a corrupt byte on disk is an error, not a record', async () => {
+  test('a corrupt byte on disk is an error, not a record, until its loss is accepted', async () => {
     const log = await (await open()).topic('events')
     await log.appendMany(0, [{ value: 'first' }])
     await log.appendMany(0, [{ value: 'second' }])
+    await log.appendMany(0, [{ value: 'third' }])
     await engine!.close()
     const segment = join(directory, 'events-0', '00000000000000000000.log')
     const bytes = readFileSync(segment)
@@ -148,7 +149,24 @@ describe.runIf(isFullTier)('reading', () => {
 
     const again = await (await open()).topic('events')
     await expect(readAll(again, 0)).rejects.toThrow(millrace.LogReadError)
-    await expect(readAll(again, 0)).rejects.toThrow(/events-0/)
+    const values: string[] = []
+    const read = async () => {
+      for await (const batch of again.read(0)) for (const record of batch) values.push(`${record.value}`)
+    }
+    await expect(read()).rejects.toThrow('events-0: the disk has lost the records at offset 1')
+    expect(values.splice(0)).toEqual(['first'])
+
+    const lost = [{ topic: 'events', partition: 0, holes: [{ from: 1, to: 2 }] }]
+    expect([await engine!.acceptLoss({ dryRun: true }), await engine!.acceptLoss()]).toEqual([lost, lost])
+    await read()
+    expect([values, await engine!.acceptLoss()]).toEqual([['first', 'third'], []])
+  })
+
+  test('a loss that the start has found can be accepted at once', async () => {
+    await (await (await open()).topic('events')).appendMany(0, [{ value: 'first' }])
+    await engine!.close()
+    writeFileSync(join(directory, 'events-0', '00000000000000000000.log'), '')
+    expect(await (await open()).acceptLoss()).toEqual([{ topic: 'events', partition: 0, holes: [{ from: 0, to: 1 }] }])
   })
 
   test.each([0, 1])('tail follows the end, with %i threads', async (shards) => {

@@ -50,13 +50,13 @@ test('another broker may follow a clean shutdown, but after a kill neither can c
   expect((await open(disk, OURS[0])).isForeign).toBe(false)
 })
 
-test('journals from before the file existed are not foreign, and a malformed file is an error', async () => {
+test('journals from before the file existed are not foreign, and a malformed file counts as none', async () => {
   const disk = new FakeDisk()
   await make(disk, 'millrace-shard-0.checkpoint-0')
   expect((await open(disk, OURS[0])).isForeign).toBe(false)
   const file = await disk.open('data/millrace.incarnations', 'write')
   await file.write(new TextEncoder().encode('{}'), 0)
-  await expect(open(disk, OURS[0])).rejects.toThrow('has no list of incarnations')
+  expect((await open(disk, OURS[0])).isForeign).toBe(false)
 })
 
 test('a run that registered and ended before it wrote anything is not foreign', async () => {

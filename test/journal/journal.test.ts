@@ -200,7 +200,7 @@ class World {
     const offsets: number[] = []
     const options = this.replayOptions(arena, offsets, fromSequence, runEpoch)
     const next = await replayJournal(options)
-    await checkHeadlessFiles(options, next)
+    await checkHeadlessFiles(options)
     expect(arena.heldBytes()).toBe(0)
     return { offsets, next }
   }
@@ -506,7 +506,7 @@ describe('replay', () => {
     }
   })
 
-  test('fails on a file whose first write is unreadable, if another write follows', async () => {
+  test('leaves a file whose first write is unreadable to the salvage', async () => {
     for (let i = 0; i < 2; i++) {
       world.enqueue(8000)
       world.flush()
@@ -516,12 +516,6 @@ describe('replay', () => {
       await expect(world.replay(), `corrupt at ${at}`).rejects.toThrow(CorruptJournalError)
       world.corrupt(0, at)
     }
-    // A single write may be torn, since it was the last.
-    const torn = await World.open()
-    torn.enqueue(8000)
-    torn.flush()
-    torn.corrupt(0, 4)
-    expect(await torn.replay()).toEqual({ offsets: [], next: 1 })
   })
 
   test('ignores the writes of an earlier run that remain in the files', async () => {

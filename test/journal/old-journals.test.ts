@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { journalPath } from '../../src/journal/checkpoint.ts'
 import { removeOldJournals } from '../../src/journal/files.ts'
-import { checkManifest } from '../../src/journal/manifest.ts'
+import { expectedJournal, requireFiles } from '../../src/journal/manifest.ts'
 import { loadNative } from '../../src/native/load.ts'
 import { FakeDisk } from '../raft/fake-disk.ts'
 
@@ -23,6 +23,7 @@ test('a kill during the removal leaves nothing that looks like a lost file when 
   expect(await disk.list('data')).toEqual([])
   expect(killed.length).toBeGreaterThan(paths.length)
   for (const left of killed) {
-    expect(await checkManifest({ disk: left, directory: 'data', shard: 1, checksum }, 7)).toBe(0)
+    const place = { disk: left, directory: 'data', shard: 1, checksum }
+    await expect(requireFiles(place, await expectedJournal(place, 7))).resolves.toBeUndefined()
   }
 })

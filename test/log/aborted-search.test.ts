@@ -26,7 +26,7 @@ function logOf(lastStableOffset: number, ...entries: Entry[][]) {
 }
 
 function search(log: PartitionLog, offset: number) {
-  const found = new AbortedSearch(new FakeDisk(), new LoadedIndexes(1 << 20))
+  const found = new AbortedSearch(new FakeDisk(), new LoadedIndexes(1 << 20), () => expect.unreachable())
   expect(found.run(log, offset)).toBe(true)
   return { found: found.found.map(({ producerId }) => producerId), limit: found.limit }
 }

@@ -33,6 +33,7 @@ test('a read whose records are all deleted meanwhile does not claim that more fo
     tables as never,
     { hold: nothing, release: nothing } as never,
     null as never,
+    null as never,
   )
 
   expect(await reader.readFile(log as unknown as PartitionLog, 0, 1 << 20, HIGH_WATERMARK, nothing)).toBe(true)

@@ -38,6 +38,8 @@ interface NameChange {
 export type DiskOperation = 'open' | 'write' | 'fdatasync' | 'fsync' | 'truncate' | 'rename' | 'remove'
 
 export class FakeDisk implements Disk {
+  /** A test has changed or removed a file behind the program's back. */
+  wasTamperedWith = false
   #root = new Folder()
   /** Changes of names that are not durable yet, in order. */
   #pending: NameChange[][] = []
@@ -233,6 +235,7 @@ export class FakeDisk implements Disk {
 
   /** Durable at once. */
   setBytes(path: string, bytes: Uint8Array): void {
+    this.wasTamperedWith = true
     const inode = this.#inode(path)
     inode.live = bytes.slice()
     inode.durable = inode.live
@@ -240,6 +243,7 @@ export class FakeDisk implements Disk {
 
   /** Durable at once. */
   drop(path: string): void {
+    this.wasTamperedWith = true
     const { folder, name } = this.#at(path, null)
     folder.live.delete(name)
     folder.durable.delete(name)

@@ -3,7 +3,7 @@
 // Most files are opened, written and closed by one task: while it has one open, nobody else may open it for writing, rename or remove it.
 // Segments, journals and `written-together` stay open for long. Their descriptors conflict only when their writes interleave.
 
-const KEPT_OPEN = /(\.log|\.journal-\d+|written-together)$/
+const KEPT_OPEN = /(\.log|\.log\.copy|\.journal-\d+|written-together)$/
 
 export class WriteConflict extends Error {
   override name = 'WriteConflict'

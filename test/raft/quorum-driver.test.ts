@@ -5,12 +5,14 @@ import { QuorumDriver } from '../../src/raft/quorum-driver.ts'
 import { ControlEncoder } from '../../src/raft/store/control-batches.ts'
 import { LogDirectoryError } from '../../src/raft/store/log-directory.ts'
 import { CorruptLogError } from '../../src/raft/store/log-scan.ts'
+import { makeSnapshot } from '../../src/raft/store/make-snapshot.ts'
 import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
 import { writeSnapshotFooterRecord, writeVotersRecord } from '../../src/wire/generated/raft-records.ts'
 import { ControlType } from '../../src/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
 import { Writer } from '../../src/wire/writer.ts'
 import { seededRandom } from '../kit/random.ts'
+import { isFullTier } from '../kit/tier.ts'
 import { topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from './crc32c.ts'
 import { FakeDisk, fakeEnv, PowerCut } from './fake-disk.ts'
@@ -61,6 +63,7 @@ test("a new node leads in epoch 1; its files are Kafka's", async () => {
     votedId: 1,
     votedDirectoryId: uuid(1),
     data_version: 1,
+    crc: expect.any(Number),
   })
   expect(text(disk, 'partition.metadata')).toBe('version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ\n')
   expect(text(disk, 'leader-epoch-checkpoint')).toBe('0\n1\n1 0\n')
@@ -148,11 +151,11 @@ test('a full segment is followed by another', async () => {
   const segments = (await disk.list('/data/__cluster_metadata-0')).filter((name) => name.endsWith('.log'))
   expect(segments.length).toBeGreaterThan(2)
   expect((await start(disk, 1, 300)).names()).toEqual(['a', 'b', 'c', 'd', 'e', 'f'])
-  disk.drop(`/data/__cluster_metadata-0/${segments[1]}`)
+  for (const name of [segments[1], `${segments[1]}.copy`]) disk.drop(`/data/__cluster_metadata-0/${name}`)
   await expect(start(disk)).rejects.toThrow('the segment before it is missing')
 })
 
-/** A stopped node's disk with three commands in its log, and where each batch begins. */
+/** A stopped node's disk with three commands in its log, and where each batch begins. Its files have no copies. */
 async function stopped(): Promise<{ disk: FakeDisk; bytes: Uint8Array; starts: number[] }> {
   const disk = new FakeDisk()
   const { raft, append } = await start(disk)
@@ -162,13 +165,19 @@ async function stopped(): Promise<{ disk: FakeDisk; bytes: Uint8Array; starts: n
     await append(topics(name))
   }
   await raft.close()
+  dropCopies(disk)
   return { disk, bytes: disk.bytesOf(LOG).slice(), starts }
+}
+
+function dropCopies(disk: FakeDisk): void {
+  for (const path of disk.names.keys()) if (path.endsWith('.copy')) disk.drop(path)
 }
 
 test('a torn tail is truncated, wherever it is torn', async () => {
   const { disk, bytes, starts } = await stopped()
   for (let length = starts[2]!; length < bytes.length; length++) {
     disk.setBytes(LOG, bytes.slice(0, length))
+    dropCopies(disk)
     const node = await start(disk)
     expect(node.names()).toEqual(['a', 'b'])
     await node.append(topics('d'))
@@ -182,6 +191,7 @@ test('a tail of zeros or of other garbage is truncated', async () => {
   const random = seededRandom(7)
   for (const tail of [new Uint8Array(5000), Uint8Array.from({ length: 5000 }, () => random())]) {
     disk.setBytes(LOG, Buffer.concat([bytes, tail]))
+    dropCopies(disk)
     expect((await start(disk)).names()).toEqual(['a', 'b', 'c'])
   }
 })
@@ -202,6 +212,68 @@ test('corruption before the last batch is an error that names file and position,
   }
 })
 
+describe('a file with a copy', () => {
+  const NAMES = ['a', 'b', 'c', 'd', 'e', 'f']
+  const DIRECTORY = '/data/__cluster_metadata-0'
+
+  async function written(): Promise<FakeDisk> {
+    const disk = new FakeDisk()
+    const { raft, append } = await start(disk, 1, 300)
+    for (const [i, name] of NAMES.entries()) await append([topicRecord(name, i)])
+    await raft.close()
+    return disk
+  }
+
+  test('is mended, whichever bit is flipped, wherever it is cut, and if it is removed', async () => {
+    const whole = await written()
+    const paths = [...whole.names.keys()].filter((path) => /(\.log|quorum-state)(\.copy)?$/.test(path))
+    expect(paths.length).toBeGreaterThan(7)
+    for (const path of paths) {
+      const bytes = whole.bytesOf(path)
+      const harms: ((disk: FakeDisk) => void)[] = [(disk) => disk.drop(path)]
+      for (let at = 0; at < bytes.length; at += isFullTier ? 3 : 41) {
+        harms.push((disk) => disk.setBytes(path, bytes.slice(0, at)))
+        harms.push((disk) =>
+          disk.setBytes(
+            path,
+            bytes.map((byte, i) => (i === at ? byte ^ (2 << (at % 7)) : byte)),
+          ),
+        )
+      }
+      for (const [i, harm] of harms.entries()) {
+        const disk = whole.afterProcessKill()
+        harm(disk)
+        const node = await start(disk, 1, 300)
+        expect([node.raft.epoch, ...node.names()], `${path}, harm ${i}`).toEqual([2, ...NAMES])
+        await node.raft.close()
+        const original = path.replace(/\.copy$/, '')
+        expect(disk.bytesOf(`${original}.copy`)).toEqual(disk.bytesOf(original))
+      }
+    }
+  })
+
+  test('is believed if another release has written to it, or has removed it after a snapshot', async () => {
+    const disk = await written()
+    const stale = [...disk.names]
+      .filter(([path]) => path.endsWith('.copy'))
+      .map(([path, { live }]) => [path, live.slice()] as const)
+    const later = await start(disk, 1, 300)
+    await later.append([topicRecord('g', NAMES.length)])
+    await later.raft.close()
+    await makeSnapshot(disk, crc32c, {
+      directory: DIRECTORY,
+      id: { endOffset: later.raft.endOffset, epoch: 2 },
+      wallMs: 0,
+    })
+    for (const path of disk.names.keys()) if (path.endsWith('.log') || path.endsWith('.copy')) disk.drop(path)
+    for (const [path, bytes] of stale) await store(disk, path.slice(DIRECTORY.length + 1), bytes)
+
+    const node = await start(disk, 1, 300)
+    expect([node.raft.epoch, node.names().at(-1)]).toEqual([3, 'g'])
+    expect(disk.names.has(LOG) || disk.names.has(`${LOG}.copy`)).toBe(false)
+  })
+})
+
 test('a lost or unreadable vote', async () => {
   const { disk } = await stopped()
   const path = '/data/__cluster_metadata-0/quorum-state'
@@ -209,6 +281,7 @@ test('a lost or unreadable vote', async () => {
   const node = await start(disk)
   expect(node.raft.epoch).toBe(2)
   await node.raft.close()
+  dropCopies(disk)
   disk.setBytes(path, new TextEncoder().encode('{"leaderId":1'))
   await expect(start(disk)).rejects.toThrow('quorum-state is not JSON')
   disk.setBytes(path, new TextEncoder().encode('{"leaderId":1,"leaderEpoch":-4,"votedId":-1,"data_version":0}'))

@@ -120,6 +120,7 @@ export class TwoShards {
         image: this.#image.copy(),
         recoveryPoints: [],
         lossMs: -1,
+        untornTopics: [],
         trustedTimeMs: null,
         directory: this.directory,
         directories: { ids: [directoryOf(this.#nodeId)], shards: SHARDS, isNeeded: true, isLost: false },

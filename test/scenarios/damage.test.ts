@@ -1,8 +1,9 @@
 // The disk of a single node loses records. The node serves the rest, names what is lost, and goes on when it is told to.
-import { rmSync, truncateSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { connect } from '../../src/node-api/index.ts'
 import { millrace } from '../cli/millrace.ts'
 import { parseBlocks, patternOf } from '../docs/manual.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
@@ -123,6 +124,66 @@ test('a node starts without the directory of a partition, and uses none of its o
   expect(await consume(client, 0)).toEqual({ offsets: [COUNT], errorCode: ErrorCode.None })
 })
 
+test('a segment that the kernel cannot send is checked when the client asks again', async () => {
+  await fill()
+  const client = await start()
+  // The broker reads only the first header of a response itself.
+  expect((await fetch(client, 'orders', 0, 0)).errorCode).toBe(ErrorCode.None)
+  const { path, position } = storedBatchAt(directory(), 50)
+  truncateSync(path, position)
+  await expect(fetch(client, 'orders', 0, 0)).rejects.toThrow()
+
+  const again = await broker.connect()
+  expect((await fetch(again, 'orders', 0, 0)).errorCode).toBe(ErrorCode.KafkaStorageError)
+  await untilLostAt(again, 50)
+  expect((await consume(again, 0)).offsets).toEqual(offsetsFrom(0, 50))
+})
+
+test.each([
+  ['a flipped bit in the directory id', (path: string) => flipBit(path, statSync(path).size - 5, 1)],
+  ['been removed', (path: string) => rmSync(path)],
+])('a start mends a meta.properties that has %s', async (_, harm) => {
+  await fill()
+  const path = join(broker.directory, 'meta.properties')
+  const before = readFileSync(path, 'utf8')
+  harm(path)
+  expect((await consume(await start(), 0)).offsets).toEqual(offsetsFrom(0, COUNT))
+  expect(readFileSync(path, 'utf8')).toBe(before)
+})
+
+/** One producer aborts its first transaction, and commits its second. Each has one record, and then its marker. */
+async function fillWithTransactions(): Promise<void> {
+  broker = await TestBroker.start(SETTINGS)
+  await createTopic(await broker.connect(), 'orders', 1)
+  const connection = await connect({ bootstrap: `127.0.0.1:${broker.port}` })
+  const transact = (value: string) =>
+    connection.transaction('writer', async (open) => {
+      await open.send('orders', { value })
+      if (value === 'aborted') throw new Error(value)
+    })
+  await expect(transact('aborted')).rejects.toThrow('aborted')
+  await transact('committed')
+  await expect.poll(() => command('consume orders --until-end')).toBe('exit 0\ncommitted')
+  await connection.close()
+  await broker.stop()
+}
+
+test('a flipped bit in the index of aborted transactions shows no aborted record', async () => {
+  await fillWithTransactions()
+  flipBit(join(directory(), '00000000000000000000.txnindex'), 9, 1)
+  await start()
+  expect(await command('consume orders --until-end')).toBe('exit 0\ncommitted')
+})
+
+test('a lost abort marker is made anew, and costs no record', async () => {
+  await fillWithTransactions()
+  const { path, position } = storedBatchAt(directory(), 1)
+  flipBit(path, position + FIELD.record)
+  await start()
+  expect(await command('consume orders --until-end')).toBe('exit 0\ncommitted')
+  await until(async () => (await command('status')).startsWith('exit 0'))
+})
+
 test("millrace's consumer has the broker check a batch that arrives corrupt", async () => {
   await fill()
   const { path, position } = storedBatchAt(directory(), 240)
@@ -131,6 +192,65 @@ test("millrace's consumer has the broker check a batch that arrives corrupt", as
   const output = await command('consume orders --from 238 --format %o\\n')
   expect(output).toMatch(/^exit 1.*the batch at offset 240 cannot be read: .*no replica has it/s)
   expect(await command('status')).toContain('orders-0 lacks offset 240 on node 1')
+})
+
+test.each([
+  ['raised', 1],
+  ['lowered', 16],
+])("millrace's consumer gets no batch whose base offset is %s", async (_, mask) => {
+  await fill()
+  const { path, position } = storedBatchAt(directory(), 240)
+  flipBit(path, position + FIELD.baseOffset, mask)
+  await start()
+  const output = await command('consume orders --from 238 --until-end --format %o\\n')
+  expect(output).toMatch(/^exit 1\n238\n239\n.*the batch at offset 240 cannot be read: .*no replica has it/s)
+})
+
+test('deleting the records up to a lost one leaves no damage', async () => {
+  await fill()
+  const { path, position } = storedBatchAt(directory(), 50)
+  flipBit(path, position + FIELD.record)
+  await untilLostAt(await start({ 'millrace.scrub.interval.ms': 50 }), 50)
+  expect(await command('topic delete-records orders --before 70')).toMatch(/^exit 0/)
+  await until(async () => (await command('status')).startsWith('exit 0'))
+  await broker.stop()
+  expect((await millrace(`log check ${broker.directory}`)).join('\n')).toMatch(/^exit 0/)
+})
+
+test('a transaction that was open when its journal was lost does not commit', async () => {
+  broker = await TestBroker.start(SETTINGS)
+  await createTopic(await broker.connect(), 'orders', 1)
+  const settings = { listeners: `PLAINTEXT://127.0.0.1:${broker.port}` }
+  const connection = await connect({ bootstrap: `127.0.0.1:${broker.port}` })
+  const transfer = connection.transaction('writer', async (open) => {
+    await open.send('orders', { value: 'debit' })
+    await broker.stop()
+    await start(settings)
+    await open.send('orders', { value: 'credit' })
+    await broker.crash()
+    for (const name of readdirSync(broker.directory))
+      if (name.includes('.journal-')) rmSync(join(broker.directory, name))
+    await untilLostAt(await start(settings), 1)
+    await until(async () => (await command('topic accept-loss --all')).includes('no partition has lost records'))
+  })
+  await expect(transfer).rejects.toThrow('UNKNOWN_PRODUCER_ID')
+  await connection.transaction('writer', (open) => open.send('orders', { value: 'later' }))
+  await expect.poll(() => command('consume orders --until-end')).toBe('exit 0\nlater')
+  await connection.close()
+})
+
+test('a share group gets no corrupt batch, so its deliveries are not used up', async () => {
+  await fill()
+  const { path, position } = storedBatchAt(directory(), 240)
+  flipBit(path, position + FIELD.record)
+  const client = await start()
+  await command('config set --group workers share.auto.offset.reset=earliest')
+  const consumed = command('consume orders --share workers --until-end --format %o\\n')
+  await untilLostAt(client, 240)
+  expect(await command('topic accept-loss orders:0')).toMatch(/^exit 0/)
+  const lines = [await consumed, await command('consume orders --share workers --until-end --format %o\\n')]
+  const offsets = lines.flatMap((output) => output.split('\n')).filter((line) => /^\d+$/.test(line))
+  expect(offsets.map(Number).sort((a, b) => a - b)).toEqual([...offsetsFrom(0, 240), ...offsetsFrom(241, COUNT)])
 })
 
 test('a group whose last commit is lost gets no older offset until the loss is accepted', async () => {

@@ -27,21 +27,22 @@ export class World {
     this.#overrides = overrides
   }
 
-  async start(disk = new FakeDisk()): Promise<this> {
+  async start(disk = new FakeDisk(), { mayBeDamaged = false, isUntorn = false } = {}): Promise<this> {
     const configs = Object.entries(this.#configs).map(([name, value]) => configRecord(this.#topic, name, value))
     const records = [topicRecord(this.#topic, 1), ...configs, partitionRecord(1, 0)]
     const metadata = { offset: this.#metadataOffset, epoch: 1, records }
     const starts = await LogStartCheckpoint.open(disk, 'data', (name) => (name === this.#topic ? uuid(1) : undefined))
     this.node = new SmallNode(disk, 1, ++this.#runs, JOURNAL_BYTES, metadata, starts, this.#overrides)
-    await this.node.start()
+    if (isUntorn) this.node.untornTopics.push(uuid(1))
+    await this.node.start({ mayBeDamaged })
     return this
   }
 
   /** Restarts on the files that a killed process leaves, after `damage` has changed them. */
-  restart(damage: (disk: FakeDisk) => void = () => undefined): Promise<this> {
+  restart(damage: (disk: FakeDisk) => void = () => undefined, options = {}): Promise<this> {
     const disk = this.node.disk.afterProcessKill()
     damage(disk)
-    return this.start(disk)
+    return this.start(disk, options)
   }
 
   get log(): PartitionLog {

@@ -8,7 +8,6 @@ import type { FakeDisk } from '../raft/fake-disk.ts'
 import { World } from './world.ts'
 
 const SEGMENT = 'data/t-0/00000000000000000000.log'
-const JOURNAL = 'data/millrace-shard-0.journal-0'
 const LARGE = 'x'.repeat(100_000)
 const overrides = ['millrace.write.once.bytes=50000']
 
@@ -130,15 +129,16 @@ describe('recovery', () => {
     return disk
   }
 
-  test('fails on a flipped bit in the last referenced batch, and truncates nothing', async () => {
+  test('names a referenced batch with a flipped bit as lost, sets it aside, and goes on after its offset', async () => {
     const world = await readyWorld()
     await world.sent(LARGE, -1)
     await world.until(() => world.node.shards[0]!.isQuiet)
     const disk = killedAndFlipped(world)
-    const { length } = disk.bytesOf(SEGMENT)
-    const started = world.start(disk).then(() => 'started')
-    await expect(started).rejects.toThrow('no intact batch at offset 1, but the log was fsynced up to 2')
-    expect(disk.bytesOf(SEGMENT).length).toBe(length)
+    await world.start(disk, { mayBeDamaged: true })
+    expect(world.log.damage!.holes).toEqual([{ from: 1, to: 2 }])
+    const [, setAside] = [...disk.names].find(([path]) => path.includes('millrace.damaged-'))!
+    expect(setAside.live.length).toBeGreaterThan(LARGE.length)
+    expect(await world.sent('next', -1)).toBe(2)
   })
 
   test('warns when it cuts off a bad batch that has an intent and no reference yet, which a crash may have torn', async () => {
@@ -210,27 +210,6 @@ describe('recovery', () => {
     await expect(os.restart(unreadableFrom(151_552))).rejects.toThrow(
       `read ${SEGMENT}: EIO. If a write to this disk has failed before, unmount`,
     )
-  })
-
-  const flipLastBatch = (disk: FakeDisk) => {
-    const bytes = Buffer.from(disk.bytesOf(JOURNAL))
-    bytes[bytes.lastIndexOf('the last')]! ^= 1
-    disk.setBytes(JOURNAL, new Uint8Array(bytes))
-  }
-  test.each([
-    ['is missing', (disk: FakeDisk) => disk.drop(JOURNAL), 'journal-0 is missing'],
-    [
-      'is short',
-      (disk: FakeDisk) => disk.setBytes(JOURNAL, new Uint8Array(4096)),
-      'has only 4096 of its 4194304 bytes',
-    ],
-    ['has a flipped bit in its last batch', flipLastBatch, 'write 1 was fsynced, but is missing or damaged'],
-    ['is all zeros', (disk: FakeDisk) => disk.setBytes(JOURNAL, new Uint8Array(4 << 20)), 'write 1 was fsynced'],
-  ])('fails if the journal file of an idle shard %s', async (_name, damage, message) => {
-    const world = await new World({}).start()
-    await world.sent('the last', -1)
-    await world.until(() => world.node.shards[0]!.logs.storage.isSealed)
-    await expect(world.restart(damage)).rejects.toThrow(message)
   })
 
   test('does without a manifest that is damaged', async () => {

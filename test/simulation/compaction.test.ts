@@ -177,10 +177,10 @@ test('the cleaner reports a corrupt log, and compacts it only after the loss is 
   for (const log of logs) log.roll()
   for (const waitMs of [0, 30_000, 60_000]) await areClean(waitMs)
   expect(await areClean(3_600_000)).toEqual([false, true, true, true])
-  const { replicas } = node.shards[0]!.reports.damage
+  const { replicas } = node.shards[0]!.reports.damage()
   expect(replicas).toMatchObject([{ topic: 'durable', partition: 0, state: 'lost' }])
 
-  await node.settle(node.shards[0]!.logs.acceptLoss(replicas[0]!))
+  expect(await node.settle(node.shards[0]!.logs.acceptLosses(replicas))).toEqual([null])
   expect(await areClean(60_000)).toEqual([true, true, true, true])
   await node.close()
 })

@@ -10,12 +10,13 @@
 //   npm run sim -- --mirror --seeds 1000           a mirror partition until it is writable, with models of brokers
 //   npm run sim -- --nodes --seeds 1000            whole nodes: with their disks, and with what they send encoded
 //   npm run sim -- --cluster --seeds 1000          whole brokers: partitions that are replicated, and clients
+//   npm run sim -- --damage --seeds 1000           the same, and one broker's disk damages its files
 //
 // After Ctrl-C it reports how far it came. Exits with 1 if it found a violation.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { World as WorldOfBalance } from './balance/world.ts'
-import { World as WorldOfBrokers } from './cluster/world.ts'
+import { DamagedWorld, World as WorldOfBrokers } from './cluster/world.ts'
 import { playOnEveryCore, serveSeeds } from './every-core.ts'
 import { World as WorldOfMirrors } from './mirror/world.ts'
 import { World } from './quorum/world.ts'
@@ -40,6 +41,7 @@ const { values } = parseArgs({
     seed: { type: 'string' },
     seeds: { type: 'string' },
     nodes: { type: 'boolean', default: false },
+    damage: { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
     replication: { type: 'boolean', default: false },
     transactions: { type: 'boolean', default: false },
@@ -52,7 +54,7 @@ const { values } = parseArgs({
 const Coordinated = values.share ? WorldOfShares : values.transactions ? WorldOfTransactions : null
 const Modelled = values.mirror ? WorldOfMirrors : values.balance ? WorldOfBalance : World
 const Quick = Coordinated ?? (values.replication ? WorldOfReplicas : Modelled)
-const Played = values.cluster ? WorldOfBrokers : values.nodes ? WorldOfNodes : Quick
+const Played = values.damage ? DamagedWorld : values.cluster ? WorldOfBrokers : values.nodes ? WorldOfNodes : Quick
 const seedsAtOnce = Played === Quick ? SEEDS_AT_ONCE : 1
 const firstSeed = Number(values.seed ?? 1)
 

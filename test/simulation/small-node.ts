@@ -10,12 +10,14 @@ import { KAFKA_KEYS } from '../../src/config/kafka-keys.ts'
 import { journalBatchBytesMax, LIMITS, replicationBytes } from '../../src/config/limits.ts'
 import { loadSettings, type Settings } from '../../src/config/settings.ts'
 import { removeOldJournals } from '../../src/journal/files.ts'
+import { removeNeededRun, storeNeededRun } from '../../src/journal/needed-run.ts'
 import type { Clock } from '../../src/lib/env.ts'
 import type { PartitionLog } from '../../src/log/partition-log.ts'
 import { HIGH_WATERMARK } from '../../src/log/read/commit-limit.ts'
 import { findRecord } from '../../src/log/read/record-search.ts'
 import { Arena, ArenaView } from '../../src/memory/arena.ts'
 import type { ImageCopy, MetadataBatch } from '../../src/metadata/image.ts'
+import type { DamageMark } from '../../src/model/damage.ts'
 import type { Native } from '../../src/native/contract.ts'
 import { standIn } from '../../src/native/stand-in/stand-in.ts'
 import { ShardRequests } from '../../src/net/cold-requests.ts'
@@ -67,6 +69,7 @@ export interface Place {
   readonly directoryId: string
   connect(address: string, port: number, end: End): Wire
   alterIsr(changes: readonly IsrChange[], shard: Shard): void
+  markDamaged(marks: readonly DamageMark[]): void
 }
 
 const LISTENER = 'PLAINTEXT'
@@ -123,6 +126,8 @@ export class SmallNode {
   wallAheadMs = 1_700_000_000_000
   /** The ISR changes that the shards have sent to the controller. */
   readonly isrChanges: IsrChange[] = []
+  /** See `ShardRecoveryOptions`. A test adds to it before the start. */
+  readonly untornTopics: string[] = []
   /** The clean offsets that were stored last. */
   cleanOffsets: readonly PartitionOffset[] = []
   readonly #queues: FakeQueue[] = []
@@ -185,6 +190,7 @@ export class SmallNode {
           if (place === null) this.isrChanges.push(...changes)
           else place.alterIsr(changes, shard)
         },
+        markDamaged: (marks) => place?.markDamaged(marks),
         runEpoch,
         directory: 'data',
         isOnlyMemory: false,
@@ -214,6 +220,7 @@ export class SmallNode {
         logStarts: logStarts?.starts ?? [],
         recoveryPoints: [],
         lossMs: -1,
+        untornTopics: this.untornTopics,
         storeLogStarts: (changes) => logStarts!.store(changes),
         cleanOffsets: this.cleanOffsets,
         storeCleanOffsets: async (changes) => {
@@ -311,7 +318,7 @@ export class SmallNode {
    * Recovers, writes the first checkpoints and opens the journals, in the control thread's order. A crash takes only what
    * was not fsynced, so it rejects if recovery finds damage that the test has not caused.
    */
-  async start({ mayBeDamaged = false } = {}): Promise<void> {
+  async start({ mayBeDamaged = false, fence = async (_marks: readonly DamageMark[]) => {} } = {}): Promise<void> {
     const reports = await this.settle(Promise.all(this.shards.map((shard) => shard.recover())))
     const damaged = this.shards.flatMap(({ logs }) => [...logs.manager.logs]).find(({ damage }) => damage !== null)
     if (damaged !== undefined && !mayBeDamaged) {
@@ -320,7 +327,9 @@ export class SmallNode {
     for (const { batchesAhead } of reports) this.#batchesAhead += batchesAhead
     await this.settle(Promise.all(this.shards.map((shard) => shard.checkpoint())))
     await this.disk.syncDirectory('data')
+    await storeNeededRun(this.disk, 'data', this.shards[0]!.options.runEpoch)
     await removeOldJournals(this.disk, 'data', (shard) => shard >= this.shards.length)
+    await fence(reports.flatMap(({ shortReplicas }) => shortReplicas))
     await this.settle(Promise.all(this.shards.map((shard) => shard.open())))
   }
 
@@ -330,7 +339,8 @@ export class SmallNode {
       if (i === TICKS_MAX) throw new Error('the node does not become idle')
       await this.tick()
     }
-    await this.settle(Promise.all(this.shards.map((shard) => shard.close())))
+    const closed = await this.settle(Promise.all(this.shards.map((shard) => shard.close())))
+    if (closed.every((logsLeft) => logsLeft === 0)) await removeNeededRun(this.disk, 'data')
   }
 
   /** Abandons the node, whatever it was doing. Another node may reuse its memory. */

@@ -3,7 +3,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { LIMITS } from '../../src/config/limits.ts'
 import { journalPath } from '../../src/journal/checkpoint.ts'
-import { CorruptJournalError } from '../../src/journal/corrupt-journal-error.ts'
 import { JournalFiles } from '../../src/journal/files.ts'
 import { decodeWriteHeader, type WriteHeader } from '../../src/journal/write-format.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -117,7 +116,7 @@ describe('a small log that stays in memory while the journal wraps around', () =
   })
 })
 
-describe('recovery fails if the last journal write, which carried batches, is corrupt', () => {
+describe('a log is damaged if the last journal write, which carried batches, is corrupt', () => {
   /** Points the entries at another partition, and keeps the write's CRC valid. */
   const misdirect = (bytes: Uint8Array, at: number) => {
     const view = new DataView(bytes.buffer)
@@ -133,8 +132,8 @@ describe('recovery fails if the last journal write, which carried batches, is co
   }
 
   test.each([
-    ['and later batches of its log are seen', misdirect, /logs-0: ends at offset 0, but .* batches up to 2/],
-    ['and the checkpoint knows that it was fsynced', tear, /write 7 was fsynced, but is missing/],
+    ['and later batches of its log are seen', misdirect, /logs-0 is found damaged: {"holes":\[{"from":0,"to":1}/],
+    ['and the checkpoint knows that it was fsynced', tear, /logs-0 is found damaged: {"holes":\[{"from":0,"to":1}/],
   ])('%s', async (_, corrupt, message) => {
     const disk = new FakeDisk()
     const node = await startOn(disk, 1)
@@ -151,12 +150,7 @@ describe('recovery fails if the last journal write, which carried batches, is co
     const corrupted = whole.slice()
     corrupt(corrupted, position)
     disk.setBytes(path, corrupted)
-    const error = await startOn(disk, 2).then(
-      () => 'it starts',
-      (error) => error,
-    )
-    expect(error).toBeInstanceOf(CorruptJournalError)
-    expect(error.message).toMatch(message)
+    await expect(startOn(disk.afterProcessKill(), 2)).rejects.toThrow(message)
     disk.setBytes(path, whole)
     expect((await startOn(disk, 3)).logOf('logs', 0).endOffset).toBe(2)
   })

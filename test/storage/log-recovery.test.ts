@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest'
 import type { PartitionCheckpoint } from '../../src/journal/checkpoint-row.ts'
 import { loadNative } from '../../src/native/load.ts'
-import { isBatchIntact } from '../../src/wire/record-batch.ts'
 import { batchOf } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
 import { isFullTier } from '../kit/tier.ts'
@@ -85,7 +84,7 @@ test.runIf(isFullTier)('recovery removes nothing of a sealed segment, whichever 
   }
   for (let position = 0; position < sealed.length; position++) {
     sealed[position]! ^= 0xff
-    const { endOffset, segments } = await recover(disk, { checkpointRow, isBatchIntact: () => false })
+    const { endOffset, segments } = await recover(disk, { checkpointRow })
     if (endOffset !== 4 || segments[0]!.drainedBytes !== sealed.length || disk.bytesOf(pathOf(0)) !== sealed) {
       expect.fail(`byte ${position}`)
     }
@@ -100,7 +99,6 @@ test('recovery truncates nothing that another broker had fsynced, whichever bit 
   const whole = new Map(bases.map((base) => [base, Uint8Array.from(disk.bytesOf(pathOf(base)))]))
   const lengths = () => bases.map((base) => disk.names.get(pathOf(base))?.live.length)
   const expected = lengths()
-  const isIntact = (bytes: Uint8Array) => isBatchIntact(bytes, native.crc32c)
   let accepted = 0
   for (const mayHaveGaps of [false, true]) {
     for (const [base, bytes] of whole) {
@@ -108,7 +106,7 @@ test('recovery truncates nothing that another broker had fsynced, whichever bit 
         const corrupt = bytes.slice()
         corrupt[bit >> 3]! ^= 1 << (bit & 7)
         disk.setBytes(pathOf(base), corrupt)
-        const end = await recover(disk, { mayHaveGaps, syncedOffset: 8, isBatchIntact: isIntact }).then(
+        const end = await recover(disk, { mayHaveGaps, syncedOffset: 8, isForeign: true, crc32c: native.crc32c }).then(
           ({ endOffset }) => endOffset,
           () => null,
         )
@@ -126,7 +124,7 @@ test('recovery truncates nothing that another broker had fsynced, whichever bit 
 
 test('a missing segment of another broker does not cause the later ones to be removed', async () => {
   const disk = await diskWith([0, 1, 2], [6, 7])
-  await expect(recover(disk, { syncedOffset: 8 })).rejects.toThrow(/synced up to 8/)
+  await expect(recover(disk, { syncedOffset: 8, isForeign: true })).rejects.toThrow(/synced up to 8/)
   expect(disk.names.has(pathOf(6))).toBe(true)
 })
 

@@ -25,7 +25,6 @@ export function recover(disk: FakeDisk, some: Partial<RecoveryOptions> = {}) {
     intendedOffset: 0,
     evictFile: disk.evictFile,
     crc32c,
-    isBatchIntact: () => true,
     nowMs: 0,
     ...some,
   })

@@ -1,10 +1,12 @@
-// Does a cluster lose anything when the disk of one node at a time damages a partition's files?
+// Does anything get lost in silence when the disk of one node at a time damages a file of any kind?
 //
-//   npm run verify -- damage [--rounds 200] [--seed N] [--small]
+//   npm run verify -- damage [--alone] [--rounds 200] [--seed N] [--small]
 //
 // Three nodes take records and offset commits. In each round one file of one node is damaged while that node runs, is
-// stopped or is killed. Afterwards that node must serve every acknowledged record of the partition, and the group must
-// have its offset. In the end every node must serve everything, and `log check` must find nothing.
+// stopped or is killed. Afterwards that node must serve every acknowledged record, and the group must have its offset.
+// In the end every node must serve everything, and `log check` must find nothing.
+//
+// With --alone there is a single node. It may lack the records that `topic accept-loss` names, and uses no offset twice.
 import { randomInt } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,19 +14,38 @@ import { millraceCommand } from '../kit/broker-process.ts'
 import { Cluster } from '../kit/cluster.ts'
 import { Random } from '../kit/random.ts'
 import { run } from '../kit/run.ts'
-import { QUICK_SETTINGS } from '../kit/settings.ts'
+import { type NodeSettings, QUICK_SETTINGS } from '../kit/settings.ts'
 import { retry } from '../kit/until.ts'
 import { harmOne } from './damage/harms.ts'
-import { TOPICS, Traffic } from './damage/traffic.ts'
+import { INTERNAL_TOPICS, TOPICS, Traffic } from './damage/traffic.ts'
 import { verify } from './lib/verify.ts'
 
 const SMALL_ROUNDS = 15
 const SMALL_SEED = 1
 const HEALING_MS_MAX = 60_000
 const STATES = ['running', 'running', 'stopped', 'killed'] as const
-const OPTIONS = { rounds: { type: 'string', default: '200' }, seed: { type: 'string' } } as const
+const OPTIONS = {
+  alone: { type: 'boolean', default: false },
+  rounds: { type: 'string', default: '200' },
+  seed: { type: 'string' },
+} as const
 
-await verify('damage', OPTIONS, async ({ small, ...flags }, { directory, say, check }) => {
+class SingleNode extends Cluster {
+  override settingsOf(id: number): NodeSettings {
+    const {
+      'controller.quorum.voters': _,
+      'controller.listener.names': __,
+      'process.roles': ___,
+      ...settings
+    } = super.settingsOf(id)
+    const listeners = `PLAINTEXT://${this.addressOf(id)}`
+    return { ...settings, listeners, 'advertised.listeners': listeners }
+  }
+
+  override async format(): Promise<void> {}
+}
+
+await verify('damage', OPTIONS, async ({ small, alone: isAlone, ...flags }, { directory, say, check }) => {
   const seed = Number(flags.seed ?? (small ? SMALL_SEED : randomInt(2 ** 31)))
   const rounds = small ? SMALL_ROUNDS : Number(flags.rounds)
   const random = new Random(seed)
@@ -33,9 +54,9 @@ await verify('damage', OPTIONS, async ({ small, ...flags }, { directory, say, ch
   mkdirSync(join(directory, 'tier'))
   const settings = {
     ...QUICK_SETTINGS,
-    'min.insync.replicas': 2,
+    'min.insync.replicas': isAlone ? 1 : 2,
     'offsets.topic.num.partitions': 1,
-    'offsets.topic.replication.factor': 3,
+    'offsets.topic.replication.factor': isAlone ? 1 : 3,
     'transaction.state.log.num.partitions': 1,
     'log.cleaner.backoff.ms': 500,
     'remote.log.manager.task.interval.ms': 500,
@@ -44,36 +65,55 @@ await verify('damage', OPTIONS, async ({ small, ...flags }, { directory, say, ch
     'millrace.scrub.bytes.per.second.max': 200 << 20,
     'millrace.journal.bytes': 16 << 20,
   }
-  const cluster = await new Cluster(directory, { settings, launch: () => ({ shards: 2 }) }).startAll()
+  const options = { settings, launch: () => ({ shards: 2 }) }
+  const cluster = await (isAlone
+    ? new SingleNode(directory, { ...options, ids: [1] })
+    : new Cluster(directory, options)
+  ).startAll()
   const traffic = await Traffic.start(cluster)
-  const untilWell = () =>
-    retry(async () => {
-      const { code, stdout } = await run(millraceCommand(['status', '-b', cluster.addressOf(1)]))
-      if (code !== 0) throw new Error(stdout)
-    }, HEALING_MS_MAX)
+  const command = (...words: string[]) => run(millraceCommand([...words, '-b', cluster.addressOf(1)]))
+  const requireWell = async (id: number, topics: readonly string[]) => {
+    const { code, stdout } = await command('status')
+    if (isAlone && stdout.includes('accept-loss')) {
+      const losses = JSON.parse((await command('topic', 'accept-loss', '--all', '--json')).stdout)
+      for (const { topic, holes } of losses) say(`   ${topic} has lost ${JSON.stringify(holes)}`)
+      await traffic.onLoss(losses)
+    }
+    if (code !== 0) throw new Error(stdout)
+    for (const topic of topics) await traffic.requireWhole(id, topic)
+  }
+  const untilWell = (id: number, topics: readonly string[] = []) => retry(() => requireWell(id, topics), HEALING_MS_MAX)
 
   for (let round = 1; round <= rounds; round++) {
     const id = random.oneOf(cluster.ids)
     const state = random.oneOf(STATES)
-    const writing = traffic.write()
+    // A single node is idle when it is killed: nothing tells damage to the writes of its last 100 ms from a torn write.
+    const writing = isAlone ? await traffic.write().then(() => untilWell(id)) : traffic.write()
     if (state === 'stopped') await cluster.stop(id)
     if (state === 'killed') await cluster.kill(id)
-    const { topic, description } = harmOne(cluster.dataOf(id), state === 'running', random)
+    const { topics, isLatent, description } = harmOne(cluster.dataOf(id), { state, isAlone }, random)
     say(`${round}: node ${id}, ${state}: ${description}`)
-    if (state !== 'running') await cluster.start(id)
+    // The next round may damage this file's copy, and two faults at once are not the question here.
+    if (state === 'running' && isLatent) {
+      await writing
+      await untilWell(id, topics)
+      await cluster.kill(id)
+    }
+    if (!cluster.running.includes(id)) await cluster.start(id)
     await writing
-    await retry(() => traffic.requireWhole(id, topic), HEALING_MS_MAX)
-    await untilWell()
+    await untilWell(id, topics)
   }
 
-  for (const id of cluster.ids)
-    for (const topic of TOPICS) await retry(() => traffic.requireWhole(id, topic), HEALING_MS_MAX)
+  for (const id of cluster.ids) await untilWell(id, [...TOPICS, ...INTERNAL_TOPICS])
+  const outcome = isAlone
+    ? `the node serves all but the ${traffic.lostCount} that it has named`
+    : 'every node serves all, and the group has its offset'
   check(
-    true,
-    `after ${rounds} damages every node serves all ${traffic.count} acknowledged records, and the group has its offset`,
+    isAlone || traffic.lostCount === 0,
+    `after ${rounds} damages and ${traffic.count} acknowledged records ${outcome}`,
   )
   await traffic.close()
-  await untilWell()
+  await untilWell(1)
   for (const id of cluster.ids) await cluster.stop(id)
   for (const id of cluster.ids) {
     const { code, stdout } = await run(millraceCommand(['log', 'check', cluster.dataOf(id)]))

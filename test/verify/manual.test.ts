@@ -20,7 +20,7 @@ const PLAYS = [
   'controller-changes',
 ]
 /** These have no page, but take as long as a play. */
-const HISTORIES = ['upheaval --small', 'damage --small']
+const HISTORIES = ['upheaval --small', 'damage --small', 'damage --small --alone']
 const isEquipped = hasKafka && networksMissing() === null && ['nft', 'kcat', 'micromamba', 'go'].every(hasProgram)
 
 test('every script that has blocks of the manual is played', ({ expect }) => {

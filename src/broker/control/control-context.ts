@@ -25,7 +25,7 @@ import type { NodeSecurity } from '../security/node-security.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 /** The queries that admin requests send to the shards. */
-interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLoss'> {
+interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLosses'> {
   readonly fullShards: Iterable<number>
   connections(): Promise<ConnectionList[]>
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
@@ -79,9 +79,9 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
-    damage: async () => (await shards?.damage()) ?? NO_DAMAGE,
-    acceptLoss: (acceptance) =>
-      shards?.acceptLoss(acceptance) ?? Promise.reject(new Error('this node is not a broker')),
+    damage: async (isComplete) => (await shards?.damage(isComplete)) ?? NO_DAMAGE,
+    acceptLosses: (acceptances) =>
+      shards?.acceptLosses(acceptances) ?? Promise.reject(new Error('this node is not a broker')),
     addressProblems: () => plane.quorum.addressProblems(),
     balancer: options.balancer,
     connections: async () => joinLists((await shards?.connections()) ?? []),

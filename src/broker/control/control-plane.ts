@@ -31,7 +31,9 @@ import type { ClusterPlace } from '../../raft/cluster-place.ts'
 import type { ConnectToNode } from '../../raft/connections-driver.ts'
 import type { QuorumTimes } from '../../raft/machine/quorum-node.ts'
 import { NotLeaderError } from '../../raft/proposals.ts'
-import { QuorumDriver, type QuorumLeader } from '../../raft/quorum-driver.ts'
+import { QuorumDriver } from '../../raft/quorum-driver.ts'
+import type { QuorumLeader } from '../../raft/quorum-options.ts'
+import { CorruptLogError } from '../../raft/store/log-scan.ts'
 import type { SnapshotTask } from '../../raft/store/make-snapshot.ts'
 import type { RecoveredMetadata } from '../../raft/store/recovery.ts'
 import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'
@@ -67,6 +69,8 @@ export interface ControlPlaneOptions {
   readonly makeSnapshot?: (task: SnapshotTask) => Promise<boolean>
   /** Receives a warning for the node's log. It may be called often. */
   readonly onProblem?: (message: string) => void
+  /** Called for a file that was missing or damaged, and that the node has mended. */
+  readonly onMended?: (path: string) => void
   /** Called on the active controller after an unclean election, which may have lost records. */
   readonly onUncleanElection?: (message: string) => void
   /** Receives, in order, every batch that is committed after `start` has resolved. The image has already applied it. */
@@ -239,7 +243,14 @@ export class ControlPlane {
     if (cluster === null || isOnlyVoter) requireSupported(outline, guardedSettings)
     // In a cluster the log may yet be truncated, so only a snapshot proves that the metadata has begun.
     const hasBegun = cluster === null ? outline.features.size > 0 : recovered.snapshot !== null
-    if (!hasBegun) this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c)
+    if (!hasBegun) {
+      this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c).catch((error) => {
+        // The log has these records already.
+        if (!(error instanceof CorruptLogError) || outline.features.size === 0) throw error
+        this.#options.onProblem?.(`${error.message}. This node does without the file`)
+        return []
+      })
+    }
     if (cluster?.isVoter === false) return
     if (cluster !== null) this.#localUsers = outline.features.size > 0 ? outline : securityOf(this.#firstRecords)
     this.#producerIds = await ProducerIdMark.open(env.disk, logDirectory, recovered.log.endOffset)

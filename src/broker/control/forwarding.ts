@@ -7,11 +7,11 @@ import type { BareRequest } from '../../api/envelope.ts'
 import { describeQuorum } from '../../client/apis.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Allocate } from '../../controller/producer-id-pool.ts'
-import { isInternalTopic } from '../../controller/topic-names.ts'
 import type { Clock } from '../../lib/env.ts'
 import type { Caller } from '../../model/caller.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
+import { isInternalTopic } from '../../model/internal-topics.ts'
 import { requestBody, responseOf } from '../../wire/bodies.ts'
 import {
   type CreateTopicsRequest,

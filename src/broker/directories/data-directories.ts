@@ -15,6 +15,7 @@ import { statfs } from '../../lib/node-files.ts'
 import type { TopicsImage } from '../../metadata/topics.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Native } from '../../native/contract.ts'
+import { copyIdentity } from '../../raft/store/copies/identity-copy.ts'
 import {
   type LogDirectory,
   LogDirectoryError,
@@ -197,6 +198,8 @@ export class DataDirectories {
   async claim(): Promise<void> {
     await this.each(({ path }) => claimFormat(this.#disk, path))
     await claimFormat(this.#disk, this.metadata.path)
+    await this.each(({ path }) => copyIdentity(this.#disk, path))
+    await copyIdentity(this.#disk, this.metadata.path)
     await this.#known.store(this.ids)
   }
 
@@ -209,12 +212,24 @@ export class DataDirectories {
     return nextRunEpoch(this.#disk, this.firstPath, lastCheckpointed)
   }
 
-  /** Opens Kafka's checkpoint files of log start offsets and of cleaner offsets. */
-  async openOffsets(topicIdOf: (topic: string) => string | undefined): Promise<void> {
+  /**
+   * Opens Kafka's checkpoint files of log start offsets and of cleaner offsets. Only another broker's logs depend on them:
+   * millrace's checkpoints have the start offsets, and the cleaner can begin anew.
+   */
+  async openOffsets(
+    topicIdOf: (topic: string) => string | undefined,
+    onDamaged: (path: string) => void,
+  ): Promise<void> {
+    const onMalformed = this.#incarnations?.isForeign ? undefined : onDamaged
     await this.each(async (directory) => {
       const { path } = directory
-      directory.logStarts = await LogStartCheckpoint.open(this.#disk, path, topicIdOf)
-      directory.cleanOffsets = await OffsetCheckpoint.open(this.#disk, `${path}/${CLEAN_OFFSETS_FILE}`, topicIdOf)
+      directory.logStarts = await LogStartCheckpoint.open(this.#disk, path, topicIdOf, onMalformed)
+      directory.cleanOffsets = await OffsetCheckpoint.open(
+        this.#disk,
+        `${path}/${CLEAN_OFFSETS_FILE}`,
+        topicIdOf,
+        onMalformed,
+      )
     })
   }
 

@@ -5,12 +5,12 @@
 //        the last run still count as unsynced.
 import type { Settings } from '../../config/settings.ts'
 import { effectiveTopicConfig, topicConfigs } from '../../config/topic-configs.ts'
-import { isInternalTopic } from '../../controller/topic-names.ts'
 import { RESOURCE_TOPIC } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { serverPropertyOf } from '../../metadata/topic-defaults.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
 import { NO_EPOCH } from '../../model/ids.ts'
+import { isInternalTopic } from '../../model/internal-topics.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { RunRecord } from '../../storage/recovery/last-run.ts'
 import type { AnyMetadataRecord } from '../../wire/metadata-record.ts'

@@ -11,7 +11,7 @@ import type { DamageMark } from '../../model/damage.ts'
 import { NO_EPOCH } from '../../model/ids.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { Log } from '../../observe/log.ts'
-import type { QuorumLeader } from '../../raft/quorum-driver.ts'
+import type { QuorumLeader } from '../../raft/quorum-options.ts'
 import { requireNoPartitions } from '../../raft/store/metadata-location.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
 import type { LeaseMemory } from '../../shard/produce/lease-memory.ts'
@@ -189,6 +189,10 @@ export class ClusterMembership implements Membership {
 
   markDamaged(marks: readonly DamageMark[]): void {
     this.#damageMarks?.submit(marks)
+  }
+
+  async fenceDamaged(marks: readonly DamageMark[]): Promise<void> {
+    await this.#damageMarks?.ensure(marks)
   }
 
   onDirectoryLost(lost: Uuid): void {

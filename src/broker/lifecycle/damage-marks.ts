@@ -2,6 +2,7 @@
 // a directory id: see `damagedIdOf`.
 //
 // Owner: the control thread. It tries each request once, because a shard repeats it until the metadata shows it.
+import type { Clock } from '../../lib/env.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { DamageMark } from '../../model/damage.ts'
 import { damagedIdOf, indexOfDirectory } from '../../model/directory-ids.ts'
@@ -13,7 +14,11 @@ import type { ControllerChannel } from '../control/controller-channel.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import { type Assignment, REPLICAS_PER_REQUEST_MAX, requestedDirectories } from './replica-placement.ts'
 
+/** A healthy controller has committed a request by then. */
+const ENSURE_MS = 100
+
 export interface DamageMarksOptions {
+  readonly clock: Clock
   readonly image: MetadataImage
   readonly directories: Pick<DataDirectories, 'ids' | 'metadata'>
   readonly channel: Pick<ControllerChannel, 'request'>
@@ -35,6 +40,20 @@ export class DamageMarks {
   submit(marks: readonly DamageMark[]): void {
     for (const mark of marks) this.#wanted.set(`${mark.topicId}:${mark.partition}`, mark)
     if (!this.#isSending) void this.#sendAll()
+  }
+
+  /** Repeats the request until the metadata shows it. A start does this before its shards can. */
+  async ensure(marks: readonly DamageMark[]): Promise<void> {
+    const isPending = (mark: DamageMark) =>
+      [this.#assignmentOf(mark)].flat().some(({ directoryId }) => directoryId !== this.#directoryOf(mark))
+    for (
+      let pending = marks.filter(isPending);
+      pending.length > 0 && !this.#isClosed;
+      pending = pending.filter(isPending)
+    ) {
+      this.submit(pending)
+      await this.#options.clock.sleep(ENSURE_MS)
+    }
   }
 
   close(): void {
@@ -67,12 +86,18 @@ export class DamageMarks {
   }
 
   /** A replica that the metadata has in none of this broker's directories can have no mark. */
-  #assignmentOf({ topicId, partition, isDamaged }: DamageMark): Assignment | [] {
-    const { image, directories } = this.#options
-    const state = image.topics.byId(topicId)?.partitions[partition]
-    const current = state?.directories[state.replicas.indexOf(directories.metadata.nodeId)]
+  #assignmentOf(mark: DamageMark): Assignment | [] {
+    const { topicId, partition, isDamaged } = mark
+    const { directories } = this.#options
+    const current = this.#directoryOf(mark)
     const id: Uuid | undefined = current && directories.ids[indexOfDirectory(directories.ids, current)]
     if (id === undefined) return []
     return { topicId, partition, directoryId: isDamaged ? damagedIdOf(id) : id }
+  }
+
+  #directoryOf({ topicId, partition }: DamageMark): Uuid | undefined {
+    const { image, directories } = this.#options
+    const state = image.topics.byId(topicId)?.partitions[partition]
+    return state?.directories[state.replicas.indexOf(directories.metadata.nodeId)]
   }
 }

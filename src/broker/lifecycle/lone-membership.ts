@@ -67,6 +67,8 @@ export class LoneMembership implements Membership {
 
   markDamaged(): void {}
 
+  async fenceDamaged(): Promise<void> {}
+
   onDisk(): void {}
 
   onSlowBroker(): void {}

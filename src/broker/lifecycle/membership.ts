@@ -2,7 +2,7 @@
 // other node sends requests to the active controller (cluster-membership.ts).
 import type { DamageMark } from '../../model/damage.ts'
 import type { Uuid } from '../../model/uuid.ts'
-import type { QuorumLeader } from '../../raft/quorum-driver.ts'
+import type { QuorumLeader } from '../../raft/quorum-options.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { Forwarding } from '../control/forwarding.ts'
@@ -32,6 +32,8 @@ export interface Membership {
   alterIsr(changes: readonly IsrChange[], shard: IsrRequester): void
   /** Has the controller mark replicas as damaged, or remove their marks. The metadata shows the result. */
   markDamaged(marks: readonly DamageMark[]): void
+  /** Like `markDamaged`, but resolves only when the metadata has the marks. */
+  fenceDamaged(marks: readonly DamageMark[]): Promise<void>
   /** The log directory `lost` has failed. `left` are the directories that are still online. */
   onDirectoryLost(lost: Uuid, left: readonly Uuid[]): void
   /** The disk has run out of space for records, or has space again. */

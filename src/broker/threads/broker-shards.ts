@@ -11,8 +11,15 @@ import type { Settings } from '../../config/settings.ts'
 import { DiskError, type Env } from '../../lib/env.ts'
 import { followCleanerSettings } from '../../metadata/cleaner-settings.ts'
 import type { ImageCopy, MetadataBatch } from '../../metadata/image.ts'
-import { type DamageMark, type DamageReport, joinDamageReports, type LossAcceptance } from '../../model/damage.ts'
+import {
+  type DamageMark,
+  type DamageReport,
+  joinDamageReports,
+  type LossAcceptance,
+  type LossRefusal,
+} from '../../model/damage.ts'
 import type { RequestFaults } from '../../net/requests.ts'
+import { warnOfDamagedFile } from '../../observe/damaged-file.ts'
 import type { Log } from '../../observe/log.ts'
 import { packMetadata } from '../../raft/packed-metadata.ts'
 import type { IsrChange } from '../../replication/isr-tracker.ts'
@@ -80,6 +87,9 @@ export interface RunStart {
   readonly recoveryPoints: readonly PartitionOffset[]
   /** See `LastRun`. */
   readonly lossMs: number
+  readonly untornTopics: readonly string[]
+  /** Resolves when the metadata has these marks. */
+  readonly fence: (marks: readonly DamageMark[]) => Promise<void>
   /** Receives the metadata image that the shards start with. */
   readonly onImage: (image: ImageCopy) => void
   /** Throws if the metadata does not know this broker, and so cannot prove that a topic is gone. */
@@ -123,12 +133,15 @@ export class BrokerShards {
     const { plane, directories } = run
     const { topics } = plane.image
     followCleanerSettings(plane.image, this.#options.settings, (settings) => this.#cleaners.configure(settings))
-    await directories.openOffsets((topic) => topics.byName(topic)?.topicId)
+    await directories.openOffsets(
+      (topic) => topics.byName(topic)?.topicId,
+      (path) => warnOfDamagedFile(log, path),
+    )
     this.#beginsTogether = this.#mayMove && !(await hasSpreadNote(this.#options.env.disk, directories.firstPath))
     await this.#startThreads(run)
     const reports = await this.#each((shard) => shard.call.recover())
-    for (const [shard, { unknownPartitions: _, ...report }] of reports.entries()) {
-      log.info({ shard, ...report }, 'recovered')
+    for (const [shard, { unknownPartitions: _, shortReplicas, ...report }] of reports.entries()) {
+      log.info({ shard, ...report, shortReplicas: shortReplicas.length }, 'recovered')
     }
     for (const path of new Set(reports.flatMap(({ corruptPaths }) => corruptPaths))) {
       log.warn({ path }, 'a checkpoint was corrupt on disk: its copy was intact, and nothing is lost')
@@ -136,6 +149,7 @@ export class BrokerShards {
     await this.#recoverStrays(run, reports)
     await this.#each((shard) => shard.call.checkpoint())
     await directories.onRecovered(shared.shards, run.runEpoch)
+    await run.fence(reports.flatMap(({ shortReplicas }) => shortReplicas))
     await this.#each((shard) => shard.open())
     this.#applyHeld()
   }
@@ -233,14 +247,16 @@ export class BrokerShards {
     return partitions.map((_, i) => found.flatMap((ofShard) => ofShard[i]!))
   }
 
-  async damage(): Promise<DamageReport> {
-    return joinDamageReports(await Promise.all(this.all.map((shard) => shard.call.damage())))
+  async damage(isComplete = false): Promise<DamageReport> {
+    return joinDamageReports(await Promise.all(this.all.map((shard) => shard.call.damage(isComplete))))
   }
 
-  /** Rejects with the reason if the loss is not accepted. */
-  async acceptLoss(acceptance: LossAcceptance): Promise<void> {
-    const outcomes = await Promise.all(this.all.map((shard) => shard.call.acceptLoss(acceptance)))
-    if (!outcomes.includes(true)) throw new Error('this broker has no replica of it')
+  async acceptLosses(acceptances: readonly LossAcceptance[]): Promise<LossRefusal[]> {
+    const outcomes = await Promise.all(this.all.map((shard) => shard.call.acceptLosses(acceptances)))
+    return acceptances.map((_, i) => {
+      const ofOwner = outcomes.find((ofShard) => ofShard[i] !== undefined)
+      return ofOwner === undefined ? 'this broker has no replica of it' : ofOwner[i]!
+    })
   }
 
   /** Resolves when all acknowledged records are durable. Only `end` remains to be called. */
@@ -372,6 +388,7 @@ export class BrokerShards {
         image,
         recoveryPoints,
         lossMs,
+        untornTopics: run.untornTopics,
         trustedTimeMs: trustedTime.lastMs,
         directory: directory.path,
         directories: directories.describeFor(shardIndex, shared.shards),

@@ -13,7 +13,7 @@ import type { MirrorSource } from '../../config/mirror-sources.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { DiskError } from '../../lib/env.ts'
 import type { ImageCopy } from '../../metadata/image.ts'
-import type { DamageMark, DamageReport, LossAcceptance } from '../../model/damage.ts'
+import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../model/damage.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { ControlThreadRequests } from '../../net/cold-requests.ts'
 import type { PackedMetadata } from '../../raft/packed-metadata.ts'
@@ -58,6 +58,7 @@ export interface ShardData {
   cleanOffsets: readonly PartitionOffset[]
   recoveryPoints: readonly PartitionOffset[]
   lossMs: number
+  untornTopics: readonly string[]
   /** The last wall clock time that an earlier run trusted, or null. */
   trustedTimeMs: number | null
 }
@@ -103,9 +104,9 @@ export interface ShardApi {
   isAllReplicated(): boolean
   /** For DescribeLogDirs. */
   logSizes(): readonly LogSize[]
-  damage(): DamageReport
+  damage(isComplete: boolean): DamageReport
   /** See `LocalLogs`. */
-  acceptLoss(acceptance: LossAcceptance): Promise<boolean>
+  acceptLosses(acceptances: readonly LossAcceptance[]): Promise<(LossRefusal | undefined)[]>
   /** For DescribeProducers: one list for each partition, empty if another shard owns it. */
   activeProducers(partitions: readonly PartitionName[]): readonly (readonly ActiveProducer[])[]
 

@@ -54,7 +54,9 @@ export class TierDeletions {
     try {
       this.#known = new Map(JSON.parse(text ?? '[]'))
     } catch {
-      throw new Error(`${this.#path} is corrupt: remove it, and look for deleted topics with \`millrace tier list\``)
+      this.#options.log.warn(
+        `${this.#path} is corrupt, and is made anew: look for deleted topics with \`millrace tier list\``,
+      )
     }
     this.#isOpen = true
     this.#update(tieredTopics(image), deleted)

@@ -6,11 +6,9 @@ import { LIMITS } from '../../config/limits.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
 import { type Checkpoint, SHARD_FILE } from '../../journal/checkpoint.ts'
 import { Incarnations, incarnationFilesIn } from '../../journal/incarnations.ts'
-import { readRunEpoch } from '../../journal/run-epoch.ts'
+import { bootId } from '../../lib/boot-id.ts'
 import { DryRunDisk } from '../../lib/dry-run-disk.ts'
 import type { Disk } from '../../lib/env.ts'
-import { Pool } from '../../lib/pool.ts'
-import { Batch } from '../../log/batch.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import { PartitionLog } from '../../log/partition-log.ts'
 import { Arena, createArenaMemory } from '../../memory/arena.ts'
@@ -21,6 +19,8 @@ import { METADATA_TOPIC } from '../../model/ids.ts'
 import { PartitionMap } from '../../model/partition-map.ts'
 import { type Uuid, uuidToWords, ZERO_UUID } from '../../model/uuid.ts'
 import type { Native } from '../../native/contract.ts'
+import { mendIdentities } from '../../raft/store/copies/identity-copy.ts'
+import { mendFromCopies } from '../../raft/store/copies/mending.ts'
 import { readLogDirectory } from '../../raft/store/log-directory.ts'
 import { metadataDirectory } from '../../raft/store/metadata-log.ts'
 import { recoverMetadata } from '../../raft/store/recovery.ts'
@@ -30,28 +30,17 @@ import { LogStartCheckpoint } from '../../storage/disk/log-start-checkpoint.ts'
 import { CLEAN_OFFSETS_FILE, OffsetCheckpoint } from '../../storage/disk/offset-checkpoint.ts'
 import { METADATA_FILE, topicIdIn } from '../../storage/disk/renamed-directories.ts'
 import { listStrays, STRAYS_KEPT_MS } from '../../storage/disk/stray-directories.ts'
+import { type Evidence, knownOf } from '../../storage/recovery/evidence.ts'
+import { readLastRun, untornTopicsOf } from '../../storage/recovery/last-run.ts'
 import { recoverLog } from '../../storage/recovery/log-recovery.ts'
-import { Replay } from '../../storage/recovery/replay.ts'
-import { type Rows, restoreLogStart, rowsOf, trustedCheckpoints } from '../../storage/recovery/shard-recovery.ts'
-import { type EntriesByPartition, logStartOf, NO_ENTRIES } from '../../storage/write/journal-entries.ts'
-import { isBatchIntact } from '../../wire/record-batch.ts'
+import { trustedCheckpoints } from '../../storage/recovery/shard-recovery.ts'
 import { withFile } from './dump-context.ts'
+import type { Finding } from './finding.ts'
+import { JournalCheck } from './journal-check.ts'
 import { checkSegments, faultsOf } from './segment-check.ts'
 
 /** A longer file cannot be a journal, so no memory is allocated for it. */
 const JOURNAL_FILE_BYTES_MAX = 1 << 30
-
-/**
- * `whole`: intact. `torn`: the next start discards a last write that a crash may have interrupted. `stray`: it belongs to no partition.
- * `damaged`: fsynced data is corrupt or missing, or an index is wrong.
- */
-export type Verdict = 'whole' | 'torn' | 'stray' | 'damaged'
-
-export interface Finding {
-  readonly log: string
-  readonly verdict: Verdict
-  readonly detail: string
-}
 
 export interface CheckOptions {
   readonly disk: Disk
@@ -86,10 +75,13 @@ class DirectoryCheck {
   readonly #written = new Set<string>()
   #directoryId: Uuid = ZERO_UUID
   #nodeId = -1
+  #untornTopics: readonly Uuid[] = []
   /** The journals cannot be read, so the next start truncates nothing. */
   #isStartRefused = false
   readonly #native: Native
-  readonly #report: (finding: Finding) => void
+  readonly #print: (finding: Finding) => void
+  /** With a damaged journal, a log counts as whole only after the replay. Its finding waits here until then. */
+  #wholeSoFar: Map<string, Finding> | null = null
   readonly #image = new MetadataImage()
   readonly #logs = new PartitionMap<PartitionLog>()
   /** The recovery points by topic and partition, if another broker implementation used the directory last. */
@@ -105,59 +97,79 @@ class DirectoryCheck {
     this.#firstDirectory = firstDirectory
     this.#metadataLogDir = metadataLogDir
     this.#native = native
-    this.#report = report
+    this.#print = report
   }
 
   async run(): Promise<void> {
+    const [identity] = await mendIdentities(this.#disk, [this.#directory], null)
+    if (identity !== undefined) return this.#onDamagedFile(identity)
     // Without the metadata it is unknown which logs should exist.
     if (!(await this.#attempt(METADATA_TOPIC, () => this.#readMetadata()))) return
-    let checkpoints: Checkpoint[] = []
     const arena = await this.#arena()
-    const journal = new JournalCheck(arena, this.#native, this.#disk, this.#directory, this.#logs, this.#report)
-    let controls: EntriesByPartition = new PartitionMap()
+    const starts = this.#starts
+    let evidence: Evidence = {
+      journals: [],
+      rows: new PartitionMap(),
+      journalEntries: new PartitionMap(),
+      lostWrites: null,
+      starts,
+    }
+    let journal: JournalCheck | null = null
     const isJournalReadable = await this.#attempt('journal', async () => {
-      await readRunEpoch(this.#disk, this.#directory)
-      const broker = this.#image.brokers.get(this.#nodeId)
-      const files = incarnationFilesIn(this.#disk, [this.#firstDirectory, this.#directory])
-      const { isForeign } = await Incarnations.open(files, broker?.incarnationId ?? null)
-      // After another broker implementation, a start ignores the journals and checkpoints, and uses only the segments.
-      if (isForeign) {
-        this.#recoveryPoints = await readRecoveryPoints(this.#disk, this.#directory)
-        return null
+      const checkpoints = await this.#readCheckpoints()
+      const options = {
+        arena,
+        native: this.#native,
+        disk: this.#disk,
+        directory: this.#directory,
+        report: (finding: Finding) => this.#report(finding),
       }
-      checkpoints = await trustedCheckpoints(this.#disk, this.#directory, this.#native)
-      for (const { corruptPath, generation } of checkpoints) {
-        if (corruptPath === null) continue
-        const detail = `its copy is intact, and the next start uses that: generation ${generation}`
-        this.#report({ log: corruptPath.slice(this.#directory.length + 1), verdict: 'damaged', detail })
-      }
-      controls = await journal.replay.collectEntries(checkpoints)
+      journal = new JournalCheck({ ...options, logs: this.#logs }, checkpoints)
+      evidence = await journal.open(starts)
       return null
     })
-    const rows = rowsOf(checkpoints)
     this.#isStartRefused = !isJournalReadable
+    if (evidence.journals.some(({ damage }) => damage !== null)) this.#wholeSoFar = new Map()
     for (const topic of this.#image.topics.all()) {
       for (const partition of topic.partitions.keys()) {
         if (!this.#isHere(topic, partition)) continue
-        await this.#attempt(`${topic.name}-${partition}`, () => this.#checkLog(topic, partition, rows, controls))
+        await this.#attempt(`${topic.name}-${partition}`, () => this.#checkLog(topic, partition, evidence))
       }
     }
     if (isJournalReadable) {
-      await this.#attempt('journal', async () => {
-        await journal.replay.run(checkpoints, (topicId, partition) => {
-          const log = this.#logs.get(topicId, partition)
-          if (log === undefined) this.#noteUnknown(topicId, partition)
-          return log ?? null
-        })
-        for (const log of this.#logs.values()) {
-          const control = controls.get(log.identity.topicId, log.identity.partition) ?? NO_ENTRIES
-          await restoreLogStart(NOTHING_DRAINS, log, this.#starts, control, rows)
-        }
-        const { batches, bytes } = journal.replay
-        return `${batches} batches with ${bytes} bytes that are not in a segment yet`
-      })
+      await this.#attempt('journal', () =>
+        journal!.run(evidence, (topicId, partition) => this.#noteUnknown(topicId, partition)),
+      )
     }
+    for (const finding of this.#wholeSoFar?.values() ?? []) this.#print(finding)
+    this.#wholeSoFar = null
     await this.#reportStrays()
+  }
+
+  #report(finding: Finding): void {
+    if (this.#wholeSoFar !== null && finding.verdict === 'whole') this.#wholeSoFar.set(finding.log, finding)
+    else {
+      this.#wholeSoFar?.delete(finding.log)
+      this.#print(finding)
+    }
+  }
+
+  /** After another broker implementation, a start ignores the journals and checkpoints, and uses only the segments. */
+  async #readCheckpoints(): Promise<Checkpoint[]> {
+    const broker = this.#image.brokers.get(this.#nodeId)
+    const files = incarnationFilesIn(this.#disk, [this.#firstDirectory, this.#directory])
+    const { isForeign } = await Incarnations.open(files, broker?.incarnationId ?? null)
+    if (isForeign) {
+      this.#recoveryPoints = await readRecoveryPoints(this.#disk, this.#directory)
+      return []
+    }
+    const checkpoints = await trustedCheckpoints(this.#disk, this.#directory, this.#native)
+    for (const { corruptPath, generation } of checkpoints) {
+      if (corruptPath === null) continue
+      const detail = `its copy is intact, and the next start uses that: generation ${generation}`
+      this.#report({ log: corruptPath.slice(this.#directory.length + 1), verdict: 'damaged', detail })
+    }
+    return checkpoints
   }
 
   /** An exception counts as corruption. `action` resolves to the detail of an intact log, or to null if it has reported by itself. */
@@ -174,6 +186,12 @@ class DirectoryCheck {
 
   async #readMetadata(): Promise<string | null> {
     const { crc32c } = this.#native
+    const mended = await mendFromCopies(this.#disk, metadataDirectory(this.#metadataLogDir), crc32c)
+    if (mended.length > 0) {
+      throw new Error(
+        `${mended.join(', ')}: missing or damaged. The next start mends that from its copy. Check the rest afterwards`,
+      )
+    }
     const metadata = await recoverMetadata({ disk: this.#disk, logDirectory: this.#metadataLogDir, crc32c })
     await metadata.log.close()
     const { snapshot, batches } = metadata
@@ -186,10 +204,17 @@ class DirectoryCheck {
     }
     const { nodeId, directoryId } = (await readLogDirectory(this.#disk, this.#directory))!
     this.#nodeId = nodeId
+    this.#untornTopics = untornTopicsOf(await readLastRun(this.#disk, this.#directory, bootId(), 0))
     this.#directoryId = directoryId
+    const onMalformed = (path: string) => this.#onDamagedFile(path)
     const topicIdOf = (topic: string) => this.#image.topics.byName(topic)?.topicId
-    const starts = await LogStartCheckpoint.open(this.#disk, this.#directory, topicIdOf)
-    const cleaned = await OffsetCheckpoint.open(this.#disk, `${this.#directory}/${CLEAN_OFFSETS_FILE}`, topicIdOf)
+    const starts = await LogStartCheckpoint.open(this.#disk, this.#directory, topicIdOf, onMalformed)
+    const cleaned = await OffsetCheckpoint.open(
+      this.#disk,
+      `${this.#directory}/${CLEAN_OFFSETS_FILE}`,
+      topicIdOf,
+      onMalformed,
+    )
     this.#cleanOffsets = new Map(
       cleaned.offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]),
     )
@@ -214,12 +239,7 @@ class DirectoryCheck {
     return isUnplaced(id) ? this.#directory === this.#firstDirectory : indexOfDirectory([this.#directoryId], id!) === 0
   }
 
-  async #checkLog(
-    topic: TopicImage,
-    partition: number,
-    rows: Rows,
-    controls: EntriesByPartition,
-  ): Promise<string | null> {
+  async #checkLog(topic: TopicImage, partition: number, evidence: Evidence): Promise<string | null> {
     const { name, topicId } = topic
     const { leaderEpoch } = topic.partitions[partition]!
     const config = topicSettings(this.#image.configs.ofTopic(name), () => undefined)
@@ -229,27 +249,24 @@ class DirectoryCheck {
       partition,
       directory: `${this.#directory}/${name}-${partition}`,
     }
-    const control = controls.get(topicId, partition) ?? NO_ENTRIES
-    const { syncedOffset, intendedOffset, truncationOffset, fullTruncationOffset } = control
+    const known = knownOf(identity, evidence)
+    const { syncedOffset, checkpointRow } = known
     const hasGaps = config.cleanupPolicy.compact || (this.#cleanOffsets.get(`${name} ${partition}`) ?? 0) > 0
-    const checkpointRow = rows.get(topicId, partition)
     if ((checkpointRow?.drainedOffset ?? 0) > 0 || syncedOffset > 0) this.#written.add(`${name}-${partition}`)
     this.#disk.reset()
     const recovered = await recoverLog({
+      ...known,
       disk: this.#disk,
       identity,
       config,
-      mayHaveGaps: rows.isEmpty && hasGaps,
+      mayHaveGaps: known.isForeign && hasGaps,
       leaderEpoch,
-      checkpointRow,
-      logStartOffset: logStartOf(control, this.#starts.get(`${name} ${partition}`) ?? 0),
-      truncationOffset,
-      fullTruncationOffset,
-      intendedOffset,
       syncedOffset: Math.max(syncedOffset, this.#recoveryPoints.get(`${name} ${partition}`) ?? 0),
+      isRestJournaled: checkpointRow === undefined && !known.isForeign && config.durable && !known.mayLackEntries,
+      isUntorn: this.#untornTopics.includes(topicId) && !config.durable && !known.isForeign,
+      onDamagedFile: (path) => this.#onDamagedFile(path),
       evictFile: this.#native.evictFile,
       crc32c: this.#native.crc32c,
-      isBatchIntact: (bytes) => isBatchIntact(bytes, this.#native.crc32c),
       nowMs: 0,
     })
     const holes = recovered.damage?.holes ?? []
@@ -270,6 +287,11 @@ class DirectoryCheck {
     if (torn === null) return detailOf(recovered.segments, recovered)
     this.#report({ log: `${name}-${partition}`, verdict: 'torn', detail: torn })
     return null
+  }
+
+  #onDamagedFile(path: string): void {
+    const detail = 'it is missing or damaged: the next start makes it anew, and no record is lost by that'
+    this.#report({ log: path.replace(`${this.#directory}/`, ''), verdict: 'damaged', detail })
   }
 
   /** Describes what recovery would truncate. Those bytes are in the journal, or were never acknowledged. */
@@ -334,53 +356,6 @@ class DirectoryCheck {
     const { arenaBlockBytes } = LIMITS
     const blocks = Math.ceil(Math.min(bytes, JOURNAL_FILE_BYTES_MAX) / arenaBlockBytes)
     return new Arena(createArenaMemory(Math.max(1, blocks) * arenaBlockBytes, arenaBlockBytes))
-  }
-}
-
-const NOTHING_DRAINS = { drainer: { drainTo: async () => undefined } }
-
-/** Replays the journals onto the logs, and releases the batches whenever the arena is full. */
-class JournalCheck {
-  readonly replay: Replay
-  readonly #logs: PartitionMap<PartitionLog>
-  readonly #arena: Arena
-
-  constructor(
-    arena: Arena,
-    native: Native,
-    disk: Disk,
-    directory: string,
-    logs: PartitionMap<PartitionLog>,
-    report: CheckOptions['report'],
-  ) {
-    this.#arena = arena
-    this.#logs = logs
-    this.replay = new Replay({
-      shardIndex: 0,
-      shards: 1,
-      disk,
-      directory,
-      arena,
-      native,
-      drainer: { onAppended: () => undefined },
-      makeRoom: () => this.#releaseWrite(),
-      batches: new Pool(() => new Batch()),
-      nowMs: 0,
-      onDiscarded: (path, position, bytes) => {
-        const detail = `the next start ignores its last write, of ${bytes} bytes from byte ${position} on`
-        report({ log: path.slice(directory.length + 1), verdict: 'torn', detail })
-      },
-      onUnreadableManifest: (path) => {
-        const detail = 'its checksum is wrong, so the next start cannot tell whether the journal is complete'
-        report({ log: path.slice(directory.length + 1), verdict: 'torn', detail })
-      },
-    })
-  }
-
-  async #releaseWrite(): Promise<void> {
-    for (const { tail } of this.#logs.values()) {
-      while (tail !== null && tail.count > 0) this.#arena.release(tail.shift().block)
-    }
   }
 }
 

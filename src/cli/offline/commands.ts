@@ -8,9 +8,9 @@ import type { Disk } from '../../lib/env.ts'
 import { realDisk } from '../../lib/real-env.ts'
 import { showingProgress } from '../progress.ts'
 import type { Terminal } from '../terminal.ts'
-import type { Finding } from './check.ts'
 import { bytesBelow, countedDisk } from './counted-disk.ts'
 import type { Row } from './dump-context.ts'
+import type { Finding } from './finding.ts'
 
 interface DumpOptions {
   readonly records?: boolean

@@ -1,6 +1,6 @@
 // Dumps the batches of a segment, the metadata log or a metadata snapshot, optionally with their records.
 import { decompressedBatch } from '../../compression/record-batches.ts'
-import { forEachBatch } from '../../log/read/segment-walk.ts'
+import { forEachBatch } from '../../log/read/batch-iteration.ts'
 import { Codec } from '../../model/codec.ts'
 import { MetadataDecoder } from '../../raft/store/record-codec.ts'
 import {

@@ -2,8 +2,8 @@
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { BatchOrder } from '../../log/batch-order.ts'
 import { type Damage, NO_OFFSET } from '../../log/damage.ts'
-import type { RecoveredLog } from '../../log/partition-log.ts'
-import { type BatchVisitor, forEachBatch } from '../../log/read/segment-walk.ts'
+import { type BatchVisitor, forEachBatch } from '../../log/read/batch-iteration.ts'
+import type { RecoveredLog } from '../../log/recovered-log.ts'
 import { checkerOfIndexFiles, IndexCheck } from '../../log/segment/index-check.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import { BlockSums, differences, readChecksums } from '../../log/segment/segment-checksums.ts'
@@ -55,7 +55,8 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
 export function faultsOf({ holes, missingCount, segments, refetchOffset, isShort }: Damage): string[] {
   const faults = Array.from(segments, (baseOffset) => `the segment at offset ${baseOffset} awaits its repair`)
   if (holes.length > 0) faults.push(`it lacks ${holesInWords({ holes, missingCount })}`)
-  if (refetchOffset !== NO_OFFSET || isShort) faults.push('it is being copied anew from its leader')
+  if (faults.length === 0 && isShort) faults.push('it may lack records at its end')
+  if (faults.length === 0 && refetchOffset !== NO_OFFSET) faults.push('it is being copied anew from its leader')
   return faults
 }
 

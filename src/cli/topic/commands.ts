@@ -1,5 +1,6 @@
 // `millrace topic`: lists, describes, creates, alters and deletes topics, and deletes their records.
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { AcceptLossOptions } from '../../client/admin/losses.ts'
 import {
   addPartitions,
   createTopic,
@@ -24,7 +25,7 @@ import {
 } from '../remote.ts'
 import { table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
-import { type AcceptLossOptions, acceptLosses } from './accept-loss.ts'
+import { acceptLossesOf } from './accept-loss.ts'
 import { deleteRecordsOf, expectedDeletion } from './delete-records.ts'
 import { describeTopics } from './describe.ts'
 import { showHotSpots } from './hot.ts'
@@ -105,11 +106,18 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
         options.dryRun ? expectedDeletion(cluster, choice, before) : deleteRecordsOf(terminal, cluster, choice, before),
       )
     })
-  changing(topic.command('accept-loss').description('Give up records that a disk has lost, and that no replica has.'))
-    .argument('<topic[:partition,...]>', 'a topic, or some of its partitions', parseTopicChoice)
+  const accepting: Command = changing(
+    topic.command('accept-loss').description('Give up records that a disk has lost, and that no replica has.'),
+  )
+    .argument('[topic[:partition,...]]', 'a topic, or some of its partitions', parseTopicChoice)
+    .option('--all', 'do so in every topic')
     .option('--force', 'do so although a replica is down that may have them')
-    .action((choice: TopicChoice, options: RemoteOptions & AcceptLossOptions) =>
-      runInCluster(options, terminal, (cluster) => acceptLosses(cluster, choice, options)),
+    .action(
+      (choice: TopicChoice | undefined, options: RemoteOptions & AcceptLossOptions & { readonly all?: boolean }) => {
+        if ((choice === undefined) !== (options.all === true))
+          return accepting.error("error: either a topic or '--all' must be given")
+        return runInCluster(options, terminal, (cluster) => acceptLossesOf(cluster, choice ?? null, options))
+      },
     )
   changing(topic.command('delete').description('Delete topics and their records.'))
     .argument('<topics...>')

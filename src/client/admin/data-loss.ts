@@ -16,7 +16,7 @@ function queueLines({ group, offsets }: Groups[number]): string[] {
     const { notices = [], lost, overtaken } = each.records ?? {}
     return [
       ...notices,
-      ...(lost ? [`${lost} records were deleted or compacted away before they were settled`] : []),
+      ...(lost ? [`${lost} offsets were deleted, compacted away or given up as lost before they were settled`] : []),
       ...(overtaken ? [`up to ${overtaken} unsettled records have been deleted since the group's last fetch`] : []),
     ].map((text) => `${group}: ${nameOf(each)}: ${text}`)
   })

@@ -3,11 +3,10 @@ import { freeIfAlone } from '../../lib/free-now.ts'
 import { groupBy } from '../../lib/group-by.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { verifyMark } from '../../model/offset-marks.ts'
 import type { PartitionData } from '../../wire/generated/01-fetch.ts'
 import { batchBaseOffset, batchLastOffset } from '../../wire/record-batch.ts'
 import { listOf } from '../../wire/rows.ts'
-import { fetch, listOffsets } from '../apis.ts'
+import { fetch } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { scanBatches } from '../fetched-batches.ts'
 import { SIZE_BYTES } from '../frames.ts'
@@ -16,6 +15,7 @@ import { NO_LEADER } from '../routing/metadata.ts'
 import { BACKOFF_MS, Failures, isTransient } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
 import { OVERDUE_MS } from '../routing/topic-leaders.ts'
+import { isDamagedAt, plausiblePartOf } from '../suspect-batches.ts'
 import { unreadable } from '../unreadable.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import type { Item } from './partition-work.ts'
@@ -167,12 +167,9 @@ export class Fetcher<Each extends Item> {
   async #reportCorrupt(leaderId: number, source: Source<Each>): Promise<void> {
     const { leaders, partition } = source.of
     const offset = source.suspectOffset!
-    const partitions = [{ partitionIndex: partition, currentLeaderEpoch: -1, timestamp: verifyMark(offset) }]
-    const request = { replicaId: -1, isolationLevel: 0, topics: [{ name: leaders.topic, partitions }], timeoutMs: 0 }
-    const { topics } = await this.#at(leaderId, (leader) => leader.request(listOffsets, request))
-    const found = topics[0]?.partitions[0]
-    if (found?.errorCode === ErrorCode.KafkaStorageError) throwIfError(found.errorCode)
-    const isDamaged = found?.timestamp === verifyMark(offset) && found.offset > offset
+    const isDamaged = await this.#at(leaderId, (leader) =>
+      isDamagedAt(leader, { topic: leaders.topic, partition }, offset),
+    )
     source.suspectOffset = null
     source.checkedOffset = isDamaged ? null : offset
   }
@@ -235,14 +232,17 @@ export class Fetcher<Each extends Item> {
     const position = of.position!
     const { from, to } = position.wanted
     const batches: Uint8Array[] = []
+    const isChecked = source.checkedOffset === position.offset
+    const { length, suspectOffset } = plausiblePartOf(records, position.offset!, isChecked)
+    source.suspectOffset = suspectOffset
     try {
-      const end = scanBatches(records, listOf(abortedTransactions), (batch, view) => {
+      const end = scanBatches(records.subarray(0, length), listOf(abortedTransactions), (batch, view) => {
         if (batchLastOffset(view, 0) >= from && batchBaseOffset(view, 0) < to) batches.push(batch)
       })
       if (end === null) return
       position.advance(end)
     } catch (error) {
-      if (source.checkedOffset === position.offset) this.#giveUp(source, error)
+      if (isChecked) this.#giveUp(source, error)
       else source.suspectOffset = position.offset
       return
     }

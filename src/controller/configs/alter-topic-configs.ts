@@ -5,12 +5,13 @@ import { topicConfigs, validateTopicConfigs } from '../../config/topic-configs.t
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import { mirrorStateOf } from '../../metadata/mirrors.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { isInternalTopic } from '../../model/internal-topics.ts'
 import { isLocalConfig, isReadOnly, readOnlyMessage } from '../../model/mirror.ts'
 import type { MetadataRecord } from '../../wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { clearedBy } from '../eligible-replicas.ts'
 import type { ControllerState, Outcome } from '../state.ts'
-import { isInternalTopic, validateTopicName } from '../topic-names.ts'
+import { validateTopicName } from '../topic-names.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 
 export function alterTopicConfigs(

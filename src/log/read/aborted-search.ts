@@ -15,15 +15,20 @@ export const ABORTED_PER_RESPONSE_MAX = 1024
 
 type AbortedBySegment = ReadonlyMap<Segment, readonly AbortedTransaction[]>
 
+/** Replaces a sealed segment's index that is missing or corrupt. Rejects if the batches cannot tell. */
+export type RebuildAborted = (log: PartitionLog, segment: Segment) => Promise<readonly AbortedTransaction[]>
+
 export class AbortedSearch implements StableRead {
   readonly #disk: Disk
   readonly #indexes: LoadedIndexes
+  readonly #rebuild: RebuildAborted
   found: readonly AbortedTransaction[] = NONE_ABORTED
   limit = 0
   /** The segment whose transaction index must be loaded first; null if the search is done. */
   #missing: Segment | null = null
 
-  constructor(disk: Disk, indexes: LoadedIndexes) {
+  constructor(disk: Disk, indexes: LoadedIndexes, rebuild: RebuildAborted) {
+    this.#rebuild = rebuild
     this.#disk = disk
     this.#indexes = indexes
   }
@@ -52,10 +57,8 @@ export class AbortedSearch implements StableRead {
     const loaded = new Map<Segment, readonly AbortedTransaction[]>()
     while (!this.run(log, offset, loaded)) {
       const segment = this.#missing!
-      const aborted = await loadAborted(this.#disk, segment)
-      if (aborted === null && !segment.isGone) {
-        throw new Error(`${segment.indexPath('txnindex')} is corrupt: the next start rebuilds it`)
-      }
+      const aborted =
+        (await loadAborted(this.#disk, segment)) ?? (segment.isGone ? null : await this.#rebuild(log, segment))
       loaded.set(segment, aborted ?? NONE_ABORTED)
       if (aborted === null || segment.aborted !== null) continue
       segment.aborted = aborted

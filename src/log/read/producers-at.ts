@@ -6,7 +6,8 @@ import { batchBaseOffset } from '../../wire/record-batch.ts'
 import { ProducerState } from '../producers/producer-state.ts'
 import { decodeProducerSnapshot, snapshotOffsets, stateOf } from '../segment/producer-snapshot.ts'
 import { segmentPath } from '../segment/segment.ts'
-import { countProducer, forEachBatch } from './segment-walk.ts'
+import { forEachBatch } from './batch-iteration.ts'
+import { countProducer } from './segment-walk.ts'
 
 const SNAPSHOT_BYTES_MAX = 2 ** 29
 

@@ -12,6 +12,7 @@ import type { OffsetIndex } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentFiles } from '../segment/segment-files.ts'
 import { type FetchIsolation, fileLimitOf, limitOf, positionOf, type StableRead } from './commit-limit.ts'
+import type { SendSuspicion } from './send-suspicion.ts'
 
 const ROWS_MAX = 1024
 /** About the number of bytes between two index entries. */
@@ -34,8 +35,17 @@ export class LogReader {
   readonly #tables: SliceTables
   readonly #holds: DescriptorHolds
   readonly #indexes: LoadedIndexes
+  readonly #suspicion: SendSuspicion
 
-  constructor(disk: Disk, files: SegmentFiles, tables: SliceTables, holds: DescriptorHolds, indexes: LoadedIndexes) {
+  constructor(
+    disk: Disk,
+    files: SegmentFiles,
+    tables: SliceTables,
+    holds: DescriptorHolds,
+    indexes: LoadedIndexes,
+    suspicion: SendSuspicion,
+  ) {
+    this.#suspicion = suspicion
     this.#disk = disk
     this.#files = files
     this.#tables = tables
@@ -78,7 +88,7 @@ export class LogReader {
     const segment = log.segmentOf(offset)
     const offsets = segment.offsetIndex
     // A file may be open while its index is only on disk.
-    if (offsets === null || log.damage !== null) return false
+    if (offsets === null || log.damage !== null || this.#holds.areFilesSuspect) return false
     const file = this.#files.fileOf(segment)
     const position = positionOf(log, segment, offset)
     const limit = limitOf(log, kind)
@@ -110,6 +120,16 @@ export class LogReader {
     for (let from = offset; !log.isClosed && offset >= log.localStartOffset; ) {
       const segment = log.segmentOf(from)
       if (log.readableFrom(from) > from) throw new UnreadableOffsetError(segment, from)
+      if (from < segment.baseOffset && log.hasGaps) {
+        // The log begins with a gap, and its first segment may have no file yet.
+        if (segment.baseOffset >= limitFrom(log, from, kind)) return false
+        from = segment.baseOffset
+      }
+      if (from > offset && this.isInMemory(log, from)) {
+        if (!this.readMemory(log, from, bytesMax, kind)) return false
+        onTable(this.#tables)
+        return true
+      }
       const file = await this.#files.openToRead(segment)
       if (file === null) {
         if (segment.isGone) continue
@@ -133,6 +153,10 @@ export class LogReader {
         if (first !== null) {
           if (first.position >= readableBytes) return false
           const end = endOfResponse(offsets, readableBytes, first.position, first.length, bytesMax)
+          if (this.#holds.areFilesSuspect) {
+            await this.#suspicion.requireReadable(log, segment, file, { from: first.position, to: end })
+            if (log.isClosed) return false
+          }
           if (!this.#tables.begin(1, abortedMax(kind))) return false
           this.#tables.addFile(file.descriptor, holder, first.position, end - first.position)
           this.#tables.hasMore = end < readableBytes || hasMoreAfter(log, segment, limit)
@@ -150,10 +174,6 @@ export class LogReader {
       const holeOffset = log.readableUpTo(from)
       if (holeOffset <= next.baseOffset) throw new UnreadableOffsetError(segment, holeOffset)
       from = Math.max(from, next.baseOffset)
-      if (!this.isInMemory(log, from)) continue
-      if (!this.readMemory(log, from, bytesMax, kind)) return false
-      onTable(this.#tables)
-      return true
     }
     return false
   }

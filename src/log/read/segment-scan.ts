@@ -4,7 +4,7 @@
 // No CRC covers a batch's base offset. So a batch that does not begin where the one before it ends needs the
 // confirmation of the batch after it. That also keeps the search from taking a batch within a record's value.
 import type { Crc32c } from '../../lib/crc32c.ts'
-import { DiskError, type DiskFile } from '../../lib/env.ts'
+import { type Readable, readAround } from '../../lib/read-around.ts'
 import type { OffsetRange } from '../../model/damage.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -20,15 +20,9 @@ import type { CorruptRange } from '../segment/segment.ts'
 
 /** Validating this many bytes takes well under a millisecond, so a scan delays no tick. */
 const WINDOW_BYTES = 256 << 10
-/** After EIO the file is read again in blocks of the usual file system. */
-const BLOCK_BYTES = 4096
-/** This stands in for an unreadable byte. Zeros would be right too often. */
-const UNREADABLE = 0xa5
 /** A batch's CRC covers its bytes from here on. */
 const CRC_FROM = 21
 const MAGIC_AT = 16
-
-export type Readable = Pick<DiskFile, 'read'>
 
 export interface ScanRules {
   readonly crc32c: Crc32c
@@ -231,30 +225,5 @@ class FileWindow {
     if (read < wanted) this.fileEnd = position + read
     this.#from = position
     this.#to = position + read
-  }
-}
-
-/** Reads like `DiskFile.read`, but fills the blocks that return EIO with bytes that no batch has. */
-export async function readAround(file: Readable, into: Uint8Array, position: number): Promise<number> {
-  const whole = await tryToRead(file, into, position)
-  if (whole !== null) return whole
-
-  let filled = 0
-  while (filled < into.length) {
-    const block = into.subarray(filled, filled + BLOCK_BYTES - ((position + filled) % BLOCK_BYTES))
-    const read = await tryToRead(file, block, position + filled)
-    if (read === null) block.fill(UNREADABLE)
-    else if (read < block.length) return filled + read
-    filled += block.length
-  }
-  return filled
-}
-
-async function tryToRead(file: Readable, into: Uint8Array, position: number): Promise<number | null> {
-  try {
-    return await file.read(into, position)
-  } catch (error) {
-    if (error instanceof DiskError && error.code === 'EIO') return null
-    throw error
   }
 }

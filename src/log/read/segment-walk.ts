@@ -3,15 +3,18 @@
 // Used at startup only. A journaled log must be intact up to its last reference, and is walked up to its last intent. For a direct log, or one without a
 // checkpoint row, nothing says where it ends. It is truncated at the first batch that is torn, or does not begin where the previous one
 // ended. The remainder is fsynced before it is served.
+//
+// Where no crash can explain a bad or missing batch, it is damage. The walk records that, and goes on after it.
 import type { TopicSettings } from '../../config/topic-configs.ts'
+import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
+import { readAround } from '../../lib/read-around.ts'
 import { ReadablePart } from '../../lib/readable-part.ts'
 import { type EvictFile, settleFile } from '../../lib/settle-file.ts'
 import { localProducersFrom } from '../../model/mirror.ts'
 import type { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import {
   BATCH_HEADER_BYTES,
-  BATCH_MAGIC,
   batchBaseOffset,
   batchBaseSequence,
   batchBytes,
@@ -20,27 +23,28 @@ import {
   batchIsTransactional,
   batchLastOffset,
   batchLeaderEpoch,
-  batchMagic,
   batchMaxTimestamp,
   batchProducerEpoch,
   batchProducerId,
   batchRecordCount,
+  isBatchIntact,
 } from '../../wire/record-batch.ts'
+import { type Damage, UNKNOWN_END } from '../damage.ts'
 import type { LogIdentity } from '../identity.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
 import { Transactions } from '../producers/transactions.ts'
+import { storeAborted } from '../segment/aborted-index.ts'
 import { storeIndexes } from '../segment/index-files.ts'
 import { SEGMENT_GAP_MAX, Segment, segmentPath } from '../segment/segment.ts'
 import { removeSegmentFiles } from '../segment/segment-files.ts'
-
-const READ_BYTES = 1 << 20
+import { forEachBatch } from './batch-iteration.ts'
+import { scanSegment } from './segment-scan.ts'
 
 export interface WalkOptions {
   disk: Disk
   identity: LogIdentity
   config: TopicSettings
-  /** Whether the bytes are a batch with a valid CRC. */
-  isBatchIntact: (bytes: Uint8Array) => boolean
+  crc32c: Crc32c
   /** The log was truncated to this batch boundary, or further, and the journal has what came after. Infinity if it was not. */
   truncationOffset: number
   /** Offsets may be missing, because another broker compacted these segments. This broker's compaction leaves walked segments alone. */
@@ -50,15 +54,19 @@ export interface WalkOptions {
    * so a missing segment is detected. It is not set together with `mayHaveGaps`.
    */
   isSparse?: boolean
-  /** Everything before this offset is known to be fsynced, so a bad batch there is corrupt, not torn, and startup fails. 0 if unknown. */
+  /** Everything before this offset is known to be fsynced, so a bad batch there is corrupt, not torn. 0 if unknown. */
   syncedOffset: number
+  /** The kernel has kept running since the segments were written, so only their very last batch can be incomplete. */
+  isUntorn?: boolean
+  /** It gets the damage that the walk finds. Without it the walk fails instead, as it must in another broker's files. */
+  damage?: Damage
   /** No batch from this offset on was committed by being in the segments, whatever they have. Absent if that is unknown. */
   committedEndMax?: number
   /** The journal has every committed batch from `syncedOffset` on, so nothing is lost wherever the walk ends after that. */
   isRestJournaled?: boolean
   evictFile: EvictFile
   /** Called before bytes are truncated that may have been acknowledged. */
-  onDiscarded?: (path: string, position: number, bytes: number) => void
+  onDiscarded?: (path: string, position: number, bytes: number) => Promise<void>
   /** The wall-clock time, for producers whose last activity is unknown. */
   nowMs: number
 }
@@ -80,14 +88,17 @@ export interface Walked {
 export async function walkSegments(options: WalkOptions, walked: Walked, bases: readonly number[]): Promise<void> {
   const { disk, identity } = options
   const { segments } = walked
-  const first = segments.at(-1)?.baseOffset === bases[0] ? segments.length - 1 : segments.length
+  const isWalked = ({ baseOffset }: Segment) =>
+    baseOffset >= (bases[0] ?? Number.POSITIVE_INFINITY) && !isDamaged(options, baseOffset)
   let isIntact = true
   for (const [i, base] of bases.entries()) {
     const isPartlyKnown = segments.at(-1)?.baseOffset === base
-    if (isIntact && !isPartlyKnown && canBegin(options, walked, base))
-      await beginSegment(disk, identity, segments, base)
+    if (isIntact && !isPartlyKnown) {
+      if (await followsLoss(options, walked, base)) skipHole(options, walked, base)
+      if (canBegin(options, walked, base)) await beginSegment(disk, identity, segments, base)
+    }
     if (isIntact && segments.at(-1)?.baseOffset === base) {
-      isIntact = await walkSegment(options, walked, segments.at(-1)!, endOf(options, bases[i + 1]))
+      isIntact = await walkSegment(options, walked, bases[i + 1])
       // The segment began after a gap, and has lost all its batches.
       if (options.isSparse === true && base > walked.endOffset) isIntact = false
       continue
@@ -98,21 +109,52 @@ export async function walkSegments(options: WalkOptions, walked: Walked, bases: 
     await reportDiscarded(options, walked, segmentPath(identity.directory, base, 'log'), 0)
     await removeSegmentFiles(disk, identity.directory, base)
   }
-  for (const segment of segments.slice(first)) await storeIndexes(disk, segment)
+  const isEndLost = options.damage !== undefined && walked.endOffset < options.syncedOffset
+  if (isEndLost) skipHole(options, walked, options.syncedOffset)
+  const last = segments.at(-1)
+  const isLastClosed = last !== undefined && (isEndLost || isDamaged(options, last.baseOffset))
+  if (isLastClosed && last.baseOffset < walked.endOffset) await beginSegment(disk, identity, segments, walked.endOffset)
+
+  const stored = segments.filter((segment) => isWalked(segment) && bases.includes(segment.baseOffset))
+  for (const segment of stored) await storeIndexes(disk, segment)
   if (bases.length === 0) return
   // After a power cut, files that were removed must not come back, and the others must be there.
   await disk.syncDirectory(identity.directory)
-  for (const segment of segments.slice(first)) segment.isNameDurable = true
+  for (const segment of stored) segment.isNameDurable = true
 }
 
 async function beginSegment(disk: Disk, identity: LogIdentity, segments: Segment[], base: number): Promise<void> {
-  segments.at(-1)?.seal()
+  if (segments.at(-1)?.timeIndex) segments.at(-1)!.seal()
   const segment = new Segment(identity, base, 0)
   segments.push(segment)
   await disk.remove(segment.indexPath('index'))
   await disk.remove(segment.indexPath('timeindex'))
+  await disk.remove(segmentPath(identity.directory, base, 'txnsum'))
   await disk.remove(segment.indexPath('txnindex'))
   await disk.remove(segmentPath(identity.directory, base, 'checksums'))
+}
+
+function isDamaged({ damage }: WalkOptions, baseOffset: number): boolean {
+  return damage?.segments.has(baseOffset) === true
+}
+
+/** The log has been written without a tear up to this offset, so whatever is bad or missing before it is damage. */
+function untornEndOf(options: WalkOptions): number {
+  if (options.damage === undefined) return 0
+  return options.isUntorn ? limitOf(options) : options.syncedOffset
+}
+
+/** Whether the offsets between the walk's end and this segment are lost. An empty file may be left over from a truncation. */
+async function followsLoss(options: WalkOptions, walked: Walked, base: number): Promise<boolean> {
+  if (base <= walked.endOffset || base > untornEndOf(options) || canBegin(options, walked, base)) return false
+  return (await options.disk.sizeOf(segmentPath(options.identity.directory, base, 'log'))) > 0
+}
+
+function skipHole({ damage }: WalkOptions, walked: Walked, offset: number): void {
+  const hole = { from: walked.endOffset, to: offset }
+  damage!.addHole(hole)
+  damage!.passOver(hole)
+  walked.endOffset = offset
 }
 
 /** Returns an upper bound for a segment's offsets. No CRC covers them, so in a log with gaps only this detects one that is too large. */
@@ -122,8 +164,12 @@ function endOf({ mayHaveGaps, isSparse, syncedOffset }: WalkOptions, nextBase: n
 }
 
 /** Throws if the walk ends before the offset that is known to be fsynced. With gaps, offsets cannot prove that nothing is missing. */
-export function checkEnd({ syncedOffset, mayHaveGaps }: WalkOptions, { endOffset }: Walked, path: string): void {
-  if (syncedOffset === 0 || (endOffset >= syncedOffset && !mayHaveGaps)) return
+export function checkEnd(
+  { syncedOffset, mayHaveGaps, damage }: WalkOptions,
+  { endOffset }: Walked,
+  path: string,
+): void {
+  if (damage !== undefined || syncedOffset === 0 || (endOffset >= syncedOffset && !mayHaveGaps)) return
   throw new Error(`${path}: no intact batch at offset ${endOffset}, but the log was fsynced up to ${syncedOffset}`)
 }
 
@@ -154,27 +200,33 @@ async function reportDiscarded(options: WalkOptions, walked: Walked, path: strin
   if (options.onDiscarded === undefined || options.isRestJournaled || walked.endOffset >= limitOf(options)) return
   const file = await options.disk.open(path, 'read')
   try {
-    const bytes = (await file.size()) - position
-    const header = new Uint8Array(BATCH_HEADER_BYTES)
-    const hasHeader = (await file.read(header, position)) === BATCH_HEADER_BYTES
-    const view = new DataView(header.buffer)
-    // A killed process may leave the beginning of a write, which nobody was told about. Under an intent the batch may
-    // also be an acknowledged one with a damaged length.
-    const isUnfinished = batchBaseOffset(view, 0) === walked.endOffset && batchBytes(view, 0) > bytes
+    const size = await file.size()
+    // Under an intent the batch may also be an acknowledged one with a damaged length.
     const hasIntent = options.committedEndMax !== undefined
-    if (hasIntent ? bytes > 0 : hasHeader && !isUnfinished) options.onDiscarded(path, position, bytes)
+    const isHarmless = hasIntent ? size === position : await isUnfinished(file, position, walked.endOffset)
+    if (!isHarmless) await options.onDiscarded(path, position, size - position)
   } finally {
     await file.close()
   }
 }
 
-/** Applies every valid batch, and truncates the file after the last. Returns false if there was something to truncate. */
-async function walkSegment(
-  options: WalkOptions,
-  walked: Walked,
-  segment: Segment,
-  endOffset: number,
-): Promise<boolean> {
+/** Whether the file ends with the beginning of a write, which a killed process may leave, and which nobody was told about. */
+async function isUnfinished(file: DiskFile, position: number, offset: number): Promise<boolean> {
+  const header = new Uint8Array(BATCH_HEADER_BYTES)
+  if ((await readAround(file, header, position)) < BATCH_HEADER_BYTES) return true
+  const view = new DataView(header.buffer)
+  return batchBaseOffset(view, 0) === offset && batchBytes(view, 0) > (await file.size()) - position
+}
+
+/**
+ * Applies every valid batch of the last of `walked.segments`, and truncates the file after the last. Returns false if the log
+ * cannot go on in a later segment.
+ */
+async function walkSegment(options: WalkOptions, walked: Walked, nextBase: number | undefined): Promise<boolean> {
+  const segment = walked.segments.at(-1)!
+  // The part that the row knows is damaged, so nothing says where the later batches begin.
+  if (isDamaged(options, segment.baseOffset)) return true
+
   const file = await options.disk.open(segment.path, 'write')
   try {
     const size = await file.size()
@@ -182,6 +234,7 @@ async function walkSegment(
     const isUnproven = options.committedEndMax !== options.syncedOffset && size > segment.drainedBytes
     if (isUnproven) await settleFile(file, options.evictFile)
     const readable = new ReadablePart(file)
+    const endOffset = endOf(options, nextBase)
     await forEachBatch(readable, segment.drainedBytes, size, {
       mayFollow: (view, at) => {
         const baseOffset = batchBaseOffset(view, at)
@@ -189,14 +242,16 @@ async function walkSegment(
         return canFollow(options, walked, baseOffset) && lastOffset >= baseOffset && lastOffset < endOffset
       },
       onBatch: (bytes, view, at) => {
-        const isIntact = options.isBatchIntact(bytes)
-        if (isIntact) take(options, walked, segment, view, at)
-        if (isIntact && batchIsTransactional(view, at)) takeTransaction(walked, segment, bytes)
+        const isIntact = isBatchIntact(bytes, options.crc32c)
+        if (isIntact) take(options, walked, segment, bytes, view, at)
         return isIntact
       },
     })
+    const isAtDamage = size > segment.appendedBytes && walked.endOffset < untornEndOf(options)
+    if (isAtDamage && (await salvageRest(options, walked, file, nextBase))) return true
+
     // An unreadable block may be readable again later, so it ends only a log that needs nothing beyond it.
-    if (readable.error !== null && walked.endOffset < limitOf(options) && !options.isRestJournaled) {
+    if (readable.error !== null && !isAtDamage && walked.endOffset < limitOf(options) && !options.isRestJournaled) {
       // ext4 refuses to read the blocks of a failed write until it is mounted again.
       readable.error.message += '. If a write to this disk has failed before, unmount and mount it, and start again'
       throw readable.error
@@ -209,13 +264,70 @@ async function walkSegment(
     }
     if (!isUnproven || size > segment.appendedBytes) await file.sync()
     segment.syncedBytes = segment.appendedBytes
-    return size === segment.appendedBytes
+    return size === segment.appendedBytes || isAtDamage
   } finally {
     await file.close()
   }
 }
 
-function take({ config, nowMs }: WalkOptions, walked: Walked, segment: Segment, view: DataView, at: number): void {
+/**
+ * Applies the intact batches after the segment's first bad one, and leaves the file to a repair. Resolves to false if
+ * there are none, so that the bad bytes can simply be cut off.
+ */
+async function salvageRest(
+  options: WalkOptions,
+  walked: Walked,
+  file: DiskFile,
+  nextBase: number | undefined,
+): Promise<boolean> {
+  const damage = options.damage!
+  const segment = walked.segments.at(-1)!
+  const from = walked.endOffset
+  const size = await file.size()
+  const to = Math.min(nextBase ?? Number.POSITIVE_INFINITY, limitOf(options))
+  const mayLack = () => options.isSparse === true
+  let intactBytes = segment.appendedBytes
+  let isAtTear = false
+  await scanSegment(
+    file,
+    { crc32c: options.crc32c, position: intactBytes, size, offsets: { from, to }, mayLack },
+    {
+      onBatch: (batch, view, at, position) => {
+        if (isAtTear) return
+        take(options, walked, segment, batch, view, at)
+        intactBytes = position + batch.length
+      },
+      onDamage: ({ offsets }) => {
+        isAtTear ||= offsets.to > untornEndOf(options)
+      },
+      isDone: () => isAtTear,
+    },
+  )
+
+  const hasBadEnd = options.isUntorn && nextBase === undefined && walked.endOffset < limitOf(options)
+  if (hasBadEnd && !(await isUnfinished(file, intactBytes, walked.endOffset))) damage.requireEnd(UNKNOWN_END)
+  if (walked.endOffset === from) return false
+
+  damage.segments.add(segment.baseOffset)
+  damage.passOver({ from, to: walked.endOffset })
+  // The indexes that `take` has built have wrong positions.
+  const damaged = new Segment(segment.identity, segment.baseOffset, size)
+  damaged.aborted = segment.aborted
+  damaged.storedAbortedEntries = segment.storedAbortedEntries
+  walked.segments[walked.segments.length - 1] = damaged
+  await storeAborted(options.disk, damaged)
+  await file.sync()
+  return true
+}
+
+function take(
+  { config, nowMs }: WalkOptions,
+  walked: Walked,
+  segment: Segment,
+  batch: Uint8Array,
+  view: DataView,
+  at: number,
+): void {
   const baseOffset = batchBaseOffset(view, at)
   const lastOffset = batchLastOffset(view, at)
   const maxTimestamp = batchMaxTimestamp(view, at)
@@ -230,6 +342,7 @@ function take({ config, nowMs }: WalkOptions, walked: Walked, segment: Segment, 
   walked.endOffset = lastOffset + 1
   walked.leaderEpochs.assign(batchLeaderEpoch(view, at), baseOffset)
   countProducer(walked.producers, view, at, nowMs)
+  if (batchIsTransactional(view, at)) takeTransaction(walked, segment, batch)
 }
 
 /** Applies a batch to the producer state, so that a retry of it is still recognised. */
@@ -252,44 +365,4 @@ function takeTransaction(walked: Walked, segment: Segment, batch: Uint8Array): v
   const aborted = walked.transactions.add(batch, new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
   if (aborted !== null) segment.addAborted(aborted)
   walked.transactions.settle(walked.endOffset)
-}
-
-export interface BatchVisitor {
-  /** Decides by the batch's header, before memory is allocated for the rest. */
-  mayFollow(view: DataView, at: number): boolean
-  onBatch(bytes: Uint8Array, view: DataView, at: number): boolean
-}
-
-/** Visits the file's batches from `start` on, while lengths are valid and the visitor accepts. Resolves to the end of the last accepted. */
-export async function forEachBatch(
-  file: Pick<DiskFile, 'read'>,
-  start: number,
-  size: number,
-  visitor: BatchVisitor,
-): Promise<number> {
-  let bytes = new Uint8Array(Math.min(READ_BYTES, Math.max(size - start, BATCH_HEADER_BYTES)))
-  let view = new DataView(bytes.buffer)
-  let position = start
-  while (position + BATCH_HEADER_BYTES <= size) {
-    const read = await file.read(bytes.subarray(0, Math.min(bytes.length, size - position)), position)
-    let at = 0
-    let length = 0
-    while (at + BATCH_HEADER_BYTES <= read) {
-      length = batchBytes(view, at)
-      if (length < BATCH_HEADER_BYTES || position + at + length > size) return position + at
-      if (batchMagic(view, at) !== BATCH_MAGIC || !visitor.mayFollow(view, at)) return position + at
-      if (at + length > read) break
-      if (!visitor.onBatch(bytes.subarray(at, at + length), view, at)) return position + at
-      at += length
-    }
-    if (read < BATCH_HEADER_BYTES) return position
-    position += at
-    if (at > 0) continue
-    // The read has ended early, within the batch.
-    if (length <= bytes.length) return position
-    // The batch is longer than the buffer.
-    bytes = new Uint8Array(length)
-    view = new DataView(bytes.buffer)
-  }
-  return position
 }

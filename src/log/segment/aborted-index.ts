@@ -1,8 +1,15 @@
 // Stores and loads the `.txnindex` of a segment.
 //
 // read_committed consumers rely on it, and it is not validated against the log on each read. So it is fsynced before a checkpoint covers
-// its markers, and recovery rebuilds it if it is missing or corrupt.
+// its markers, and it is rebuilt if it is missing or corrupt.
+//
+// Kafka's format has no checksum, so `<base>.txnsum` has the length and the CRC-32 of the entries that were last fsynced.
+// It needs no fsync: without it the index goes unchecked, and a stale one costs a rebuild at worst.
+import { crc32 } from 'node:zlib'
+import { checkedJson, parseCheckedJson } from '../../lib/checked-json.ts'
 import type { Disk } from '../../lib/env.ts'
+import { readSmallFile } from '../../lib/files.ts'
+import { readAround } from '../../lib/read-around.ts'
 import {
   ABORTED_TRANSACTION_BYTES,
   type AbortedTransaction,
@@ -11,7 +18,10 @@ import {
   readAbortedTransactions,
 } from '../producers/aborted-transactions.ts'
 import { indexTurns } from './index-turns.ts'
-import type { Segment } from './segment.ts'
+import { type Segment, segmentPath } from './segment.ts'
+
+/** The sum is overwritten in place, so it is padded to one length. */
+const SUM_BYTES = 64
 
 /** Adds the entries that are not in the file yet, durably. */
 export function storeAborted(disk: Disk, segment: Segment): Promise<void> {
@@ -23,6 +33,7 @@ export function replaceAborted(disk: Disk, segment: Segment, aborted: readonly A
   return inTurn(segment, async () => {
     segment.aborted = aborted.length > 0 ? aborted : NONE_ABORTED
     segment.storedAbortedEntries = 0
+    await disk.remove(sumPathOf(segment))
     await disk.remove(segment.indexPath('txnindex'))
     await appendAborted(disk, segment)
   })
@@ -37,15 +48,36 @@ function inTurn(segment: Segment, write: () => Promise<void>): Promise<void> {
 async function appendAborted(disk: Disk, segment: Segment): Promise<void> {
   const { aborted, storedAbortedEntries: first } = segment
   if (aborted === null || aborted.length === first) return
-  segment.storedAbortedEntries = aborted.length
+  // The segment may get more entries meanwhile.
+  const entries = [...aborted]
+  segment.storedAbortedEntries = entries.length
   const file = await disk.open(segment.indexPath('txnindex'), 'write')
   try {
-    await file.write(encodeAbortedTransactions(aborted.slice(first)), first * ABORTED_TRANSACTION_BYTES)
+    await file.write(encodeAbortedTransactions(entries.slice(first)), first * ABORTED_TRANSACTION_BYTES)
     await file.sync()
   } finally {
     await file.close()
   }
   if (first === 0) await disk.syncDirectory(segment.identity.directory)
+  await storeSum(disk, segment, encodeAbortedTransactions(entries))
+}
+
+function sumPathOf({ identity, baseOffset }: Segment): string {
+  return segmentPath(identity.directory, baseOffset, 'txnsum')
+}
+
+async function storeSum(disk: Disk, segment: Segment, entries: Uint8Array): Promise<void> {
+  const sum = Buffer.from(checkedJson({ bytes: entries.length, sum: crc32(entries) }).padEnd(SUM_BYTES))
+  const file = await disk.open(sumPathOf(segment), 'write')
+  await file.write(sum, 0).finally(() => file.close())
+}
+
+async function contradictsSum(disk: Disk, segment: Segment, entries: Uint8Array): Promise<boolean> {
+  const { bytes, sum } =
+    parseCheckedJson<{ bytes: number; sum: number }>(await readSmallFile(disk, sumPathOf(segment))) ?? {}
+  return (
+    bytes !== undefined && sum !== undefined && (entries.length < bytes || crc32(entries.subarray(0, bytes)) !== sum)
+  )
 }
 
 /** Reads a segment's aborted transactions. Resolves to null if the file is missing or corrupt. */
@@ -60,8 +92,8 @@ async function readAborted(disk: Disk, segment: Segment): Promise<readonly Abort
   const file = await disk.open(path, 'read')
   try {
     const bytes = new Uint8Array(size)
-    const read = await file.read(bytes, 0)
-    return readAbortedTransactions(bytes.subarray(0, read), segment.baseOffset)
+    const entries = bytes.subarray(0, await readAround(file, bytes, 0))
+    return (await contradictsSum(disk, segment, entries)) ? null : readAbortedTransactions(entries, segment.baseOffset)
   } finally {
     await file.close()
   }
@@ -92,6 +124,7 @@ export function dropAborted(disk: Disk, segment: Segment): Promise<void> {
 
 async function truncateAborted(disk: Disk, segment: Segment): Promise<void> {
   const path = segment.indexPath('txnindex')
+  await disk.remove(sumPathOf(segment))
   const file = await disk.open(path, 'write')
   try {
     await file.truncate(segment.storedAbortedEntries * ABORTED_TRANSACTION_BYTES)
@@ -100,4 +133,5 @@ async function truncateAborted(disk: Disk, segment: Segment): Promise<void> {
     await file.close()
   }
   if (segment.storedAbortedEntries === 0) await disk.remove(path)
+  else await storeSum(disk, segment, encodeAbortedTransactions(segment.aborted!.slice(0, segment.storedAbortedEntries)))
 }

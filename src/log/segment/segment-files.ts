@@ -14,7 +14,7 @@ const SLOT_WAIT_MS_MAX = 60_000
 
 /** The `.log` file is removed last, because recovery finds the others by it. */
 export async function removeSegmentFiles(disk: Disk, directory: string, baseOffset: number): Promise<void> {
-  for (const extension of ['index', 'timeindex', 'txnindex', 'snapshot', 'checksums', 'log']) {
+  for (const extension of ['index', 'timeindex', 'txnsum', 'txnindex', 'snapshot', 'checksums', 'log']) {
     await disk.remove(segmentPath(directory, baseOffset, extension))
   }
 }

@@ -8,7 +8,7 @@ import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { dirname, join } from '../../lib/paths.ts'
 import { isUuid, randomUuid, type Uuid } from '../../model/uuid.ts'
 
-const META_PROPERTIES = 'meta.properties'
+export const META_PROPERTIES = 'meta.properties'
 const VERSION = '1'
 /** A new file system leaves the first of these in its root, and an interrupted start leaves the others. */
 const HARMLESS = new Set(['lost+found', '.lock', '.writers.lock', '.writers.sock', `${META_PROPERTIES}.tmp`])

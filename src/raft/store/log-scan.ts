@@ -8,6 +8,7 @@
 // The control thread runs this. Its memory is one window, which grows to the largest batch.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { DiskFile } from '../../lib/env.ts'
+import { readAround } from '../../lib/read-around.ts'
 import {
   BATCH_HEADER_BYTES,
   BATCH_MAGIC,
@@ -79,6 +80,21 @@ export async function scanSegment(file: DiskFile, state: ScanState, crc32c: Crc3
   return position
 }
 
+/** Whether the bytes are intact batches without a gap, of which the first holds `offset`. */
+export function areConsecutiveBatches(bytes: Uint8Array, offset: number, crc32c: Crc32c): boolean {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  let nextOffset = offset
+  for (let at = 0; at < bytes.length; at += batchBytes(view, at)) {
+    const length = bytes.length - at < BATCH_HEADER_BYTES ? 0 : batchBytes(view, at)
+    if (length < BATCH_HEADER_BYTES || length > bytes.length - at) return false
+    const baseOffset = batchBaseOffset(view, at)
+    const isNext = at === 0 ? baseOffset <= offset && offset <= batchLastOffset(view, at) : baseOffset === nextOffset
+    if (!isNext || !isBatchIntact(bytes.subarray(at, at + length), crc32c)) return false
+    nextOffset = batchLastOffset(view, at) + 1
+  }
+  return true
+}
+
 /** Returns the position of an intact batch at or after `from` that begins with `offsetMin` or later, or -1. */
 export async function findLaterBatch(file: DiskFile, from: number, offsetMin: number, crc32c: Crc32c): Promise<number> {
   const size = await file.size()
@@ -139,7 +155,7 @@ class Window {
         this.view = new DataView(this.bytes.buffer)
       }
       this.from = position
-      this.filled = await this.file.read(this.bytes, position)
+      this.filled = await readAround(this.file, this.bytes, position)
       if (this.filled < length) return -1
     }
     return position - this.from

@@ -11,12 +11,20 @@ import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { replaceSmallFile } from '../../lib/files.ts'
 import { dirname, join } from '../../lib/paths.ts'
+import { readAround } from '../../lib/read-around.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../model/ids.ts'
 import { METADATA_TOPIC_ID } from '../../model/uuid.ts'
 import { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import { batchBytes, batchLastOffset, batchLeaderEpoch } from '../../wire/record-batch.ts'
 import { BatchPositions } from './batch-positions.ts'
-import { CorruptLogError, findLaterBatch, type OnBatch, type ScanState, scanSegment } from './log-scan.ts'
+import {
+  areConsecutiveBatches,
+  CorruptLogError,
+  findLaterBatch,
+  type OnBatch,
+  type ScanState,
+  scanSegment,
+} from './log-scan.ts'
 import { type OffsetRange, WrittenTogether } from './written-together.ts'
 
 const SEGMENT_NAME = /^\d{20}\.log$/
@@ -31,6 +39,8 @@ export interface MetadataLogOptions {
   /** The end of the snapshot, or 0. Batches below it are validated but not handed over, and may be missing. */
   readonly replayFrom: number
   readonly segmentBytesMax?: number
+  /** Called when a read has found damage. The read is repeated afterwards. */
+  readonly mend?: () => Promise<void>
 }
 
 /** Returns the directory of the log and of quorum-state. */
@@ -49,6 +59,7 @@ export class MetadataLog {
   private readonly disk: Disk
   private readonly crc32c: Crc32c
   private readonly segmentBytesMax: number
+  private readonly mend: MetadataLogOptions['mend']
   private readonly position: ScanState
   readonly epochs = new LeaderEpochs()
   /** This names the bytes that recovery has truncated, or is null. Recovery cannot tell a torn last write from damage. */
@@ -69,6 +80,7 @@ export class MetadataLog {
     this.position = { nextOffset: 0, lastEpoch: 0, epochMax: options.epochMax }
     this.replayFrom = options.replayFrom
     this.crc32c = options.crc32c
+    this.mend = options.mend
     this.segmentBytesMax = options.segmentBytesMax ?? SEGMENT_BYTES_MAX
     this.together = new WrittenTogether(options.disk, this.directory, options.crc32c)
   }
@@ -143,19 +155,28 @@ export class MetadataLog {
     const segment = this.segments.findLast(({ baseOffset }) => baseOffset <= offset)!
     const { from, to } = segment.stretchFrom(offset, bytesMax)
     const bytes = new Uint8Array(to - from)
+    if (await this.readIntact(segment, bytes, from, offset)) return bytes
+    await this.mend?.()
+    if (await this.readIntact(segment, bytes, from, offset)) return bytes
+    throw new CorruptLogError(
+      this.pathOf(segment.baseOffset),
+      from,
+      `the batches from offset ${offset} on are not intact`,
+    )
+  }
+
+  /** Resolves to false if the bytes are damaged, so that they reach no follower and no image. */
+  private async readIntact(segment: BatchPositions, bytes: Uint8Array, from: number, offset: number): Promise<boolean> {
+    const path = this.pathOf(segment.baseOffset)
     if (segment === this.newest) {
-      const reading = this.file!.read(bytes, from)
+      const reading = readAround(this.file!, bytes, from)
       this.reading = reading.catch(() => undefined)
       await reading
-      return bytes
+    } else if (await this.disk.exists(path)) {
+      const file = await this.disk.open(path, 'read')
+      await readAround(file, bytes, from).finally(() => file.close())
     }
-    const file = await this.disk.open(this.pathOf(segment.baseOffset), 'read')
-    try {
-      await file.read(bytes, from)
-      return bytes
-    } finally {
-      await file.close()
-    }
+    return areConsecutiveBatches(bytes, offset, this.crc32c)
   }
 
   /**

@@ -3,6 +3,7 @@
 //
 // The control thread owns the file. Both of Kafka's versions are read, and version 1 is written.
 
+import { checkedJson, parseCheckedJson } from '../../lib/checked-json.ts'
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { isUuid, ZERO_UUID } from '../../model/uuid.ts'
@@ -24,7 +25,7 @@ export async function readQuorumState(disk: Disk, path: string): Promise<StoredE
 export async function writeQuorumState(disk: Disk, path: string, state: ElectionState): Promise<void> {
   const { leaderId, leaderEpoch, votedId, votedDirectoryId } = state
   const data = { leaderId, leaderEpoch, votedId, votedDirectoryId, data_version: DATA_VERSION }
-  await replaceSmallFile(disk, path, JSON.stringify(data))
+  await replaceSmallFile(disk, path, checkedJson(data))
 }
 
 /** An unreadable vote is never taken for no vote, since a second vote in the same epoch could elect two leaders. */
@@ -59,12 +60,7 @@ function voterIdsIn(path: string, voters: unknown): number[] | null {
 }
 
 function parseObject(path: string, text: string): Record<string, unknown> {
-  let data: unknown
-  try {
-    data = JSON.parse(text)
-  } catch {
-    throw new Error(`${path} is not JSON`)
-  }
-  if (typeof data !== 'object' || data === null) throw new Error(`${path} is not a JSON object`)
-  return data as Record<string, unknown>
+  const data = parseCheckedJson<Record<string, unknown>>(text)
+  if (data === null) throw new Error(`${path} is not JSON, or differs from its checksum`)
+  return data
 }

@@ -30,6 +30,8 @@ export interface QuorumStoreOptions extends LogWriterEvents {
   readonly env: Env
   readonly crc32c: Crc32c
   readonly nodeId: number
+  /** Mends the files that differ from their copies. */
+  mend(): Promise<void>
   onCommitted(batch: MetadataBatch): void
   onSnapshot(snapshot: MetadataSnapshot): unknown
 }
@@ -127,6 +129,8 @@ export class QuorumStore {
 
   async readSnapshot({ request, base }: Effect<'respond-with-snapshot'>): Promise<FetchSnapshotResponse> {
     const { id, position, bytesMax } = request
+    // A follower rejects a damaged snapshot, and asks for it again from its beginning.
+    if (position === 0) await this.#options.mend()
     const piece = await this.#served.read(id, position, bytesMax)
     const response = { type: 'fetch-snapshot', ...base, id, position } as const
     if (typeof piece === 'number') return { ...response, error: piece, size: 0, bytes: new Uint8Array() }

@@ -27,6 +27,8 @@ export interface MetadataRecoveryOptions {
   readonly segmentBytesMax?: number
   /** The batches may have `repeats`. */
   readonly isFolded?: boolean
+  /** See `MetadataLogOptions`. */
+  readonly mend?: () => Promise<void>
 }
 
 export interface FoundBatch {

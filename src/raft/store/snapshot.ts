@@ -34,7 +34,7 @@ export async function listSnapshots(disk: Disk, directory: string): Promise<Snap
   return (await disk.list(directory)).flatMap((name) => snapshotId(name) ?? [])
 }
 
-function snapshotId(name: string): SnapshotId | null {
+export function snapshotId(name: string): SnapshotId | null {
   const match = NAME.exec(name)
   return match === null ? null : { endOffset: Number(match[1]), epoch: Number(match[2]) }
 }

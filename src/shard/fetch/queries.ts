@@ -53,12 +53,14 @@ export interface QueriesOptions {
 
 export class Queries {
   readonly #options: QueriesOptions
+  readonly #startedMs: number
   /** `lossMs` on the monotonic clock, which stays right when the wall clock is set. */
   readonly #lostAtMs: number
 
   constructor(options: QueriesOptions) {
     const { lossMs, clock } = options
     this.#options = options
+    this.#startedMs = clock.nowMs()
     this.#lostAtMs = lossMs < 0 ? Number.NEGATIVE_INFINITY : clock.nowMs() - Math.max(0, clock.wallMs() - lossMs)
   }
 
@@ -105,12 +107,14 @@ export class Queries {
       () => false,
     )
     if (!isSynced) return { error: ErrorCode.NotLeaderOrFollower, offset: -1, timestamp: -1, leaderEpoch: -1 }
-    const timestamp = timestampOfLossAge(this.#lossAgeMs)
+    const timestamp = timestampOfLossAge(this.#lossAgeMsOf(log))
     return { error: ErrorCode.None, offset: log.durableOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
   }
 
-  get #lossAgeMs(): number {
-    return this.#options.clock.nowMs() - this.#lostAtMs
+  /** A power cut takes nothing from a durable log, but a damaged journal may. */
+  #lossAgeMsOf({ hasLostEnd, config }: PartitionLog): number {
+    const powerCutMs = config.durable ? Number.NEGATIVE_INFINITY : this.#lostAtMs
+    return this.#options.clock.nowMs() - (hasLostEnd ? this.#startedMs : powerCutMs)
   }
 
   async #lookUp(
@@ -136,7 +140,7 @@ export class Queries {
         return { offset: log.durableOffset, timestamp: DURABLE }
       case SYNCED: {
         await this.#options.sync(log)
-        const lossMs = Math.ceil(this.#options.clock.wallMs() - this.#lossAgeMs)
+        const lossMs = Math.ceil(this.#options.clock.wallMs() - this.#lossAgeMsOf(log))
         return { offset: log.durableOffset, timestamp: timestampOfLoss(lossMs) }
       }
       case LOG_BYTES:

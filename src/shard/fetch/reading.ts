@@ -5,6 +5,7 @@ import { RACK_AWARE_SELECTOR } from '../../config/replica-selector.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { AbortedSearch } from '../../log/read/aborted-search.ts'
 import { LogReader } from '../../log/read/reader.ts'
+import { SendSuspicion } from '../../log/read/send-suspicion.ts'
 import { TimeLookup } from '../../log/read/time-lookup.ts'
 import { OwnerCalls } from '../cross-shard/owner-calls.ts'
 import type { LocalLogs } from '../local-logs.ts'
@@ -30,8 +31,13 @@ export function assembleReading(
   const { settings, clock, disk, arenas, holds, tables, wakeAgain: wake } = core
   const { files, indexes, directWrites } = logs.storage
   const tier = logs.tier.get
-  const aborted = new AbortedSearch(disk, indexes)
-  const reader = new LogReader(disk, files, tables, holds, indexes)
+  const aborted = new AbortedSearch(disk, indexes, logs.upkeep.abortedIndexes.rebuild)
+  const suspicion = new SendSuspicion({
+    holds,
+    clock,
+    inspect: (log, segment) => logs.upkeep.inspector.inspect(log, segment),
+  })
+  const reader = new LogReader(disk, files, tables, holds, indexes, suspicion)
   const verify = (log: PartitionLog, offset: number) => logs.upkeep.inspector.verify(log, offset)
   const reads = new PartitionReads({ ...core, replication, tier, reader, aborted, suspect: verify })
   const metadataWaitMsMax = core.hasFollowers ? LIMITS.newerMetadataWaitMsMax : 0

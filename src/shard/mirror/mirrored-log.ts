@@ -13,6 +13,7 @@ import { type Fetched, PartitionCopy } from '../../mirror/partition-copy.ts'
 import { firstLineOf } from '../../mirror/source.ts'
 import type { Destination } from '../../mirror/source-fetcher.ts'
 import { isWholeBatch } from '../../mirror/whole-batches.ts'
+import { holesInWords } from '../../model/damage.ts'
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
 import {
   BELOW_MIN_ISR,
@@ -60,6 +61,7 @@ export class MirroredLog implements Destination {
   readonly partition: number
   readonly log: PartitionLog
   problem: string | null = null
+  hasCorruptBatch = false
   readonly #host: MirrorHost
   readonly #route: PartitionRoute
   readonly #leaderEpoch: number
@@ -129,6 +131,7 @@ export class MirroredLog implements Destination {
 
   apply(fetched: Fetched): Promise<void> {
     const [{ log }, copy, { core, changes }] = [this, this.#copy!, this.#host]
+    this.hasCorruptBatch = false
     const step = copy.onFetched(fetched, core.clock.wallMs())
     this.problem =
       copy.isAhead && !copy.isVerified ? `the source ends at offset ${fetched.highWatermark}, before this log` : null
@@ -170,8 +173,15 @@ export class MirroredLog implements Destination {
         firstOffset,
       })),
       findings: [copy?.loss, copy?.stop].flatMap((text, i) => (text ? { partition, isStop: i === 1, text } : [])),
-      problem: isCopying(state) && !this.isWanted ? null : (this.#obstacle ?? this.problem),
+      problem: isCopying(state) && !this.isWanted ? null : (this.#obstacle ?? this.problem ?? this.#loss),
     }
+  }
+
+  get #loss(): string | null {
+    const { damage } = this.log
+    return damage?.isLost && damage.holes.length > 0
+      ? `a disk of this cluster has lost its ${holesInWords(damage)}`
+      : null
   }
 
   get #mayChange(): boolean {
@@ -261,6 +271,7 @@ export class MirroredLog implements Destination {
     const [block, { endOffset }] = [core.arena.blockOf(offset), log]
     const error = logs.followed.followerAppends.append(log, offset + skew, end - from, block)
     core.arena.release(block)
+    this.hasCorruptBatch = error === ErrorCode.CorruptMessage
     if (error === ErrorCode.None) return end
     if (log.endOffset > endOffset) return positionAfter(records, from, log.endOffset)
     // The log changes its way to the disk, and takes the batch in a moment.

@@ -9,6 +9,7 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import { countProducer } from '../../log/read/segment-walk.ts'
 import { SEGMENT_GAP_MAX } from '../../log/segment/segment.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { isReadOnly } from '../../model/mirror.ts'
 import {
   BATCH_BASE_OFFSET,
   BATCH_CRC,
@@ -39,6 +40,9 @@ import {
   batchIsTransactional,
   batchLeaderEpoch,
   batchProducerId,
+  emptyBatchHeader,
+  sealBatch,
+  setBatchHeader,
 } from '../../wire/record-batch.ts'
 import type { ShardCore } from '../shard-core.ts'
 
@@ -104,6 +108,19 @@ export class FollowerAppends {
       return status === RUN_BAD_MAGIC ? ErrorCode.UnsupportedForMessageFormat : ErrorCode.CorruptMessage
     }
     return ErrorCode.None
+  }
+
+  /** Appends a batch without records in the current epoch, as compaction leaves one. A leader marks the end of a gap with it. */
+  appendEmpty(log: PartitionLog): void {
+    const { arena, native, wallMs } = this.#options
+    const offset = isReadOnly(log.config.mirror) ? -1 : arena.allocate(BATCH_HEADER_BYTES)
+    if (offset < 0) return
+    const header = { ...emptyBatchHeader(), baseOffset: log.endOffset, leaderEpoch: log.partition.leaderEpoch }
+    setBatchHeader(arena.view, offset, BATCH_HEADER_BYTES, 0, { ...header, maxTimestamp: Math.floor(wallMs()) })
+    sealBatch(arena.bytes.subarray(offset, offset + BATCH_HEADER_BYTES), native.crc32c)
+    const block = arena.blockOf(offset)
+    this.append(log, offset, BATCH_HEADER_BYTES, block)
+    arena.release(block)
   }
 
   #isPartialBatch(from: number, end: number): boolean {

@@ -2,10 +2,10 @@
 //
 // Owner: the shard. It listens to metadata after `LogManager`, so the logs have their new roles already.
 import { replicationBytes } from '../../config/limits.ts'
-import { isInternalTopic } from '../../controller/topic-names.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { ImageListener } from '../../metadata/listener.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
+import { isInternalTopic } from '../../model/internal-topics.ts'
 import type { PartitionRoute } from '../../storage/routes.ts'
 import { Reader } from '../../wire/reader.ts'
 import type { BrokerLinks } from '../inter-broker/broker-links.ts'

@@ -5,8 +5,9 @@
 import { fetchRequest } from '../../client/record-requests.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { isMarkedDamaged } from '../../model/directory-ids.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
-import { LATEST, verifyMark } from '../../model/offset-marks.ts'
+import { LATEST, LOG_END_TIMESTAMP, verifyMark } from '../../model/offset-marks.ts'
 import type { Peer, PeerRequests } from '../../upkeep/repair/repair-sources.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../wire/generated/01-fetch.ts'
 import { listOffsetsCodec } from '../../wire/generated/02-list-offsets.ts'
@@ -33,6 +34,7 @@ export class ReplicaRecords implements PeerRequests {
   peersOf({ identity }: PartitionLog): Peer[] {
     const partition = this.#image.topics.byId(identity.topicId)?.partitions[identity.partition]
     if (partition === undefined) return []
+    const eligible = [...partition.isr, ...partition.eligibleLeaderReplicas]
     const rankOf = ({ isLeader, isInSync }: Peer) => Number(isLeader) + Number(isInSync)
     return partition.replicas
       .filter((brokerId) => brokerId !== this.#nodeId && this.#image.brokers.isAlive(brokerId))
@@ -40,8 +42,20 @@ export class ReplicaRecords implements PeerRequests {
         brokerId,
         isLeader: brokerId === partition.leader,
         isInSync: partition.isr.includes(brokerId),
+        canLead:
+          eligible.includes(brokerId) && !isMarkedDamaged(partition.directories[partition.replicas.indexOf(brokerId)]),
       }))
       .sort((a, b) => rankOf(b) - rankOf(a))
+  }
+
+  absentOf({ identity }: PartitionLog): number[] {
+    const replicas = this.#image.topics.byId(identity.topicId)?.partitions[identity.partition]?.replicas ?? []
+    return replicas.filter((brokerId) => brokerId !== this.#nodeId && !this.#image.brokers.isAlive(brokerId))
+  }
+
+  async endOffset(brokerId: number, log: PartitionLog): Promise<number | null> {
+    const found = await this.#listOffset(brokerId, log, LOG_END_TIMESTAMP, ANY_EPOCH)
+    return found?.errorCode === ErrorCode.None && found.timestamp === LOG_END_TIMESTAMP ? found.offset : null
   }
 
   async read(brokerId: number, { identity }: PartitionLog, offset: number): Promise<Uint8Array | null> {

@@ -6,7 +6,6 @@ import type { Pieces } from '../../memory/pieces.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { COUNTER } from '../../observe/counters.ts'
 import type { Acquisition } from '../../share/acquisition.ts'
-import { isBatchIntact } from '../../wire/record-batch.ts'
 import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { BatchCursor } from './batch-cursor.ts'
@@ -120,14 +119,9 @@ export class Acquirer {
   }
 
   #keptOf({ handle, cursor }: Source): Set<number> | null {
-    if (!isCompacted(cursor.bytes()) || !this.#isIntact(cursor)) return null
+    if (!isCompacted(cursor.bytes())) return null
     this.#leftBytes -= cursor.length
     return offsetsIn(this.#plain.of(handle, cursor.bytes()))
-  }
-
-  /** A corrupt batch is sent as it is, so that the client finds out. */
-  #isIntact(cursor: BatchCursor): boolean {
-    return !cursor.isInFile || isBatchIntact(cursor.bytes(), this.#options.crc32c)
   }
 
   #addWhole(cursor: BatchCursor): void {
@@ -139,7 +133,6 @@ export class Acquirer {
   /** Returns false if memory is short, or if the copy would be no smaller. */
   #addThinned({ handle, cursor }: Source, { acquired }: Acquisition): boolean {
     const { tables, pieces, arena, shardIndex, crc32c, counters } = this.#options
-    if (!this.#isIntact(cursor)) return false
     const plain = this.#plain.of(handle, cursor.bytes())
     const thinned = thinnedBatch(plain, acquired, crc32c)
     this.#leftBytes -= plain.length * WALKED_SHARE + thinned.length

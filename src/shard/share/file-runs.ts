@@ -1,8 +1,12 @@
-// Reads runs of batch headers from segment files, and keeps the latest. A fetch needs only the place where it begins, but a share fetch
-// must know each batch before it sends it. The records are read only where batches are opened.
+// Reads runs of batches from segment files, and keeps the latest. A fetch needs only the place where it begins, but a share fetch
+// must know each batch before it sends it. The records stay in memory only where batches are opened.
+//
+// Invariant: every batch of a run was intact when it was read. A delivery counts even if the client cannot decode the
+// record, so a corrupt batch would be given up although other replicas have it.
 //
 // Owner: the shard.
 
+import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { UnreadableOffsetError } from '../../log/read/reader.ts'
@@ -13,7 +17,7 @@ import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { SliceTables } from '../../memory/slices.ts'
 import type { OffsetRange } from '../../model/damage.ts'
-import { BATCH_HEADER_BYTES } from '../../wire/record-batch.ts'
+import { BATCH_HEADER_BYTES, isBatchIntact } from '../../wire/record-batch.ts'
 import type { Lease, ShardTier } from '../tier/shard-tier.ts'
 
 /** A run ends after this many batches or bytes. */
@@ -44,6 +48,7 @@ export interface Run {
 
 export interface FileRunsOptions {
   disk: Disk
+  crc32c: Crc32c
   files: SegmentFiles
   holds: DescriptorHolds
   indexes: LoadedIndexes
@@ -91,9 +96,13 @@ export class FileRuns {
   /** `offset` must be drained. Resolves to null if the segment is gone, or if slow readers hold too many files. A lone run is short. */
   async read(log: PartitionLog, offset: number, withBytes: boolean, isLone: boolean): Promise<Run | null> {
     if (offset < log.localStartOffset && log.tier !== null) return this.#readEvicted(log, offset, withBytes)
-    const { files, holds } = this.#options
+    const { files, holds, crc32c } = this.#options
     const segment = log.segmentOf(offset)
     if (log.readableFrom(offset) > offset) throw new UnreadableOffsetError(segment, offset)
+    if (offset < segment.baseOffset && log.hasGaps) {
+      const to = Math.min(segment.baseOffset, log.readableUpTo(offset))
+      return { segment, from: offset, to, headers: [], bytes: null, isFollowed: false }
+    }
     const file = await files.openToRead(segment)
     if (file === null) return null
     const holder = files.holderOf(segment)
@@ -103,23 +112,19 @@ export class FileRuns {
       const wanted = { from: offset, to: log.readableUpTo(offset) }
       const segmentEnd = Math.min(next?.baseOffset ?? Number.POSITIVE_INFINITY, log.drainedOffset, wanted.to)
       const start = await this.#positionOf(log, segment, file, offset)
-      const chunk = withBytes ? await chunkOf(segment, file, start, isLone ? LONE_RUN_BYTES : OPENED_RUN_BYTES) : null
-      const inChunk = chunk === null ? [] : (await runHeaders(chunk.headers, wanted, RUN_BYTES)).headers
-      // A batch that the chunk does not hold is read alone.
-      const headers =
-        inChunk.length > 0 ? inChunk : await fileHeaders(segment, file, start, wanted, withBytes ? 0 : RUN_BYTES)
-      const [first, last] = [headers[0], headers.at(-1)]
+      const bytesMax = isLone ? LONE_RUN_BYTES : withBytes ? OPENED_RUN_BYTES : RUN_BYTES
+      const { headers, bytes } = await readBatches(segment, file, start, wanted, bytesMax)
       if (segment.isGone) return null
-      if (first === undefined || last === undefined) {
+      const [first] = headers
+      if (first === undefined) {
         if (!log.hasGaps) throw new UnreadableOffsetError(segment, offset)
         return { segment, from: offset, to: segmentEnd, headers, bytes: null, isFollowed: false }
       }
-      const known = headers === inChunk ? chunk!.bytes.subarray(first.position - start) : null
-      const bytes = known ?? (withBytes ? new Uint8Array(last.position + last.length - first.position) : null)
-      if (bytes !== known && (await file.read(bytes!, first.position)) < bytes!.length)
-        throw new Error(`${segment.path}: ends within the batches from ${first.position} on`)
+      headers.length = countIntact(headers, bytes, log.hasGaps ? null : offset, crc32c)
+      if (headers.length === 0) throw new UnreadableOffsetError(segment, offset)
       const from = Math.min(offset, first.baseOffset)
-      return { segment, from, to: last.lastOffset + 1, headers, bytes, isFollowed: isLone }
+      const to = headers.at(-1)!.lastOffset + 1
+      return { segment, from, to, headers, bytes: withBytes ? bytes : null, isFollowed: isLone }
     } finally {
       holds.release(holder)
     }
@@ -158,27 +163,48 @@ export class FileRuns {
   }
 }
 
-/** One read brings both the records and the headers of the whole batches among these bytes. */
-async function chunkOf({ drainedBytes }: Segment, file: DiskFile, start: number, bytesMax: number) {
-  const bytes = new Uint8Array(Math.max(0, Math.min(bytesMax, drainedBytes - start)))
-  const end = start + (await file.read(bytes, start))
+/** `bytes` begins with the first batch. Rejects if that batch cannot be reached. */
+async function readBatches(segment: Segment, file: DiskFile, start: number, wanted: OffsetRange, bytesMax: number) {
+  const { drainedBytes } = segment
+  const chunk = new Uint8Array(Math.max(0, Math.min(bytesMax, drainedBytes - start)))
+  const chunkEnd = start + (await file.read(chunk, start))
   const read = async (into: Uint8Array, position: number) => {
-    into.set(bytes.subarray(position - start, position - start + into.length))
+    into.set(chunk.subarray(position - start, position - start + into.length))
     return into.length
   }
-  return { bytes, headers: batchHeaders({ read }, start, end, BATCH_HEADER_BYTES) }
+  const inChunk = await runHeaders(batchHeaders({ read }, start, chunkEnd, BATCH_HEADER_BYTES), wanted, RUN_BATCHES)
+  if (inChunk.headers.length > 0) {
+    return { headers: inChunk.headers, bytes: chunk.subarray(inChunk.headers[0]!.position - start) }
+  }
+
+  // A batch that the chunk does not hold is read alone.
+  const { headers, end = start } = await runHeaders(batchHeaders(file, start, drainedBytes), wanted, 1)
+  const [first] = headers
+  const bytes = new Uint8Array(first?.length ?? 0)
+  const isReached =
+    first === undefined ? end >= drainedBytes : (await file.read(bytes, first.position)) === first.length
+  if (!isReached) throw new UnreadableOffsetError(segment, wanted.from)
+  return { headers, bytes }
 }
 
-/** Rejects if the first batch cannot be reached. */
-async function fileHeaders(segment: Segment, file: DiskFile, start: number, wanted: OffsetRange, bytesMax: number) {
-  const { drainedBytes } = segment
-  const { headers, end = start } = await runHeaders(batchHeaders(file, start, drainedBytes), wanted, bytesMax)
-  if (headers.length === 0 && end < drainedBytes) throw new UnreadableOffsetError(segment, wanted.from)
-  return headers
+/** No CRC covers a base offset, so in a log without gaps each batch must have `firstOffset` or follow the one before. */
+function countIntact(
+  headers: readonly RunHeader[],
+  bytes: Uint8Array,
+  firstOffset: number | null,
+  crc32c: Crc32c,
+): number {
+  const bad = headers.findIndex(({ position, length, baseOffset }, i) => {
+    const at = position - headers[0]!.position
+    const isInPlace =
+      firstOffset === null || (i === 0 ? baseOffset <= firstOffset : baseOffset === headers[i - 1]!.lastOffset + 1)
+    return !isInPlace || !isBatchIntact(bytes.subarray(at, at + length), crc32c)
+  })
+  return bad < 0 ? headers.length : bad
 }
 
 /** Takes the headers of the wanted offsets. `end` is the position after the last batch that was passed or taken. */
-async function runHeaders(all: AsyncIterable<BatchHeader>, wanted: OffsetRange, bytesMax: number) {
+async function runHeaders(all: AsyncIterable<BatchHeader>, wanted: OffsetRange, countMax: number) {
   const headers: BatchHeader[] = []
   let end: number | undefined
   for await (const header of all) {
@@ -186,7 +212,7 @@ async function runHeaders(all: AsyncIterable<BatchHeader>, wanted: OffsetRange, 
     if (lastOffset >= wanted.to) break
     end = position + length
     if (lastOffset < wanted.from) continue
-    if (headers.push(header) >= RUN_BATCHES || end - headers[0]!.position >= bytesMax) break
+    if (headers.push(header) >= countMax) break
   }
   return { headers, end }
 }

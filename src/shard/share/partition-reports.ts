@@ -75,7 +75,7 @@ export class PartitionReports {
     if (count === 0) return
     this.#totals.lostCount += count
     this.#counters.add(COUNTER.shareLostRecords, count)
-    const text = `${this.#totals.lostCount} records were deleted or compacted away before they were settled`
+    const text = `${this.#totals.lostCount} offsets were deleted, compacted away or given up as lost before they were settled`
     this.#notices.raise(this.#subject, 'lost', text, LOST_MS)
   }
 

@@ -1,6 +1,6 @@
 // Assembles a shard's parts for tiered storage, and is all that the rest of the shard sees of them. The first tiered log builds them.
 
-import { AbortedSearch } from '../../log/read/aborted-search.ts'
+import { AbortedSearch, type RebuildAborted } from '../../log/read/aborted-search.ts'
 import { cleanerSettings } from '../../metadata/cleaner-settings.ts'
 import { type TierReport, totalOf } from '../../tier/contract.ts'
 import type { ShardCore } from '../shard-core.ts'
@@ -24,7 +24,9 @@ export interface ShardTier {
   report(): TierReport
 }
 
-type TieredLogs = Pick<TieringOptions, 'storage' | 'manager' | 'starts' | 'areAllInSync' | 'trustedMs' | 'inspect'>
+type TieredLogs = Pick<TieringOptions, 'storage' | 'manager' | 'starts' | 'areAllInSync' | 'trustedMs' | 'inspect'> & {
+  readonly rebuildAborted: RebuildAborted
+}
 
 export function assembleTier(core: ShardCore, logs: TieredLogs, thread: ShardOptions['tier']): ShardTier {
   const { settings, clock, disk, log, wakeAgain } = core
@@ -35,7 +37,7 @@ export function assembleTier(core: ShardCore, logs: TieredLogs, thread: ShardOpt
     ...logs,
     calls,
     tierFiles: files,
-    aborted: new AbortedSearch(disk, logs.storage.indexes),
+    aborted: new AbortedSearch(disk, logs.storage.indexes, logs.rebuildAborted),
     intervalMs: settings['remote.log.manager.task.interval.ms'],
     rollMs: settings['millrace.tier.roll.ms'],
     cleaner: () => cleanerSettings(core.image.configs, settings),

@@ -39,9 +39,11 @@ type Synced = Map<string, number>
 
 export class PartitionSyncs {
   readonly #options: PartitionSyncsOptions
+  readonly #startedMs: number
 
   constructor(options: PartitionSyncsOptions) {
     this.#options = options
+    this.#startedMs = options.clock.wallMs()
   }
 
   /**
@@ -51,7 +53,9 @@ export class PartitionSyncs {
   async sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode> {
     const { clock, isDurable } = this.#options
     const endMs = clock.nowMs() + SYNC_MS_MAX
-    const unsynced = partitions.filter(({ topic }) => !isDurable(topic))
+    // The start of this node may have found a journal damaged, with records that no other replica has.
+    const spansStart = sinceMs <= this.#startedMs
+    const unsynced = partitions.filter((at) => !isDurable(at.topic) || (spansStart && this.#isOnlyHere(at)))
     const synced: Synced = new Map()
     for (let round = 0; ; round++) {
       // The ISR may have changed since the last round.
@@ -67,6 +71,12 @@ export class PartitionSyncs {
       const brokers = new Set(left.map(({ broker }) => broker))
       await Promise.all(Array.from(brokers, (broker) => this.#request(replicasOn(broker), synced)))
     }
+  }
+
+  #isOnlyHere({ topic, partition }: TopicPartition): boolean {
+    const { image, nodeId } = this.#options
+    const found = image.topics.byName(topic)?.partitions[partition]
+    return found?.leader === nodeId && found.replicas.length === 1
   }
 
   /** A deleted partition has no replicas. A partition without a leader has one that never responds. */

@@ -2,6 +2,7 @@
 // written instead of misreading it.
 //
 // Thread: control. Formats 1 to 4 have no such file. The changelog gives the format of each release.
+import { checkedJson, parseCheckedJson } from '../../lib/checked-json.ts'
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { join } from '../../lib/paths.ts'
@@ -9,13 +10,13 @@ import { join } from '../../lib/paths.ts'
 export const FORMAT_VERSION = 5
 const FILE = 'millrace.format'
 
-/** Resolves to the recorded format, or to 0 if there is none. Throws if this release cannot read the directory. */
+/**
+ * Resolves to the recorded format, or to 0 if the file is missing or damaged. Throws if this release cannot read the
+ * directory.
+ */
 export async function requireKnownFormat(disk: Disk, directory: string): Promise<number> {
-  const path = join(directory, FILE)
-  const text = (await readSmallFile(disk, path))?.trim()
-  if (text === undefined) return 0
-  if (!/^\d{1,9}$/.test(text)) throw new Error(`${path} is damaged: it must hold the number of the directory's format`)
-  const version = Number(text)
+  const stored = parseCheckedJson<{ format: number }>(await readSmallFile(disk, join(directory, FILE)))
+  const version = Number.isInteger(stored?.format) ? stored!.format! : 0
   if (version <= FORMAT_VERSION) return version
   throw new Error(
     `${directory} has format ${version}, and this release knows formats up to ${FORMAT_VERSION}. ` +
@@ -26,5 +27,5 @@ export async function requireKnownFormat(disk: Disk, directory: string): Promise
 /** Comes before anything that an earlier format lacks is written to the directory. */
 export async function claimFormat(disk: Disk, directory: string): Promise<void> {
   if ((await requireKnownFormat(disk, directory)) === FORMAT_VERSION) return
-  await replaceSmallFile(disk, join(directory, FILE), `${FORMAT_VERSION}\n`)
+  await replaceSmallFile(disk, join(directory, FILE), `${checkedJson({ format: FORMAT_VERSION })}\n`)
 }

@@ -15,8 +15,9 @@ export class LogStartCheckpoint {
     disk: Disk,
     directory: string,
     topicIdOf: (topic: string) => string | undefined,
+    onMalformed?: (path: string) => void,
   ): Promise<LogStartCheckpoint> {
-    return new LogStartCheckpoint(await OffsetCheckpoint.open(disk, `${directory}/${FILE}`, topicIdOf))
+    return new LogStartCheckpoint(await OffsetCheckpoint.open(disk, `${directory}/${FILE}`, topicIdOf, onMalformed))
   }
 
   private constructor(checkpoint: OffsetCheckpoint) {

@@ -5,7 +5,7 @@
 //
 // The file has topic names and no ids. So a line counts only while the partition's directory belongs to the current
 // topic of that name, and a deleted partition's line is removed before its directory.
-import type { Disk } from '../../lib/env.ts'
+import { type Disk, DiskError } from '../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../lib/files.ts'
 import { forEachLimited } from '../../lib/limited.ts'
 import { dirname } from '../../lib/paths.ts'
@@ -37,14 +37,23 @@ export class OffsetCheckpoint {
   /** The write that follows the one in flight. */
   #next: Promise<void> | null = null
 
-  /** Drops the lines of partitions that no longer exist. `topicIdOf` returns undefined for an unknown topic. */
+  /**
+   * Drops the lines of partitions that no longer exist. `topicIdOf` returns undefined for an unknown topic. With `onMalformed`
+   * a malformed file is replaced by an empty one, and otherwise it is rejected.
+   */
   static async open(
     disk: Disk,
     path: string,
     topicIdOf: (topic: string) => string | undefined,
+    onMalformed?: (path: string) => void,
   ): Promise<OffsetCheckpoint> {
     const directory = dirname(path)
-    const offsets = await readOffsets(disk, path)
+    const offsets = await readOffsets(disk, path).catch(async (error) => {
+      if (error instanceof DiskError || onMalformed === undefined) throw error
+      onMalformed(path)
+      await writeOffsets(disk, path, new Map())
+      return new Map<string, number>()
+    })
     const checkpoint = new OffsetCheckpoint(disk, path, offsets)
     const stale: PartitionOffset[] = []
     await forEachLimited(checkpoint.offsets, READS_AT_ONCE, async (entry) => {

@@ -60,6 +60,11 @@ export const UNKNOWN_RUN: LastRun = {
 }
 const IDLE_RUNS_MAX = 100
 
+/** Returns the topics that a killed run has left unsynced on a machine that has kept running. */
+export function untornTopicsOf({ unsyncedTopics, unprovenTopics }: LastRun): readonly Uuid[] {
+  return unprovenTopics.length === 0 ? unsyncedTopics : []
+}
+
 export function writeRunRecord(disk: Disk, directory: string, record: RunRecord): Promise<void> {
   return replaceSmallFile(disk, join(directory, FILE), `${JSON.stringify(record)}\n`)
 }

@@ -14,29 +14,27 @@
 import { recoverSwaps } from '../../cleaner/segment-swap.ts'
 import type { TopicSettings } from '../../config/topic-configs.ts'
 import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
-import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
 import { dirname } from '../../lib/paths.ts'
-import { Damage } from '../../log/damage.ts'
+import { Damage, NO_OFFSET, UNKNOWN_END } from '../../log/damage.ts'
 import { emptyLogAt } from '../../log/empty-log.ts'
 import type { LogIdentity } from '../../log/identity.ts'
-import type { RecoveredLog } from '../../log/partition-log.ts'
 import { ProducerState } from '../../log/producers/producer-state.ts'
 import { producersAt } from '../../log/read/producers-at.ts'
 import { checkEnd, type Walked, type WalkOptions, walkSegments } from '../../log/read/segment-walk.ts'
+import type { RecoveredLog } from '../../log/recovered-log.ts'
 import { loadIndexes } from '../../log/segment/index-files.ts'
 import { removeLaterSnapshots, stateOf } from '../../log/segment/producer-snapshot.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
 import { removeAllSegments, removeSegmentFiles } from '../../log/segment/segment-files.ts'
-import { loadTier, type StoredTier, seedAt, TIER_FILE } from '../../log/tier-state.ts'
+import { loadTier, type StoredTier, seedAt, storeTier, TIER_FILE, unknownTier } from '../../log/tier-state.ts'
 import { localProducersFrom } from '../../model/mirror.ts'
 import { LeaderEpochs } from '../../replication/leader-epochs.ts'
 import { endBefore } from '../removal/truncations.ts'
 import { recoverTransactions } from '../transaction-recovery.ts'
 import { openSealedSegments } from './sealed-segments.ts'
 
-export interface RecoveryOptions extends WalkOptions {
-  crc32c: Crc32c
+export interface RecoveryOptions extends Omit<WalkOptions, 'damage'> {
   leaderEpoch: number
   checkpointRow: PartitionCheckpoint | undefined
   /** Earlier records are deleted, and segments that had only those may be gone. */
@@ -46,6 +44,17 @@ export interface RecoveryOptions extends WalkOptions {
   intendedOffset: number
   /** The caller knows that the log has no directory, which saves the lookup. */
   hasNoDirectory?: boolean
+  /** See `JournalEntries`. */
+  isTiered?: boolean
+  hasFirstBatch?: boolean
+  /** It is false if the row is from a clean shutdown or a move, so that even a direct log has no batch after it. */
+  mayHaveGrown?: boolean
+  /** Another broker has written the files. They may have formats that only look like damage, so recovery fails at any. */
+  isForeign?: boolean
+  /** A lost journal write may have had a reference, or batches that were drained since. So all intact batches are kept. */
+  mayLackEntries?: boolean
+  /** Called for a file that is missing or damaged, and that recovery can do without. */
+  onDamagedFile?: (path: string) => void
 }
 
 /** The options of one recovery, with the damage that it has found so far. */
@@ -56,6 +65,8 @@ export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog
   const recovered = await recoverDirectory({ ...options, damage })
   const logStartOffset = Math.max(options.logStartOffset, recovered.logStartOffset)
   const first = recovered.segments.findLast(({ baseOffset }) => baseOffset <= logStartOffset)
+  // The first segment keeps its gap, although the offsets are deleted.
+  if (first !== undefined && damage.hasHoleBetween(first.baseOffset, logStartOffset)) recovered.isSparse = true
   damage.forgetBefore(logStartOffset, first?.baseOffset ?? 0)
   return damage.isEmpty ? recovered : { ...recovered, damage }
 }
@@ -67,7 +78,7 @@ function storedDamageOf({ checkpointRow, truncationOffset, fullTruncationOffset 
   const keptOffset = fullTruncationOffset === null ? truncationOffset : 0
   damage.forgetFrom(keptOffset)
   const { highWatermark } = checkpointRow
-  if (keptOffset < highWatermark) damage.requiredEnd = Math.max(damage.requiredEnd, highWatermark)
+  if (keptOffset < highWatermark) damage.requireEnd(highWatermark)
   return damage
 }
 
@@ -75,15 +86,29 @@ async function recoverDirectory(options: Recovery): Promise<RecoveredLog> {
   const { disk, checkpointRow, fullTruncationOffset } = options
   const { directory } = options.identity
   const isThere = !options.hasNoDirectory && (await disk.exists(directory))
-  // Without its tier state, this replica would take its local start for the log start, and delete the history as a leader.
-  if (!isThere && checkpointRow?.isTiered) throw new Error(`${directory} is missing, and had the state of its tier`)
   const names = isThere ? await recoverSwaps(disk, directory, await disk.list(directory)) : []
-  const tier = names.includes(TIER_FILE) ? await loadTier(disk, directory) : undefined
+  const tier = await recoverTier(options, names)
   if (fullTruncationOffset !== null) return recoverFullyTruncated(options, names, fullTruncationOffset, tier)
   const recovered = await recoverFiles(checkpointRow?.isSparse ? { ...options, isSparse: true } : options, names)
   await removeLaterSnapshots(disk, directory, names, recovered.endOffset)
   if (tier !== undefined) recovered.tier = tier
   return checkpointRow?.isSparse ? { ...recovered, isSparse: true } : recovered
+}
+
+/** Without its tier state, a replica would take its local start for the log start, and delete the history as a leader. */
+async function recoverTier(options: RecoveryOptions, names: readonly string[]): Promise<StoredTier | undefined> {
+  const { disk, identity, checkpointRow, fullTruncationOffset } = options
+  const hasFile = names.includes(TIER_FILE)
+  // A replica that was reassigned away has been truncated to nothing.
+  const hadFile = (checkpointRow?.isTiered || options.isTiered) && fullTruncationOffset !== 0
+  if (!hasFile && !hadFile) return undefined
+  const stored = hasFile ? await loadTier(disk, identity.directory) : null
+  if (stored !== null) return stored
+
+  options.onDamagedFile?.(`${identity.directory}/${TIER_FILE}`)
+  const tier = unknownTier(options.nowMs)
+  if (names.length > 0) await storeTier(disk, identity.directory, tier)
+  return tier
 }
 
 /**
@@ -113,9 +138,12 @@ async function recoverFiles(options: Recovery, names: readonly string[]): Promis
   const wasTruncated =
     options.truncationOffset < checkpointRow.drainedOffset || (await hasLeftRowSegment(options, bases, checkpointRow))
   if (checkpointRow.isWalked && !wasTruncated) return recoverOnward(options, names, bases, checkpointRow)
+  // A drain may have left batches in the segments of a journaled log that a truncation in the journal makes void.
+  const journaled = { ...options, isUntorn: false }
+  if (options.mayLackEntries && !wasTruncated) return recoverOnward(journaled, names, bases, checkpointRow)
   const committedEndMax = Math.max(options.syncedOffset, options.intendedOffset)
   if (committedEndMax > checkpointRow.drainedOffset && !wasTruncated)
-    return recoverOnward({ ...options, committedEndMax }, names, bases, checkpointRow)
+    return recoverOnward({ ...journaled, committedEndMax }, names, bases, checkpointRow)
   const found = wasTruncated
     ? await recoverTruncated(options, bases, checkpointRow)
     : await recoverFromRow(options, bases, checkpointRow)
@@ -155,32 +183,35 @@ async function recoverTruncated(
   checkpointRow: PartitionCheckpoint,
 ): Promise<RecoveredLog> {
   const { truncationOffset, logStartOffset } = options
-  const base = bases.findLast((each) => each <= truncationOffset)
-  if (base === undefined && truncationOffset > Math.max(logStartOffset, checkpointRow.logStartOffset)) {
-    throw new Error(
-      `${options.identity.directory}: no segment holds offset ${truncationOffset}, where the log was truncated`,
-    )
-  }
-  const position = base === undefined ? 0 : await positionOf(options, base, truncationOffset)
+  const { sealedSegments = [], segmentBaseOffset } = checkpointRow
+  const isDeleted = truncationOffset <= Math.max(logStartOffset, checkpointRow.logStartOffset)
+  const foundBase = bases.findLast((each) => each <= truncationOffset)
+  const end = foundBase === undefined ? null : await endIn(options, foundBase, truncationOffset)
+  const isIntact = end === null ? isDeleted : end.offset === truncationOffset
+
+  // If the batches do not reach the truncation, the segment that had it is missing or damaged.
+  const knownBases = [...bases, ...sealedSegments.map(({ baseOffset }) => baseOffset), segmentBaseOffset]
+  const damagedBase = knownBases.reduce((last, each) => (each < truncationOffset ? Math.max(last, each) : last), -1)
+  const base = isIntact || damagedBase < 0 ? foundBase : damagedBase
+  const hasDamagedEnd = !isIntact && damagedBase >= 0
+  if (!isIntact && !hasDamagedEnd) options.damage.addHole({ from: checkpointRow.logStartOffset, to: truncationOffset })
+  if (!isIntact) options.damage.passOver({ from: base ?? 0, to: truncationOffset })
+
   // The row's timestamps are those of the segment that was active then.
-  const times =
-    base === checkpointRow.segmentBaseOffset ? {} : { segmentFirstTimestamp: -1, segmentLargestTimestamp: -1 }
+  const times = base === segmentBaseOffset ? {} : { segmentFirstTimestamp: -1, segmentLargestTimestamp: -1 }
   return recoverFromRow(options, bases, {
     ...checkpointRow,
     ...times,
     drainedOffset: truncationOffset,
     segmentBaseOffset: base ?? truncationOffset,
-    segmentBytes: position,
+    // A size that the file cannot have makes it count as damaged. Its repair keeps the batches before the truncation.
+    segmentBytes: hasDamagedEnd ? Math.max(0, await sizeOfSegment(options, damagedBase)) + 1 : (end?.position ?? 0),
     leaderEpochs: checkpointRow.leaderEpochs.filter(([, startOffset]) => startOffset < truncationOffset),
   })
 }
 
-/** The position at which the batch at `offset` begins in the segment's file, or at which the file ends before it. */
-async function positionOf(options: RecoveryOptions, base: number, offset: number): Promise<number> {
-  const end = await endIn(options, base, offset)
-  if (end.offset === offset) return end.position
-  const path = segmentPath(options.identity.directory, base, 'log')
-  throw new Error(`${path}: the log was truncated at offset ${offset}, but its batches end at ${end.offset}`)
+function sizeOfSegment({ disk, identity }: RecoveryOptions, base: number): Promise<number> {
+  return disk.sizeOf(segmentPath(identity.directory, base, 'log'))
 }
 
 /** The end of the segment's last batch before `offset`. */
@@ -223,11 +254,11 @@ async function recoverFromRow(
 
 /** Whether the segment in which the row ends is missing or short, although its records are not deleted. */
 async function lacksRowBytes(
-  { disk, identity, logStartOffset }: RecoveryOptions,
+  options: RecoveryOptions,
   { segmentBaseOffset, segmentBytes, drainedOffset }: PartitionCheckpoint,
 ): Promise<boolean> {
-  if (segmentBytes === 0 || logStartOffset >= drainedOffset) return false
-  return (await disk.sizeOf(segmentPath(identity.directory, segmentBaseOffset, 'log'))) < segmentBytes
+  if (segmentBytes === 0 || options.logStartOffset >= drainedOffset) return false
+  return (await sizeOfSegment(options, segmentBaseOffset)) < segmentBytes
 }
 
 /** Recovers the segment that contains `checkpointRow.drainedOffset`, as it was at the checkpoint. */
@@ -309,7 +340,8 @@ async function recoverOnward(
   const sealedCount = walked.segments.length
   if (segmentBytes > 0 && from === segmentBaseOffset) {
     const active = segmentOf(identity, checkpointRow)
-    await openActive(disk, active, drainedOffset, config, false)
+    if (await lacksRowBytes(options, checkpointRow)) loseRowSegment(options, bases, checkpointRow)
+    else await openActive(disk, active, drainedOffset, config, false)
     walked.segments.push(active)
   }
   walked.transactions = await recoverTransactions({
@@ -330,6 +362,18 @@ async function recoverOnward(
   return recovered(leaderEpoch, checkpointRow.logStartOffset, walked)
 }
 
+/** The file may have had batches after the row, and only a later segment or a reference can tell how many. */
+function loseRowSegment(
+  options: Recovery,
+  bases: readonly number[],
+  { segmentBaseOffset, isWalked }: PartitionCheckpoint,
+): void {
+  const { damage, intendedOffset, mayHaveGrown = true } = options
+  damage.segments.add(segmentBaseOffset)
+  if (!isWalked) damage.requireEnd(intendedOffset > 0 ? intendedOffset : NO_OFFSET)
+  else if (mayHaveGrown && bases.every((base) => base <= segmentBaseOffset)) damage.requireEnd(UNKNOWN_END)
+}
+
 /**
  * Removes the last segment if it began after a large gap and a power cut took its batches. The log continues at its end
  * offset.
@@ -344,10 +388,15 @@ async function leaveLostSegment({ disk, identity }: RecoveryOptions, { segments,
   segments.push(new Segment(identity, endOffset, 0))
 }
 
-async function recoverByWalking(options: RecoveryOptions, bases: number[]): Promise<RecoveredLog> {
+async function recoverByWalking(recovery: Recovery, bases: number[]): Promise<RecoveredLog> {
+  const { damage: _, ...withoutDamage } = recovery
+  const options = recovery.isForeign ? withoutDamage : recovery
   const { identity, leaderEpoch, truncationOffset } = options
+  // If the log's start is known, the walk notices that its first segment is missing.
+  const isStartKnown = options.isUntorn || (options.isRestJournaled && options.hasFirstBatch)
+  const firstOffset = Math.min(bases[0] ?? 0, isStartKnown ? options.logStartOffset : Number.POSITIVE_INFINITY)
   // An earlier recovery may have removed only some of the truncated segments.
-  const logStartOffset = Math.min(bases[0] ?? 0, truncationOffset)
+  const logStartOffset = Math.min(firstOffset, truncationOffset)
   const leaderEpochs = new LeaderEpochs()
   const producers = new ProducerState()
   const walked: Walked = { endOffset: logStartOffset, segments: [], leaderEpochs, producers, transactions: null }

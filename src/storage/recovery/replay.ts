@@ -6,13 +6,11 @@
 // The journal may hold a batch twice and out of order, because the carrier copies old batches forward. A batch is
 // appended only if it starts at its log's end, and skipped otherwise. A batch that was truncated later is skipped too.
 //
-// Corruption shows at the end of a pass: a log still ends before a batch that was skipped, or a journal ends before a
-// write that its checkpoint or its manifest knew as fsynced.
+// If a log still ends before a batch that was skipped, the batches between are lost. They become a hole, and another pass
+// goes on after it. lost-ends.ts deals with what a damaged journal leaves unknown.
 import { BatchCheck } from '../../journal/batch-check.ts'
 import type { Checkpoint } from '../../journal/checkpoint.ts'
-import { CorruptJournalError } from '../../journal/corrupt-journal-error.ts'
-import { checkManifest, isManifestUnreadable, manifestPath } from '../../journal/manifest.ts'
-import { checkHeadlessFiles, type ReplayOptions as JournalReplayOptions, replayJournal } from '../../journal/replay.ts'
+import { JournalReader, type JournalVisitor } from '../../journal/journal-reader.ts'
 import type { JournalEntry } from '../../journal/write-format.ts'
 import type { Disk } from '../../lib/env.ts'
 import {
@@ -25,6 +23,7 @@ import {
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { SEGMENT_GAP_MAX } from '../../log/segment/segment.ts'
 import { Pieces } from '../../memory/pieces.ts'
+import { type OffsetRange, withRange } from '../../model/damage.ts'
 import { PartitionMap, type ReadonlyPartitionMap } from '../../model/partition-map.ts'
 import { type Uuid, uuidFromWords, uuidToWords, ZERO_UUID } from '../../model/uuid.ts'
 import type { Native } from '../../native/contract.ts'
@@ -42,21 +41,17 @@ import { type EntriesByPartition, EntryCollector } from '../write/journal-entrie
 import { appendReplayed, type ReplayTarget } from './replayed-batch.ts'
 import type { SleepingLogs } from './sleeping-logs.ts'
 
-export type OnDiscarded = (path: string, position: number, bytes: number) => void
-
 export interface ReplayOptions extends ReplayTarget {
-  /** The number of shards in this run. */
-  shards: number
   disk: Disk
   directory: string
   native: Native
   /** Frees the arena blocks of replayed batches: the batches go to segments, or elsewhere in memory. */
   makeRoom: () => Promise<void>
   /** Called for a journal's last write if it is there in part only. */
-  onDiscarded: OnDiscarded
-  /** Called for a manifest with a wrong checksum, without which a short journal file cannot be noticed. */
-  onUnreadableManifest: (path: string) => void
+  onTorn: (journal: JournalReader, path: string, position: number, bytes: number) => Promise<void>
 }
+
+type LogOf = (topicId: Uuid, partition: number) => PartitionLog | null
 
 /** Takes the batches of logs that are not opened. */
 export interface Sleepers {
@@ -67,59 +62,51 @@ export interface Sleepers {
 
 export class Replay {
   readonly #options: ReplayOptions
-  readonly #check: BatchCheck
   readonly #collector = new EntryCollector()
-  /** Logs that ended before a batch which was skipped, and where they must end at least. */
-  readonly #seen = new PartitionMap<number>()
-  /** The seal of each shard's journal. */
-  readonly #sealedSequences = new Map<number, number>()
+  readonly journals: readonly JournalReader[]
+  /** The offsets of the batches that the current pass has skipped because their logs ended before them. */
+  #ahead = new PartitionMap<readonly OffsetRange[]>()
+  /** The end of each log's last batch that was skipped, or that is in the journal but not intact. */
+  readonly #requiredEnds = new PartitionMap<number>()
   batches = 0
   bytes = 0
   /** The number of batches that were skipped because their predecessors were still to come. */
   batchesAhead = 0
 
-  constructor(options: ReplayOptions) {
+  constructor(options: ReplayOptions, checkpoints: readonly Checkpoint[]) {
+    const { disk, directory, arena, native } = options
     this.#options = options
-    this.#check = new BatchCheck(options.native, options.arena)
+    const check = new BatchCheck(native, arena)
+    this.journals = checkpoints.map((checkpoint) => {
+      const place = { disk, directory, shard: checkpoint.shard, checksum: native.crc32c }
+      return new JournalReader(place, checkpoint, arena, check)
+    })
   }
 
-  /**
-   * The first pass. It validates batches only in a journal that has entries without one, to know which of those count.
-   */
-  async collectEntries(checkpoints: readonly Checkpoint[]): Promise<EntriesByPartition> {
-    for (const checkpoint of checkpoints) {
-      const journal = this.#journalOf(checkpoint)
-      this.#sealedSequences.set(checkpoint.shard, await checkManifest(journal, checkpoint.runEpoch))
-      let hasBatchless = false
-      const detect = (entry: JournalEntry) => {
-        if (!isBatchEntry(entry.kind)) hasBatchless = true
-      }
-      await this.#requireEnd(
-        checkpoint,
-        await replayJournal({ ...journal, isBatchIntact: () => true, onEntry: detect }),
-      )
-      if (!hasBatchless) continue
-      const note = (entry: JournalEntry, _offset: number, _block: number, sequence: number) => {
-        // The rows reflect the entries that were durable when they were taken.
-        this.#collector.note(entry, sequence < checkpoint.unsyncedSequence)
-      }
-      await this.#requireEnd(checkpoint, await replayJournal({ ...journal, onEntry: note }))
+  /** The first pass. It finds all damage of the journals, before anything is changed by what they say. */
+  async collectEntries(): Promise<EntriesByPartition> {
+    for (const journal of this.journals) {
+      await journal.open((entry) => this.#collector.noteBatch(entry))
+      if (!journal.hasBatchless) continue
+      // The rows reflect the entries that were durable when they were taken.
+      const { unsyncedSequence } = journal.checkpoint
+      await journal.read({
+        onEntry: (entry, _offset, _block, sequence) => this.#collector.note(entry, sequence < unsyncedSequence),
+      })
     }
     return this.#collector.byPartition
   }
 
-  /** The lowest offset of each partition in the journals and rows. */
-  async firstOffsets(checkpoints: readonly Checkpoint[]): Promise<ReadonlyPartitionMap<number>> {
+  /** The lowest offset of each partition in the journals and rows. It follows the first pass. */
+  async firstOffsets(): Promise<ReadonlyPartitionMap<number>> {
     const first = new PartitionMap<number>()
-    const note = ({ kind, topicIdWords, partition, baseOffset }: JournalEntry): void => {
+    const onEntry = ({ kind, topicIdWords, partition, baseOffset }: JournalEntry): void => {
       if (!isBatchEntry(kind)) return
       const topicId = uuidFromWords(topicIdWords)
       first.set(topicId, partition, Math.min(baseOffset, first.get(topicId, partition) ?? baseOffset))
     }
-    this.#takeKept(checkpoints, note)
-    for (const checkpoint of checkpoints) {
-      await replayJournal({ ...this.#journalOf(checkpoint), isBatchIntact: () => true, onEntry: note })
-    }
+    this.#takeKept(onEntry)
+    for (const journal of this.journals) await journal.read({ onEntry })
     return first
   }
 
@@ -127,14 +114,28 @@ export class Replay {
    * The second pass, over all checkpoints. `logOf` returns this shard's logs, opened by the result of the first pass,
    * and null for another shard's or a deleted topic's.
    */
-  async run(
-    checkpoints: readonly Checkpoint[],
-    logOf: (topicId: Uuid, partition: number) => PartitionLog | null,
-    sleepers: Sleepers | null = null,
-  ): Promise<void> {
-    const { shardIndex, shards, makeRoom, onDiscarded, onUnreadableManifest } = this.#options
+  async run(logOf: LogOf, sleepers: Sleepers | null = null): Promise<void> {
+    const logBefore = (offset: number, topicId: Uuid, partition: number) => {
+      const route = sleepers?.routeOf(topicId, partition)
+      if (route && sleepers!.logs.endOffsetOf(route) >= offset) return null
+      const log = logOf(topicId, partition)!
+      return log.endOffset < offset ? log : null
+    }
+    await this.#pass(logOf, sleepers, this.#options.onTorn)
+    while (this.#skipHoles(logBefore)) {
+      const batchesBefore = this.batches
+      await this.#pass(logOf, sleepers, async () => undefined)
+      if (this.batches === batchesBefore) break
+    }
+    this.#requiredEnds.forEach((end, topicId, partition) => {
+      logBefore(end, topicId, partition)?.changeDamage().requireEnd(end)
+    })
+  }
+
+  async #pass(logOf: LogOf, sleepers: Sleepers | null, onTorn: ReplayOptions['onTorn']): Promise<void> {
+    const { makeRoom } = this.#options
     const truncations = this.#collector.pendingTruncations()
-    const take = (entry: JournalEntry, offset: number, block: number): void => {
+    const onEntry = (entry: JournalEntry, offset: number, block: number): void => {
       const { topicIdWords, partition, kind, baseOffset } = entry
       const topicId = uuidFromWords(topicIdWords)
       const pending = truncations.get(topicId, partition)
@@ -145,67 +146,44 @@ export class Replay {
       const log = logOf(topicId, partition)
       if (log !== null) this.#take(log, entry, offset, block)
     }
-    this.#takeKept(checkpoints, take)
+    const onLostBatch: JournalVisitor['onLostBatch'] = ({ topicIdWords, partition, baseOffset, offsetCount }) => {
+      const topicId = uuidFromWords(topicIdWords)
+      if (truncations.get(topicId, partition)?.isTruncated(baseOffset) || logOf(topicId, partition) === null) return
+      this.#requireEnd(topicId, partition, baseOffset + Math.max(1, offsetCount))
+    }
+
+    this.#ahead = new PartitionMap()
+    this.#takeKept(onEntry)
     await makeRoom()
-    for (const checkpoint of checkpoints) {
-      const journal = this.#journalOf(checkpoint)
-      // Every shard reads every journal. One is enough to report on it, and to check files that are usually empty.
-      const isInCharge = checkpoint.shard % shards === shardIndex
-      const onTorn = isInCharge ? onDiscarded : () => undefined
-      if (isInCharge && (await isManifestUnreadable(journal))) onUnreadableManifest(manifestPath(journal))
-      const next = await replayJournal({ ...journal, onEntry: take, onFileEnd: makeRoom, onTorn })
-      if (isInCharge) await checkHeadlessFiles(journal, next)
-      await this.#requireEnd(checkpoint, next)
+    for (const journal of this.journals) {
+      await journal.read({ onEntry, onLostBatch, onFileEnd: makeRoom, onTorn: (...torn) => onTorn(journal, ...torn) })
     }
-    this.#seen.forEach((end, topicId, partition) => {
-      const route = sleepers?.routeOf(topicId, partition)
-      if (route && sleepers!.logs.endOffsetOf(route) >= end) return
-      const { identity, endOffset } = logOf(topicId, partition)!
-      if (endOffset >= end) return
-      throw new CorruptJournalError(
-        `${identity.topic}-${partition}: ends at offset ${endOffset}, but the journal has batches up to ${end}`,
-      )
+  }
+
+  /** Moves each log's end up to its next batch that was skipped. Returns false if no log has one. */
+  #skipHoles(logBefore: (offset: number, topicId: Uuid, partition: number) => PartitionLog | null): boolean {
+    let hasMore = false
+    this.#ahead.forEach((ranges, topicId, partition) => {
+      const log = logBefore(ranges.at(-1)!.to, topicId, partition)
+      if (log === null) return
+      hasMore = true
+      const next = ranges.find(({ to }) => to > log.endOffset)!
+      if (next.from <= log.endOffset) return
+      log.changeDamage().passOver({ from: log.endOffset, to: next.from })
+      log.skipHole(next.from)
     })
-  }
-
-  /** `next` is the sequence after the last write that could be read. */
-  async #requireEnd(checkpoint: Checkpoint, next: number): Promise<void> {
-    const { shard, unsyncedSequence } = checkpoint
-    if (next >= unsyncedSequence && next > this.#sealedSequences.get(shard)!) return
-    // If a file's first write is the damaged one, this error names the file.
-    await checkHeadlessFiles(this.#journalOf(checkpoint), next)
-    const files = `${this.#options.directory}/millrace-shard-${shard}.journal-*`
-    throw new CorruptJournalError(`${files}: write ${next} was fsynced, but is missing or damaged`)
-  }
-
-  #journalOf({ shard, runEpoch, generation, replayFromSequence }: Checkpoint): JournalReplayOptions {
-    const { disk, directory, arena, native } = this.#options
-    return {
-      disk,
-      directory,
-      shard,
-      runEpoch,
-      generation,
-      fromSequence: replayFromSequence,
-      arena,
-      checksum: native.crc32c,
-      onWrite: (end) => this.#check.beginWrite(end),
-      isBatchIntact: (offset, entry) => this.#check.isIntact(offset, entry),
-      onEntry: () => undefined,
-      onFileEnd: async () => undefined,
-    }
+    return hasMore
   }
 
   /** Takes the batches that are in the checkpoint's rows, as if a journal had them. */
-  #takeKept(
-    checkpoints: readonly Checkpoint[],
-    take: (entry: JournalEntry, offset: number, block: number) => void,
-  ): void {
+  #takeKept(take: (entry: JournalEntry, offset: number, block: number) => void): void {
     const { arena } = this.#options
     const pieces = new Pieces(arena)
     let topicIdWords = uuidToWords(ZERO_UUID)
     let lastTopicId = ZERO_UUID
-    for (const { topicId, partition, drainedOffset, kept } of checkpoints.flatMap(({ partitions }) => partitions)) {
+    for (const { topicId, partition, drainedOffset, kept } of this.journals.flatMap(
+      ({ checkpoint }) => checkpoint.partitions,
+    )) {
       if (kept === undefined) continue
       if (topicId !== lastTopicId) topicIdWords = uuidToWords(topicId)
       lastTopicId = topicId
@@ -246,13 +224,19 @@ export class Replay {
     if (entry.baseOffset < log.endOffset) {
       // The batch is in the segments, or was replayed before.
       if (end <= log.endOffset) return
+      // Batches overlap if the truncation between them is lost. The log is copied anew then.
+      if (this.#mayLackEntries && log.endOffset > log.localStartOffset) return
       log.stepBackTo(entry.baseOffset)
     }
-    if (entry.baseOffset - entry.gap > log.endOffset) this.#skipAhead(log.identity.topicId, entry.partition, end)
+    if (entry.baseOffset - entry.gap > log.endOffset) this.#skipAhead(log.identity.topicId, entry, end)
     else {
       appendReplayed(this.#options, log, offset, block)
       this.#count(entry)
     }
+  }
+
+  get #mayLackEntries(): boolean {
+    return this.journals.some(({ lostSequence }) => lostSequence > 0)
   }
 
   /** Like `#take`, for a sleeping log. Returns false if the batch needs an open log. */
@@ -264,15 +248,21 @@ export class Replay {
     if (!isWhole || batchIsTransactional(view, offset)) return false
     const endOffset = logs.endOffsetOf(route)
     if (baseOffset < endOffset) return end <= endOffset
-    if (baseOffset > endOffset) this.#skipAhead(route.topic.image.topicId, route.partition, end)
+    if (baseOffset > endOffset) this.#skipAhead(route.topic.image.topicId, entry, end)
     else if (logs.add(route, bytes.subarray(offset, offset + length))) this.#count(entry)
     else return false
     return true
   }
 
-  #skipAhead(topicId: Uuid, partition: number, end: number): void {
-    this.#seen.set(topicId, partition, Math.max(this.#seen.get(topicId, partition) ?? 0, end))
+  #skipAhead(topicId: Uuid, { partition, baseOffset, gap }: JournalEntry, end: number): void {
+    const ranges = this.#ahead.get(topicId, partition) ?? []
+    this.#ahead.set(topicId, partition, withRange(ranges, { from: baseOffset - gap, to: end }))
+    this.#requireEnd(topicId, partition, end)
     this.batchesAhead++
+  }
+
+  #requireEnd(topicId: Uuid, partition: number, end: number): void {
+    this.#requiredEnds.set(topicId, partition, Math.max(this.#requiredEnds.get(topicId, partition) ?? 0, end))
   }
 
   #count({ length }: JournalEntry): void {

@@ -9,6 +9,7 @@ import { LIMITS } from '../../config/limits.ts'
 import { type Checkpoint, readCheckpoints, shardsOnDisk } from '../../journal/checkpoint.ts'
 import type { IsWanted, TakeBare } from '../../journal/checkpoint-part.ts'
 import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
+import type { JournalReader } from '../../journal/journal-reader.ts'
 import { requireNeededRun } from '../../journal/needed-run.ts'
 import { lastJournalRun } from '../../journal/replay.ts'
 import type { Disk } from '../../lib/env.ts'
@@ -17,30 +18,25 @@ import type { Pool } from '../../lib/pool.ts'
 import type { Batch } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Arena } from '../../memory/arena.ts'
-import { PartitionMap, type ReadonlyPartitionMap } from '../../model/partition-map.ts'
+import type { DamageMark } from '../../model/damage.ts'
+import { PartitionMap } from '../../model/partition-map.ts'
+import type { Uuid } from '../../model/uuid.ts'
 import type { Native } from '../../native/contract.ts'
-import { isBatchIntact } from '../../wire/record-batch.ts'
 import { clearOtherTopic } from '../disk/log-directories.ts'
 import type { PartitionOffset } from '../disk/offset-checkpoint.ts'
 import type { LogManager } from '../log-manager.ts'
 import type { PartitionRoute } from '../routes.ts'
 import type { UnknownPartition } from '../unknown-partition.ts'
 import type { Drainer } from '../write/drainer.ts'
-import {
-  concernsFiles,
-  type EntriesByPartition,
-  type JournalEntries,
-  logStartOf,
-  NO_ENTRIES,
-} from '../write/journal-entries.ts'
+import { concernsFiles, type JournalEntries, NO_ENTRIES } from '../write/journal-entries.ts'
+import { type Evidence, knownOf, startOffsetOf } from './evidence.ts'
 import { recoverLog } from './log-recovery.ts'
-import { type OnDiscarded, Replay } from './replay.ts'
+import { exposeLog, LostWrites, settleEnd } from './lost-ends.ts'
+import type { RecoveryNotices } from './recovery-notices.ts'
+import { Replay, type ReplayOptions } from './replay.ts'
 import type { SleepingLogs } from './sleeping-logs.ts'
 
 const LOGS_AT_ONCE = 64
-
-/** The rows of the last run's checkpoints. */
-export type Rows = ReadonlyPartitionMap<PartitionCheckpoint>
 
 export interface ShardRecoveryOptions {
   shardIndex: number
@@ -65,9 +61,9 @@ export interface ShardRecoveryOptions {
   /** The records that only another broker's remote tier has are given up. */
   ignoresForeignTier: boolean
   nowMs: number
-  /** Called for bytes that recovery cuts off without a proof that nobody was told about them. */
-  onDiscarded: OnDiscarded
-  onUnreadableManifest: (path: string) => void
+  /** The `os` topics of a killed run, if the kernel has kept running and so has lost none of their writes. */
+  untornTopics: ReadonlySet<Uuid>
+  notices: RecoveryNotices
 }
 
 export interface RecoveryReport {
@@ -86,6 +82,8 @@ export interface RecoveryReport {
   corruptPaths: readonly string[]
   /** Partitions that journals and checkpoints know, and metadata does not. */
   unknownPartitions: readonly UnknownPartition[]
+  /** The replicas that may lack committed records. The broker must not be unfenced before they are marked. */
+  shortReplicas: readonly DamageMark[]
 }
 
 export const NOTHING_RECOVERED: RecoveryReport = {
@@ -98,27 +96,36 @@ export const NOTHING_RECOVERED: RecoveryReport = {
   lastSlot: -1,
   corruptPaths: [],
   unknownPartitions: [],
+  shortReplicas: [],
 }
 
 export async function recoverShard(options: ShardRecoveryOptions): Promise<RecoveryReport> {
-  const { disk, directory, native, manager, sleeping } = options
+  const { disk, directory, native, manager, sleeping, notices } = options
   const isLocal: IsWanted = (topicId, partition) => manager.isLocal(topicId, partition)
   const sleepOn: TakeBare = (topicId, partition, batches) => {
     const route = manager.sleeperOf(topicId, partition)
     return route !== null && sleeping.add(route, batches)
   }
   const checkpoints = await trustedCheckpoints(disk, directory, native, isLocal, sleepOn)
-  const starts = byPartition(options.logStarts)
   const makeRoom = () => drainReplayed(options)
-  const replay = new Replay({ ...options, makeRoom })
-  const journalEntries = await replay.collectEntries(checkpoints)
+  // Every shard reads every journal, and one is enough to report on it.
+  const isInCharge = ({ checkpoint }: JournalReader) => checkpoint.shard % options.shards === options.shardIndex
+  const onTorn: ReplayOptions['onTorn'] = async (journal, ...torn) => {
+    if (isInCharge(journal)) await notices.onDiscarded(...torn)
+  }
+  const replay = new Replay({ ...options, makeRoom, onTorn }, checkpoints)
+  const journalEntries = await replay.collectEntries()
+  for (const journal of replay.journals.filter(isInCharge)) await notices.onJournal(journal)
+  const lostWrites = await LostWrites.of(replay.journals)
+
   const rows = rowsOf(checkpoints)
+  const starts = byPartition(options.logStarts)
   const localRoutes = manager.localRoutes()
-  const onDisk = await routesOnDisk(options, localRoutes, rows, starts, journalEntries)
+  const evidence = { rows, starts, journalEntries, lostWrites, journals: replay.journals }
+  const onDisk = await routesOnDisk(options, localRoutes, evidence)
   for (const route of onDisk.keys()) if (sleeping.has(route)) addRow(checkpoints[0]!, rows, sleeping.giveUp(route))
-  await openLogs(options, onDisk, checkpoints.length === 0, rows, starts, journalEntries)
+  await openLogs(options, onDisk, evidence)
   await replay.run(
-    checkpoints,
     (topicId, partition) => manager.openForReplay(topicId, partition, rows.get(topicId, partition)?.highWatermark ?? 0),
     {
       logs: sleeping,
@@ -131,9 +138,10 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
   for (const log of manager.logs) {
     const { topicId, partition } = log.identity
     const entries = journalEntries.get(topicId, partition) ?? NO_ENTRIES
-    if (starts.size > 0 || entries.logStartOffset > 0) await restoreLogStart(options, log, starts, entries, rows)
+    if (starts.size > 0 || entries.logStartOffset > 0) await restoreLogStart(options, log, evidence)
     takeLastEpoch(log, rows.get(topicId, partition), entries)
   }
+  const shortReplicas = await settleDamage(options)
   manager.beginEpochs()
   const local = checkpoints.find(({ shard }) => shard === options.shardIndex)
   return {
@@ -146,7 +154,23 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
     lastSlot: local?.slot ?? -1,
     corruptPaths: checkpoints.flatMap(({ corruptPath }) => corruptPath ?? []),
     unknownPartitions: manager.takeUnknown(),
+    shortReplicas,
   }
+}
+
+/** Lets the damaged logs go on that have no other replica. Resolves to those of the others that must not lead. */
+async function settleDamage({ manager, drainer, notices }: ShardRecoveryOptions): Promise<DamageMark[]> {
+  const shortReplicas: DamageMark[] = []
+  for (const log of manager.logs) {
+    if (log.damage === null) continue
+    // A log that was kept in memory before its damage showed is drained too, because a row cannot end with a hole there.
+    await drainer.drainTo(log, log.endOffset)
+    settleEnd(log, manager.isOnlyReplica(log))
+    notices.onDamagedLog(log)
+    const { topicId, partition } = log.identity
+    if (log.damage.isShort) shortReplicas.push({ topicId, partition, isDamaged: true })
+  }
+  return shortReplicas
 }
 
 /**
@@ -168,7 +192,7 @@ export async function trustedCheckpoints(
       throw new Error(`${directory}: shard ${shard} has a journal of run ${last}, whose checkpoints cannot all be read`)
     }
   }
-  await requireNeededRun(disk, directory, checkpoints, native.crc32c)
+  await requireNeededRun(disk, directory, checkpoints)
   return checkpoints
 }
 
@@ -179,7 +203,7 @@ export async function trustedCheckpoints(
 async function drainReplayed(options: ShardRecoveryOptions): Promise<void> {
   const { drainer, keep } = options
   const logs = [...drainer.dirty]
-  await drainer.drainInTurns(areFew(options) ? logs : logs.filter((log) => !keep(log)))
+  await drainer.drainInTurns(areFew(options) ? logs : logs.filter((log) => log.damage !== null || !keep(log)))
 }
 
 /** Whether so few logs have replayed batches that all can be drained. No log sleeps until there are more. */
@@ -195,17 +219,16 @@ function areFew({ drainer, sleeping }: ShardRecoveryOptions): boolean {
 export async function restoreLogStart(
   { drainer }: { drainer: Pick<Drainer, 'drainTo'> },
   log: PartitionLog,
-  starts: ReadonlyMap<string, number>,
-  entries: JournalEntries,
-  rows: Rows,
+  evidence: Evidence,
 ): Promise<void> {
   const { topic, topicId, partition } = log.identity
+  const { rows, starts } = evidence
   const storedStart = starts.get(`${topic} ${partition}`) ?? 0
-  const start = logStartOf(entries, storedStart)
+  const start = startOffsetOf(log.identity, evidence)
   if (start > log.localStartOffset) await drainer.drainTo(log, log.endOffset)
   if (start > log.endOffset) {
     const checkpointRow = rows.get(topicId, partition)
-    if (checkpointRow !== undefined && !checkpointRow.isWalked) {
+    if (checkpointRow !== undefined && !checkpointRow.isWalked && log.damage === null) {
       throw new Error(`${topic}-${partition}: the log start offset is ${start}, but the log ends at ${log.endOffset}`)
     }
     log.skipTo(start)
@@ -259,9 +282,7 @@ function addRow(checkpoint: Checkpoint, rows: PartitionMap<PartitionCheckpoint>,
 async function routesOnDisk(
   { disk, directory }: ShardRecoveryOptions,
   routes: readonly PartitionRoute[],
-  rows: Rows,
-  starts: ReadonlyMap<string, number>,
-  journalEntries: EntriesByPartition,
+  { rows, starts, journalEntries, lostWrites }: Evidence,
 ): Promise<Map<PartitionRoute, boolean>> {
   const present = new Set(await disk.list(directory))
   const topicsPresent = new Set(Array.from(present, (name) => name.slice(0, name.lastIndexOf('-'))))
@@ -273,55 +294,57 @@ async function routesOnDisk(
     const hasStart = starts.size > 0 && starts.has(`${name} ${partition}`)
     const row = rows.get(topicId, partition)
     const hasState = row !== undefined && (row.drainedOffset > 0 || row.damage !== undefined)
-    if (hasDirectory || hasStart || hasState || concernsFiles(journalEntries.get(topicId, partition) ?? NO_ENTRIES)) {
+    const isExposed = lostWrites !== null && lostWrites.exposureOf(topicId, partition) !== 'none'
+    if (
+      hasDirectory ||
+      hasStart ||
+      hasState ||
+      isExposed ||
+      concernsFiles(journalEntries.get(topicId, partition) ?? NO_ENTRIES)
+    ) {
       found.set(route, hasDirectory)
     }
   }
   return found
 }
 
-/** `isForeign` says that there is no checkpoint, so any files are another broker's. */
 async function openLogs(
   options: ShardRecoveryOptions,
   onDisk: ReadonlyMap<PartitionRoute, boolean>,
-  isForeign: boolean,
-  rows: Rows,
-  starts: ReadonlyMap<string, number>,
-  journalEntries: EntriesByPartition,
+  evidence: Evidence,
 ): Promise<void> {
-  const { disk, manager, native, nowMs } = options
+  const { disk, manager, native, nowMs, notices } = options
+  const { rows, starts, lostWrites } = evidence
   const cleanOffsets = byPartition(options.cleanOffsets)
   const recoveryPoints = byPartition(options.recoveryPoints)
   await forEachLimited(onDisk, LOGS_AT_ONCE, async ([route, hasDirectory]) => {
     const identity = manager.identityOf(route)
-    const checkpointRow = rows.get(identity.topicId, identity.partition)
-    const entries = journalEntries.get(identity.topicId, identity.partition) ?? NO_ENTRIES
-    const { syncedOffset, intendedOffset, truncationOffset, fullTruncationOffset } = entries
+    const { topic, topicId, partition } = identity
+    const known = knownOf(identity, evidence)
+    const { isForeign, syncedOffset, truncationOffset, fullTruncationOffset } = known
+    const checkpointRow = rows.get(topicId, partition)
     // If the row or a reference says that the log has written to a segment, the directory is certainly this topic's.
     const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0 && syncedOffset === 0
     const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
-    const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${identity.topic} ${identity.partition}`) ?? 0)
-    const config = manager.configOf(identity.topic)
-    const cleanOffset = cleanOffsets.get(`${identity.topic} ${identity.partition}`) ?? 0
+    const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${topic} ${partition}`) ?? 0)
+    const config = manager.configOf(topic)
+    const cleanOffset = cleanOffsets.get(`${topic} ${partition}`) ?? 0
     const state = await recoverLog({
+      ...known,
       disk,
       identity,
       config,
       mayHaveGaps: isForeign && (config.cleanupPolicy.compact || cleanOffset > 0),
       leaderEpoch: 0,
-      checkpointRow,
-      logStartOffset: logStartOf(entries, starts.get(`${identity.topic} ${identity.partition}`) ?? 0),
-      truncationOffset,
-      fullTruncationOffset,
-      intendedOffset,
       hasNoDirectory: !hasDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
       evictFile: native.evictFile,
       // Such a log is newer than the last checkpoint, and is written once only when it has a row.
-      isRestJournaled: checkpointRow === undefined && !isForeign && config.durable,
-      onDiscarded: options.onDiscarded,
+      isRestJournaled: checkpointRow === undefined && !isForeign && config.durable && !known.mayLackEntries,
+      isUntorn: options.untornTopics.has(topicId) && !config.durable && !isForeign,
+      onDiscarded: (...discarded) => notices.onDiscarded(...discarded),
+      onDamagedFile: (path) => notices.onDamagedFile(path),
       crc32c: native.crc32c,
-      isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
       nowMs,
     })
     const isForeignTier = isForeign && config.tiering.isOn && state.tier === undefined && !options.ignoresForeignTier
@@ -334,5 +357,7 @@ async function openLogs(
     const highWatermark = fullTruncationOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, truncationOffset)
     const log = manager.open(route, state, highWatermark)
     log.markClean(cleanOffset)
+    if (lostWrites !== null)
+      exposeLog(log, lostWrites.exposureOf(topicId, partition), checkpointRow, manager.isOnlyReplica(log))
   })
 }

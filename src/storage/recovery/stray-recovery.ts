@@ -3,22 +3,22 @@
 //
 // Owner: the first shard of each log directory. It runs after all shards have recovered and before any writes a
 // checkpoint. If the broker crashes before that, the next start finds the same records and reuses the same directories.
-import { CorruptJournalError } from '../../journal/corrupt-journal-error.ts'
 import { DiskError } from '../../lib/env.ts'
 import { emptyLogAt } from '../../log/empty-log.ts'
 import type { LogIdentity } from '../../log/identity.ts'
-import { PartitionLog, type RecoveredLog } from '../../log/partition-log.ts'
+import { PartitionLog } from '../../log/partition-log.ts'
+import type { RecoveredLog } from '../../log/recovered-log.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import { PartitionMap } from '../../model/partition-map.ts'
 import { uuidToWords } from '../../model/uuid.ts'
-import { isBatchIntact } from '../../wire/record-batch.ts'
 import { strayPath } from '../disk/renamed-directories.ts'
 import { listStrays } from '../disk/stray-directories.ts'
 import type { UnknownPartition } from '../unknown-partition.ts'
-import { type EntriesByPartition, NO_ENTRIES } from '../write/journal-entries.ts'
+import { type Evidence, knownOf } from './evidence.ts'
 import { recoverLog } from './log-recovery.ts'
+import { LostWrites } from './lost-ends.ts'
 import { Replay } from './replay.ts'
-import { type Rows, rowsOf, type ShardRecoveryOptions, trustedCheckpoints } from './shard-recovery.ts'
+import { rowsOf, type ShardRecoveryOptions, trustedCheckpoints } from './shard-recovery.ts'
 
 export interface StrayRecoveryOptions extends ShardRecoveryOptions {
   readonly files: SegmentFiles
@@ -38,12 +38,18 @@ export async function recoverStrays(
     wanted.has(`${topicId}:${partition}`),
   )
   // The recovery of the known partitions has reported the state of these journals already.
-  const ignore = () => undefined
-  const replay = new Replay({ ...options, makeRoom, onDiscarded: ignore, onUnreadableManifest: ignore })
-  const firstOffsets = await replay.firstOffsets(checkpoints)
-  const entries = await replay.collectEntries(checkpoints)
-  const rows = rowsOf(checkpoints)
-  const opener = new StrayOpener(options, entries, rows)
+  const replay = new Replay({ ...options, makeRoom, onTorn: async () => undefined }, checkpoints)
+  const journalEntries = await replay.collectEntries()
+  const firstOffsets = await replay.firstOffsets()
+  const { journals } = replay
+  const lostWrites = await LostWrites.of(journals)
+  const opener = new StrayOpener(options, {
+    journals,
+    rows: rowsOf(checkpoints),
+    journalEntries,
+    lostWrites,
+    starts: new Map(),
+  })
   await opener.findDirectories()
   for (const each of partitions) {
     const firstOffset = firstOffsets.get(each.topicId, each.partition)
@@ -51,15 +57,10 @@ export async function recoverStrays(
     if (firstOffset !== undefined) logs.set(each.topicId, each.partition, await opener.open(each, firstOffset))
   }
   if (logs.isEmpty) return
-  try {
-    await replay.run(checkpoints, (topicId, partition) => logs.get(topicId, partition) ?? null)
-  } catch (error) {
-    // The shards have replayed the same journals, so only strays can lack something.
-    if (!(error instanceof CorruptJournalError)) throw error
-    onIncomplete(error)
-  }
+  await replay.run((topicId, partition) => logs.get(topicId, partition) ?? null)
   await makeRoom()
   for (const log of logs.values()) {
+    if (log.damage !== null) onIncomplete(new Error(`${log.identity.directory} lacks some of its records`))
     await drainer.discard(log)
     for (const segment of log.segments) await files.forget(segment)
   }
@@ -67,15 +68,13 @@ export async function recoverStrays(
 
 class StrayOpener {
   readonly #options: StrayRecoveryOptions
-  readonly #entries: EntriesByPartition
-  readonly #rows: Rows
+  readonly #evidence: Evidence
   /** The paths of strays that may be incomplete, by topic id and partition. */
   readonly #directories = new Map<string, string>()
 
-  constructor(options: StrayRecoveryOptions, entries: EntriesByPartition, rows: Rows) {
+  constructor(options: StrayRecoveryOptions, evidence: Evidence) {
     this.#options = options
-    this.#entries = entries
-    this.#rows = rows
+    this.#evidence = evidence
   }
 
   async findDirectories(): Promise<void> {
@@ -113,23 +112,17 @@ class StrayOpener {
 
   #recover(identity: LogIdentity, config: PartitionLog['config']): Promise<RecoveredLog> {
     const { disk, native, nowMs } = this.#options
-    const entries = this.#entries.get(identity.topicId, identity.partition) ?? NO_ENTRIES
+    const known = knownOf(identity, this.#evidence)
     return recoverLog({
+      ...known,
       disk,
       identity,
       config,
       // The topic may have been compacted, but never between its row and an intent or a reference.
-      mayHaveGaps: entries.syncedOffset === 0 && entries.intendedOffset === 0,
+      mayHaveGaps: known.syncedOffset === 0 && known.intendedOffset === 0,
       leaderEpoch: 0,
-      checkpointRow: this.#rows.get(identity.topicId, identity.partition),
-      logStartOffset: entries.logStartOffset,
-      truncationOffset: entries.truncationOffset,
-      fullTruncationOffset: entries.fullTruncationOffset,
-      syncedOffset: entries.syncedOffset,
-      intendedOffset: entries.intendedOffset,
       evictFile: native.evictFile,
       crc32c: native.crc32c,
-      isBatchIntact: (bytes) => isBatchIntact(bytes, native.crc32c),
       nowMs,
     })
   }

@@ -31,6 +31,10 @@ export interface JournalEntries {
   leaderEpoch: readonly [epoch: number, startOffset: number] | null
   /** The start offset after a full truncation that is newer than the log's row, which voids its files; else null. */
   fullTruncationOffset: number | null
+  /** The log has evicted segments to its tier. */
+  isTiered: boolean
+  /** The journal has the batch at offset 0, and so all of the log. */
+  hasFirstBatch: boolean
 }
 
 export const NO_ENTRIES: JournalEntries = {
@@ -41,14 +45,8 @@ export const NO_ENTRIES: JournalEntries = {
   truncationOffset: Number.POSITIVE_INFINITY,
   leaderEpoch: null,
   fullTruncationOffset: null,
-}
-
-/**
- * The log start offset. `storedStart` comes from Kafka's file, and may predate a full truncation that only the journal
- * knows.
- */
-export function logStartOf({ logStartOffset, fullTruncationOffset }: JournalEntries, storedStart: number): number {
-  return fullTruncationOffset === null ? Math.max(logStartOffset, storedStart) : logStartOffset
+  isTiered: false,
+  hasFirstBatch: false,
 }
 
 /** Whether the entries affect the log's files. A leader epoch does not. */
@@ -75,11 +73,16 @@ export class EntryCollector {
     return pendingTruncations
   }
 
+  noteBatch({ topicIdWords, partition, baseOffset }: JournalEntry): void {
+    if (baseOffset === 0) this.#of(uuidFromWords(topicIdWords), partition).hasFirstBatch = true
+  }
+
   /** `isInRows` says that the checkpoint's rows are newer than the entry. */
   note({ kind, topicIdWords, partition, baseOffset, leaderEpoch }: JournalEntry, isInRows: boolean): void {
-    if (isBatchEntry(kind) || kind === ENTRY_TIERED) return
+    if (isBatchEntry(kind)) return
     const entries = this.#of(uuidFromWords(topicIdWords), partition)
     if (kind === ENTRY_LOG_START) entries.logStartOffset = Math.max(entries.logStartOffset, baseOffset)
+    else if (kind === ENTRY_TIERED) entries.isTiered = true
     else if (kind === ENTRY_TRUNCATE_FULLY) {
       entries.logStartOffset = baseOffset
       entries.syncedOffset = 0

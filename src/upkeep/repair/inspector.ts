@@ -5,8 +5,9 @@
 // bad too, and each segment is read in full by one inspection at a time.
 import type { Disk, DiskFile } from '../../lib/env.ts'
 import { Limited } from '../../lib/limited.ts'
+import { readAround } from '../../lib/read-around.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { readAround, scanSegment } from '../../log/read/segment-scan.ts'
+import { scanSegment } from '../../log/read/segment-scan.ts'
 import { indexTurns } from '../../log/segment/index-turns.ts'
 import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import type { Segment } from '../../log/segment/segment.ts'
@@ -67,7 +68,7 @@ export class Inspector {
    */
   async verify(log: PartitionLog, offset: number): Promise<number | null> {
     if (log.isClosed || this.#isClosed) return null
-    const isInFile = offset >= log.localStartOffset && offset < log.drainedOffset
+    const isInFile = offset >= Math.max(log.localStartOffset, log.segments[0]!.baseOffset) && offset < log.drainedOffset
     if (!isInFile || log.readableFrom(offset) > offset) return log.readableFrom(offset)
 
     const segment = log.segmentOf(offset)

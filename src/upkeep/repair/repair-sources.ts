@@ -19,12 +19,18 @@ export interface Peer {
   readonly brokerId: number
   readonly isLeader: boolean
   readonly isInSync: boolean
+  /** It is in the ISR or the ELR, and is not marked as damaged. */
+  readonly canLead: boolean
 }
 
 /** The requests to the other replicas of a log. None of them rejects. */
 export interface PeerRequests {
   /** Returns the other replicas whose brokers are alive: the leader, then the rest of the ISR, then the others. */
   peersOf(log: PartitionLog): readonly Peer[]
+  /** Returns the brokers of the other replicas that are not alive. */
+  absentOf(log: PartitionLog): readonly number[]
+  /** Resolves to the log end offset of any replica, or to null. */
+  endOffset(brokerId: number, log: PartitionLog): Promise<number | null>
   /** Fetches whole batches, starting with the one that contains `offset`. Resolves to null if the broker returns none. */
   read(brokerId: number, log: PartitionLog, offset: number): Promise<Uint8Array | null>
   /** See `Inspector.verify`. A broker that does not know the question is believed to be intact. */
@@ -54,21 +60,18 @@ export class RepairSources {
     this.#signal = signal
   }
 
-  /** Passes the batches of a range to `take`, in order. Resolves to the parts of it that no replica has given. */
-  async copy(range: OffsetRange, take: TakeBatch): Promise<OffsetRange[]> {
-    const missing: OffsetRange[] = []
-    // The log may start within a batch, so a batch may begin before the first offset that is wanted.
-    let firstBaseOffset = range.from
+  /** Passes the batches of a range to `take`, and the parts that no replica gives to `onMissing`, all in order. */
+  async copy(range: OffsetRange, take: TakeBatch, onMissing: (missing: OffsetRange) => Promise<void>): Promise<void> {
+    let firstBaseOffset = this.#firstBaseOffsetOf(range)
     let offset = Math.max(range.from, this.#log.localStartOffset)
     while (offset < range.to) {
       this.#signal.throwIfAborted()
       const wanted = { from: offset, to: range.to }
       const copiedEnd = await this.#copySome(wanted, firstBaseOffset, take)
       offset = copiedEnd > wanted.from ? copiedEnd : await this.#nextReadable(wanted)
-      if (copiedEnd === wanted.from) missing.push({ from: wanted.from, to: offset })
+      if (copiedEnd === wanted.from) await onMissing({ from: wanted.from, to: offset })
       firstBaseOffset = offset
     }
-    return missing
   }
 
   /** Whether a copy of the range would get anything. It costs a few requests. */
@@ -76,23 +79,31 @@ export class RepairSources {
     for (let from = Math.max(range.from, this.#log.localStartOffset); from < range.to; ) {
       this.#signal.throwIfAborted()
       const wanted = { from, to: range.to }
-      if ((await this.#copySome(wanted, range.from, async () => undefined)) > from) return true
+      if ((await this.#copySome(wanted, this.#firstBaseOffsetOf(range), async () => undefined)) > from) return true
       from = await this.#nextReadable(wanted)
     }
     return false
   }
 
-  /** Whether the replicas give the whole range intact. It is transferred for that, and dropped. */
+  /** Whether the replicas give the range intact, as far as it is committed. It is transferred for that, and dropped. */
   async haveAllOf(range: OffsetRange): Promise<boolean> {
     for (let from = range.from; from < range.to; ) {
       this.#signal.throwIfAborted()
       const wanted = { from, to: Number.POSITIVE_INFINITY }
       from = await this.#copySome(wanted, 0, async () => undefined)
       if (from > wanted.from) continue
-      await this.#nextReadable(wanted)
-      return false
+      const verified = await Promise.all(
+        this.#peers.map(({ brokerId }) => this.#requests.verify(brokerId, this.#log, from)),
+      )
+      // A replica gives nothing beyond its high watermark, although it is intact there.
+      return from >= this.#log.highWatermark && verified.includes(from)
     }
     return true
+  }
+
+  /** The log may start within a batch, so that batch may begin before the first offset that is wanted. */
+  #firstBaseOffsetOf({ from }: OffsetRange): number {
+    return from > this.#log.localStartOffset ? from : Math.min(from, this.#log.segmentOf(from).baseOffset)
   }
 
   /** Copies the batches of one response. Resolves to the offset up to which the range is complete then. */

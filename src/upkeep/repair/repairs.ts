@@ -9,9 +9,10 @@ import { untilAborted } from '../../lib/until-aborted.ts'
 import { type Damage, NO_OFFSET } from '../../log/damage.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
-import type { DamagedReplica, DamageReport } from '../../model/damage.ts'
+import { byUrgency, type DamagedReplica, type DamageReport, lossInWords, type OffsetRange } from '../../model/damage.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { Log } from '../../observe/log.ts'
+import { giveUpEnd } from '../../storage/recovery/lost-ends.ts'
 import { type Peer, type PeerRequests, RepairSources } from './repair-sources.ts'
 import { SegmentRewrite, type SegmentRewriteOptions } from './segment-rewrite.ts'
 
@@ -36,6 +37,8 @@ export interface RepairsOptions extends SegmentRewriteOptions {
   readonly replication: ReplicationHooks
   /** Resolves when no compaction pass works on the log. */
   readonly endCleaning: (log: PartitionLog) => Promise<void>
+  /** Appends a batch without records as the leader, if the log can take one now. */
+  readonly appendEmptyBatch: (log: PartitionLog) => void
   /** Called when a file was set aside. */
   readonly onSetAside: () => void
   /** Called when the log is whole again, or its loss is accepted. */
@@ -52,8 +55,16 @@ interface Repair {
   /** The number of steps in a row that have achieved nothing. */
   failures: number
   problem: string | null
+  /** Why a short log without a leader does not go on by itself; null if that is not its state. */
+  obstacle: Obstacle | null
   /** The leader's log end offset, as it was asked after the last truncation. */
   leaderEnd: { readonly leaderEpoch: number; readonly offset: number } | null
+}
+
+interface Obstacle {
+  readonly reason: string
+  /** Another replica has more records, and would have to truncate them. */
+  readonly isFinal: boolean
 }
 
 /** `waiting` is for the controller or the leader to act. */
@@ -70,12 +81,13 @@ export class Repairs {
     this.#options = options
   }
 
-  get report(): DamageReport {
-    const damaged = [...this.#repairs].flatMap(([log, { problem }]) => (log.isClosed ? [] : describe(log, problem)))
-    const lost = damaged.filter(({ state }) => state === 'lost')
-    const repairing = damaged.filter(({ state }) => state === 'repairing')
-    const replicas = [...lost, ...repairing].slice(0, REPORTED_REPLICAS_MAX)
-    return { replicas, repairingCount: repairing.length, lostCount: lost.length }
+  report(isComplete = false): DamageReport {
+    const damaged = [...this.#repairs].flatMap(([log, repair]) =>
+      log.isClosed ? [] : describe(log, repair, isComplete ? undefined : REPORTED_HOLES_MAX),
+    )
+    const lostCount = damaged.filter(({ state }) => state === 'lost').length
+    const replicas = damaged.toSorted(byUrgency).slice(0, isComplete ? undefined : REPORTED_REPLICAS_MAX)
+    return { replicas, repairingCount: damaged.length - lostCount, lostCount }
   }
 
   /** Called once the logs are recovered and the journal is open. */
@@ -99,7 +111,7 @@ export class Repairs {
 
   /** The log has new damage. */
   add(log: PartitionLog): void {
-    this.#repairs.set(log, { dueMs: 0, failures: 0, problem: null, leaderEnd: null })
+    this.#repairs.set(log, { dueMs: 0, failures: 0, problem: null, obstacle: null, leaderEnd: null })
     this.#dueMs = 0
     this.#options.wake()
   }
@@ -114,10 +126,14 @@ export class Repairs {
     while (this.#step?.log === log) await this.#step.done
     const { damage, identity, partition } = log
     if (damage === null || log.isClosed) throw new Error('this replica lacks no records')
-    if (!partition.isLeader) throw new Error('this replica is not the leader')
+    const obstacle = this.#repairs.get(log)?.obstacle ?? null
+    if (obstacle?.isFinal) throw new Error(obstacle.reason)
+    if (!partition.isLeader && obstacle === null) throw new Error('this replica is not the leader')
     if (!damage.isLost || damage.segments.size > 0) throw new Error('its repair is still under way')
     if (damage.missingCount !== missingCount) throw new Error('its missing offsets have just changed: look again')
+    if (obstacle !== null && !isAtRest(log)) throw new Error('it is being changed: try again')
 
+    if (obstacle !== null) giveUpEnd(log)
     const { holes } = damage
     log.markSparse()
     log.changeDamage().holes = []
@@ -126,6 +142,8 @@ export class Repairs {
     lines.warn(fields, `an operator has accepted the loss of ${missingCount} offsets`)
     this.#settle(log)
     await checkpoint()
+    // Consumers and followers pass a gap only with the batch after it.
+    if (holes.at(-1)?.to === log.endOffset && partition.isLeader) this.#options.appendEmptyBatch(log)
   }
 
   nextDeadlineMs(): number {
@@ -199,20 +217,28 @@ export class Repairs {
 
     const peers = requests.peersOf(log)
     const hasNoSuccessor = partition.isLeader && !partition.hasHealthyFollower
-    if (!hasNoSuccessor) damage.isLost = false
+    const leader = peers.find(({ isLeader }) => isLeader)
+    const isStranded = damage.isShort && leader === undefined && !peers.some(({ canLead }) => canLead)
+    if (!isStranded) repair.obstacle = null
+    if (!hasNoSuccessor && !isStranded) damage.isLost = false
     const mayFill = hasNoSuccessor || !log.config.cleanupPolicy.compact
     const others = new RepairSources(requests, crc32c, log, mayFill ? peers : [], signal)
-    const segment = damagedSegmentOf(log, damage) ?? (await fillableSegmentOf(log, damage, others))
+    // A follower copies everything from `refetchOffset` on anew, so it need not fill the holes there.
+    const refetchedFrom =
+      leader === undefined || damage.refetchOffset === NO_OFFSET ? log.endOffset : damage.refetchOffset
+    const holes = damage.holes.filter(({ from }) => from < refetchedFrom)
+    const segment = damagedSegmentOf(log, damage) ?? (await fillableSegmentOf(log, holes, others))
     if (segment !== undefined) return this.#rewrite(log, segment, others, signal)
 
-    const leader = peers.find(({ isLeader }) => isLeader)
-    const needsRefetch = damage.refetchOffset !== NO_OFFSET || (!mayFill && damage.holes.length > 0)
+    const needsRefetch =
+      damage.refetchOffset !== NO_OFFSET || damage.holes.some((hole) => !mayFill || isBeforeSegments(log, hole))
     if (leader !== undefined && needsRefetch) return this.#refetch(log, leader, repair, signal)
     if (leader !== undefined && damage.isShort && (await this.#hasCaughtUp(log, leader, repair))) {
       log.changeDamage().requiredEnd = NO_OFFSET
       return 'progress'
     }
-    if (hasNoSuccessor) return this.#continueWithoutSuccessor(log, damage)
+    if (hasNoSuccessor) return this.#continueWithoutSuccessor(log, damage, peers)
+    if (isStranded) return this.#continueWithoutLeader(log, peers, repair, signal)
     return damage.holes.length > 0 && mayFill ? 'stuck' : 'waiting'
   }
 
@@ -242,13 +268,15 @@ export class Repairs {
     const { peers, crc32c, replication, checkpoint, log: lines } = this.#options
     if (!replication.isFenced(log)) return 'waiting'
     const { leaderEpoch } = log.partition
-    const offset = log.config.cleanupPolicy.compact ? 0 : log.damage!.refetchOffset
-    const from = Math.max(offset, log.localStartOffset)
+    const from = Math.max(refetchStartOf(log, log.damage!), log.localStartOffset)
     const fromLeader = new RepairSources(peers, crc32c, log, [leader], signal)
-    if (!(await fromLeader.haveAllOf({ from, to: log.highWatermark }))) return 'stuck'
+    // The high watermark may be that of the last checkpoint, so the check goes on to where the two logs end.
+    const leaderEnd = await peers.leaderEndOffset(leader.brokerId, log)
+    if (leaderEnd === null) return 'stuck'
+    const to = Math.max(log.highWatermark, Math.min(log.endOffset, leaderEnd))
+    if (!(await fromLeader.haveAllOf({ from, to }))) return 'stuck'
 
-    const damage = log.changeDamage()
-    damage.requiredEnd = Math.max(damage.requiredEnd, log.endOffset)
+    log.changeDamage().requireEnd(log.endOffset)
     await Promise.race([checkpoint(), untilAborted(signal)])
     signal.throwIfAborted()
     if (log.partition.leaderEpoch !== leaderEpoch || !replication.isFenced(log)) return 'waiting'
@@ -272,13 +300,67 @@ export class Repairs {
     return isCurrent && log.highWatermark >= repair.leaderEnd.offset
   }
 
-  /** No other replica can lead, and none has given the missing records. */
-  #continueWithoutSuccessor(log: PartitionLog, damage: Damage): Outcome {
+  /**
+   * This log may lack records at its end, and no other replica can be elected. It goes on with what it has only if that
+   * takes nothing from the others, which would truncate whatever they have beyond its end.
+   */
+  async #continueWithoutLeader(
+    log: PartitionLog,
+    peers: readonly Peer[],
+    repair: Repair,
+    signal: AbortSignal,
+  ): Promise<Outcome> {
+    const { checkpoint, log: lines } = this.#options
+    const { leaderEpoch } = log.partition
+    await this.#options.sync(log)
+    await this.#options.drainer.drainTo(log, log.durableOffset)
+    const obstacle = log.damage!.requiredEnd <= log.endOffset ? null : await this.#obstacleOf(log, peers)
+    signal.throwIfAborted()
+    if (log.damage === null || log.partition.leaderEpoch !== leaderEpoch || !isAtRest(log)) return 'waiting'
+    repair.obstacle = obstacle
+    log.damage.isLost = obstacle !== null
+    if (obstacle !== null) return 'stuck'
+
+    giveUpEnd(log)
+    const { topic, partition } = log.identity
+    lines.warn(
+      { topic, partition, endOffset: log.endOffset },
+      'no replica has more records than this damaged one, so it goes on',
+    )
+    await Promise.race([checkpoint(), untilAborted(signal)])
+    return 'progress'
+  }
+
+  async #obstacleOf(log: PartitionLog, peers: readonly Peer[]): Promise<Obstacle | null> {
+    const { peers: requests } = this.#options
+    const silent = [...requests.absentOf(log)]
+    for (const { brokerId } of peers) {
+      const end = await requests.endOffset(brokerId, log)
+      if (end === null) silent.push(brokerId)
+      else if (end > log.endOffset) {
+        const reason = `node ${brokerId} has more records but may lack some too, so only an unclean election can make it the leader`
+        return { reason, isFinal: true }
+      }
+    }
+    return silent.length === 0
+      ? null
+      : { reason: `node ${silent.join(', ')} is down, and may have them`, isFinal: false }
+  }
+
+  /** No follower is in sync and intact, and none has given the missing records. */
+  #continueWithoutSuccessor(log: PartitionLog, damage: Damage, peers: readonly Peer[]): Outcome {
     const isOnlyReplica = log.partition.isr === null
+    // Recovery has skipped the offsets that it has lost, so only a truncation can have made such a log short.
     if (isOnlyReplica) log.changeDamage().requiredEnd = NO_OFFSET
     if (damage.holes.length === 0) {
       // Filled holes may have had transactions that this log does not know, so it waits for a successor.
       if (isOnlyReplica) log.changeDamage().refetchOffset = NO_OFFSET
+      return 'waiting'
+    }
+    // No follower can pass the hole to rejoin the ISR. But one in the ELR has every committed record, and can take over
+    // unless that takes acknowledged records with it.
+    if (peers.some(({ canLead }) => canLead) && log.partition.acknowledgedEnd <= damage.holes[0]!.from) {
+      log.changeDamage().requireEnd(log.endOffset)
       return 'waiting'
     }
     const isInTier = damage.holes.at(-1)!.to <= (log.tier?.endOffset ?? 0) && log.config.tiering.copies
@@ -288,8 +370,11 @@ export class Repairs {
     damage.isLost = true
     const { topic, partition } = log.identity
     const fields = { topic, partition, holes: damage.holes.slice(0, REPORTED_HOLES_MAX) }
-    const advice = `consumers stop there until a replica returns, or until: millrace topic accept-loss ${topic}:${partition}`
-    this.#options.log.error(fields, `no replica has the records at ${damage.missingCount} offsets, and ${advice}`)
+    const advice = `consumers stop there until a replica returns, or until: millrace topic accept-loss ${topic}:${partition} (in an engine: acceptLoss)`
+    this.#options.log.error(
+      fields,
+      `no replica has ${lossInWords({ ...fields, missingCount: damage.missingCount, shortFrom: null })}, and ${advice}`,
+    )
     log.waits.wakeReaders()
     return 'stuck'
   }
@@ -305,11 +390,11 @@ function damagedSegmentOf(log: PartitionLog, damage: Damage): Segment | undefine
 /** Resolves to the first segment with a hole for which another replica has records. */
 async function fillableSegmentOf(
   log: PartitionLog,
-  damage: Damage,
+  holes: readonly OffsetRange[],
   others: RepairSources,
 ): Promise<Segment | undefined> {
-  for (const hole of damage.holes) {
-    for (let from = hole.from; from < Math.min(hole.to, log.endOffset); ) {
+  for (const hole of holes) {
+    for (let from = Math.max(hole.from, log.segments[0]!.baseOffset); from < Math.min(hole.to, log.endOffset); ) {
       const segment = log.segmentOf(from)
       const to = Math.min(hole.to, log.endOffsetOf(segment))
       if (await others.haveSomeOf({ from, to })) return segment
@@ -319,15 +404,37 @@ async function fillableSegmentOf(
   return undefined
 }
 
-function describe({ identity, damage, partition }: PartitionLog, problem: string | null): DamagedReplica | [] {
+/** No segment could take the records of such a hole. */
+function isBeforeSegments({ segments }: PartitionLog, { from }: OffsetRange): boolean {
+  return from < segments[0]!.baseOffset
+}
+
+function refetchStartOf(log: PartitionLog, { holes, refetchOffset }: Damage): number {
+  const from = refetchOffset === NO_OFFSET ? log.endOffset : refetchOffset
+  const [first] = holes
+  if (first === undefined || first.from >= from) return from
+  return log.config.cleanupPolicy.compact || isBeforeSegments(log, first) ? 0 : from
+}
+
+/** Nothing is being appended to the log, or truncated from it. */
+function isAtRest(log: PartitionLog): boolean {
+  return !log.isTruncating && !log.isMoving && log.drainedOffset === log.endOffset
+}
+
+function describe(
+  { identity, damage, partition, endOffset }: PartitionLog,
+  { problem, obstacle }: Repair,
+  holesMax: number | undefined,
+): DamagedReplica | [] {
   if (damage === null) return []
   return {
     topic: identity.topic,
     partition: identity.partition,
-    state: damage.isLost && damage.holes.length > 0 ? 'lost' : 'repairing',
+    state: damage.isLost && (damage.holes.length > 0 || obstacle !== null) ? 'lost' : 'repairing',
     isLeader: partition.isLeader,
-    holes: damage.holes.slice(0, REPORTED_HOLES_MAX),
+    holes: damage.holes.slice(0, holesMax),
     missingCount: damage.missingCount,
-    problem,
+    shortFrom: damage.requiredEnd > endOffset ? endOffset : null,
+    problem: obstacle?.reason ?? problem,
   }
 }

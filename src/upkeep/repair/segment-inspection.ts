@@ -3,8 +3,9 @@
 import { crc32 } from 'node:zlib'
 import type { Crc32c } from '../../lib/crc32c.ts'
 import { type Disk, DiskError, type DiskFile } from '../../lib/env.ts'
+import { isBadBlock, type Readable, readAround } from '../../lib/read-around.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { type Readable, readAround, type ScanRules, scanSegment } from '../../log/read/segment-scan.ts'
+import { type ScanRules, scanSegment } from '../../log/read/segment-scan.ts'
 import { checkerOfIndexFiles, IndexCheck } from '../../log/segment/index-check.ts'
 import type { CorruptRange, Segment } from '../../log/segment/segment.ts'
 import { BlockSums, differences, readChecksums, type SegmentChecksums } from '../../log/segment/segment-checksums.ts'
@@ -144,7 +145,7 @@ async function sidecarsOf(disk: Disk, segment: Segment, file: SegmentFile, crc32
 
 function unlessBadBlock<Result>(result: Result): (error: unknown) => Result {
   return (error) => {
-    if (error instanceof DiskError && error.code === 'EIO') return result
+    if (isBadBlock(error)) return result
     throw error
   }
 }

@@ -12,6 +12,7 @@ import { CleanedSegment } from '../../cleaner/cleaned-segment.ts'
 import { cleanedPath, removeCleaned, replacementOf } from '../../cleaner/segment-swap.ts'
 import type { Crc32c } from '../../lib/crc32c.ts'
 import type { Disk } from '../../lib/env.ts'
+import { dirname } from '../../lib/paths.ts'
 import { untilAborted } from '../../lib/until-aborted.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -21,11 +22,12 @@ import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
 import type { OffsetRange } from '../../model/damage.ts'
 import type { FileChanges } from '../../storage/disk/file-changes.ts'
+import { SetAside } from '../../storage/disk/set-aside.ts'
 import type { Drainer } from '../../storage/write/drainer.ts'
 import { batchBaseOffset, batchLastOffset, setBatchLeaderEpoch } from '../../wire/record-batch.ts'
+import { LostMarkers } from './lost-markers.ts'
 import type { RepairSources } from './repair-sources.ts'
 import { inspectSegment, MISSING_FILE, openIfThere, type SegmentFile, scanRulesOf } from './segment-inspection.ts'
-import { SetAside } from './set-aside.ts'
 
 const BUFFER_BYTES = 1 << 20
 
@@ -64,6 +66,7 @@ export class SegmentRewrite {
   readonly #signal: AbortSignal
   readonly #copy: CleanedSegment
   readonly #setAside: SetAside
+  readonly #markers: LostMarkers
   readonly #holes: OffsetRange[] = []
   /** The segment's name may be either file's then, so the bytes that are set aside must stay. */
   #hasSwapFailed = false
@@ -83,7 +86,9 @@ export class SegmentRewrite {
     const { disk, wallMs } = options
     const { identity, config } = log
     this.#copy = new CleanedSegment(disk, identity, segment.baseOffset, config.indexIntervalBytes, BUFFER_BYTES, null)
-    this.#setAside = new SetAside(disk, segment, wallMs())
+    this.#markers = new LostMarkers(options, log, segment)
+    const origin = `${identity.topic}-${identity.partition}-${segment.baseOffset}`
+    this.#setAside = new SetAside(disk, dirname(identity.directory), origin, wallMs())
   }
 
   /** Resolves to null if the segment is gone, or cannot be replaced at the moment. Rejects once the signal is aborted. */
@@ -178,11 +183,26 @@ export class SegmentRewrite {
     }
   }
 
-  async #fill(offsets: OffsetRange): Promise<void> {
-    for (const hole of await this.#others.copy(offsets, (batch) => this.#append(batch))) this.#holes.push(hole)
+  #fill(offsets: OffsetRange): Promise<void> {
+    return this.#others.copy(
+      offsets,
+      (batch) => this.#append(batch),
+      (missing) => this.#leaveHole(missing),
+    )
+  }
+
+  async #leaveHole({ from, to }: OffsetRange): Promise<void> {
+    let nextOffset = from
+    for (const { offset, batch } of await this.#markers.within({ from, to })) {
+      if (offset > nextOffset) this.#holes.push({ from: nextOffset, to: offset })
+      await this.#append(batch)
+      nextOffset = offset + 1
+    }
+    if (to > nextOffset) this.#holes.push({ from: nextOffset, to })
   }
 
   #append(batch: Uint8Array): Promise<void> {
+    this.#markers.onBatch(batch)
     this.#copy.append(batch, false)
     return this.#copy.flush()
   }
@@ -214,7 +234,7 @@ export class SegmentRewrite {
     }
   }
 
-  /** The index of aborted transactions stays, because it also knows the markers that are missing. */
+  /** The index of aborted transactions stays, because it knows the markers that were missing too. */
   async #swap(endOffset: number): Promise<void> {
     const { disk, drainer, files } = this.#options
     const log = this.#log

@@ -10,6 +10,7 @@ import {
   type LifecycleEffect,
   type LifecycleEvent,
 } from '../../../src/broker/lifecycle/broker-lifecycle.ts'
+import { DamageMarks } from '../../../src/broker/lifecycle/damage-marks.ts'
 import { lastRunOf } from '../../../src/broker/registration.ts'
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/controller/commands.ts'
 import { registeredFeatures } from '../../../src/controller/features.ts'
@@ -26,7 +27,12 @@ import type { Shard } from '../../../src/shard/shard.ts'
 import { removeCleanShutdown, writeCleanShutdown } from '../../../src/storage/checkpoint/clean-shutdown.ts'
 import { LogStartCheckpoint } from '../../../src/storage/disk/log-start-checkpoint.ts'
 import { removeDeletedDirectories } from '../../../src/storage/disk/renamed-directories.ts'
-import { announceToLastRun, readLastRun, writeRunRecord } from '../../../src/storage/recovery/last-run.ts'
+import {
+  announceToLastRun,
+  readLastRun,
+  untornTopicsOf,
+  writeRunRecord,
+} from '../../../src/storage/recovery/last-run.ts'
 import { uuid } from '../../metadata/records.ts'
 import { FakeDisk } from '../../raft/fake-disk.ts'
 import type { QuorumPlace } from '../quorum-peers.ts'
@@ -129,9 +135,10 @@ export class SimulatedBroker implements QuorumPlace {
     this.process = null
     process.end()
     network.vanish(this.id, kind === 'kill')
-    const { bytesFree } = this.disk
+    const { bytesFree, wasTamperedWith } = this.disk
     this.disk = kind === 'kill' ? this.disk.afterProcessKill() : this.disk.afterPowerCut(random)
     this.disk.bytesFree = bytesFree
+    this.disk.wasTamperedWith = wasTamperedWith
     if (kind === 'kill') return
     this.boots++
     this.hasPower = false
@@ -161,6 +168,7 @@ class BrokerProcess {
   readonly #incarnationId: string
   readonly #lifecycle: BrokerLifecycle
   #changes: AlterPartitionManager | null = null
+  #marks: DamageMarks | null = null
   /** The disk of the control thread. */
   readonly #patient: PatientDisk
   #keeper: RunRecordKeeper | null = null
@@ -194,6 +202,7 @@ class BrokerProcess {
     this.#hasEnded = true
     this.isOpen = false
     this.#changes?.close()
+    this.#marks?.close()
     this.plane?.halt().catch(() => undefined)
     const { node } = this
     // The node's work in flight must end first, because its memory is reused afterwards.
@@ -299,6 +308,14 @@ class BrokerProcess {
       brokerEpoch: () => this.#lifecycle.brokerEpoch,
       log,
     })
+    this.#marks = new DamageMarks({
+      clock: envOf(this.#world, disk).clock,
+      image,
+      directories: { ids: [directoryIdOf(id)], metadata: { nodeId: id } as never },
+      channel: { request: (_api, request) => this.#assignDirectories(request as never) as never },
+      brokerEpoch: () => this.#lifecycle.brokerEpoch,
+      log,
+    })
     this.#step({ type: 'applied', offset: image.offset })
     this.#step({ type: 'time' })
     await caughtUp
@@ -307,7 +324,7 @@ class BrokerProcess {
     await this.#keeper.begin(image)
     await removeDeletedDirectories(disk, DIRECTORY)
     await settleLastRun(disk, DIRECTORY, disk.evictFile)
-    await this.#openNode(disk, image)
+    await this.#openNode(disk, image, untornTopicsOf(last))
     if (this.#hasEnded) return
     await this.#keeper.recovered(image)
     if (this.#hasEnded) return
@@ -338,10 +355,15 @@ class BrokerProcess {
     return plane
   }
 
-  async #openNode(disk: FakeDisk, image: MetadataImage): Promise<void> {
+  async #openNode(disk: FakeDisk, image: MetadataImage, untornTopics: readonly string[]): Promise<void> {
     const { id } = this.#broker
     const world = this.#world
-    const starts = await LogStartCheckpoint.open(this.#patient, DIRECTORY, (name) => image.topics.byName(name)?.topicId)
+    const starts = await LogStartCheckpoint.open(
+      this.#patient,
+      DIRECTORY,
+      (name) => image.topics.byName(name)?.topicId,
+      () => undefined,
+    )
     // The shards start from the current image, which includes the batches that have arrived.
     this.#arrived = []
     const { journalBytes, settings, shardCount } = world.setup
@@ -360,13 +382,18 @@ class BrokerProcess {
         directoryId: directoryIdOf(id),
         connect: (address, _port, end) => world.network.connect(id, Number(address.split('.')[3]), end),
         alterIsr: (changes, shard) => this.#alterIsr(changes, shard),
+        markDamaged: (marks) => this.#marks!.submit(marks),
       },
     )
     node.msPerTick = world.stepMs
     node.wallAheadMs = world.wallMs
     node.isDiskQuick = this.#run % 2 === 0
     this.node = node
-    await node.start()
+    node.untornTopics.push(...untornTopics)
+    await node.start({
+      mayBeDamaged: this.#broker === world.damages?.victim,
+      fence: (marks) => this.#marks!.ensure(marks),
+    })
     if (this.#hasEnded) {
       node.discard()
       return
@@ -466,6 +493,11 @@ class BrokerProcess {
     return response.error === null
       ? { errorCode: ErrorCode.None, topics: response.topics }
       : { errorCode: response.error.code, topics: [] }
+  }
+
+  async #assignDirectories(request: never): Promise<unknown> {
+    const response = await this.#request('assign-directories', request)
+    return { errorCode: response === null ? ErrorCode.RequestTimedOut : (response.error?.code ?? ErrorCode.None) }
   }
 
   /** Resolves to null on a timeout. The request may have been executed all the same. */

@@ -28,7 +28,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'acknowledged records are not fsynced': {
-    breaks: /was fsynced, but is missing|was acknowledged, and is lost/,
+    breaks: /is found damaged|was acknowledged, and is lost/,
     seed: 9,
     install: () => {
       // The first fsync of a file goes through. Otherwise recovery would refuse the journal for its length alone.

@@ -273,7 +273,8 @@ export class Consumer {
   async #poll(): Promise<void> {
     const { name } = this.#topic
     const leader = this.#world.leaderOf(name, this.#partition)
-    if (leader < 0) return
+    // A broker sends its files unread, so a consumer of a damaged one would have to check what no CRC covers.
+    if (leader < 0 || leader === this.#world.damages?.victim.id) return
     const fetchOffset = this.position
     const request = fetchRequest(name, [[this.#partition, fetchOffset]], { maxWaitMs: 100 })
     const fetched = await this.#caller.request(leader, fetch, request)

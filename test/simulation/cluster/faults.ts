@@ -159,7 +159,10 @@ export class Faults {
     this.#world.outcome.moves++
     const partition = this.#world.random() % partitionCount
     const first = this.#world.random() % BROKERS.length
-    const replicas = [...BROKERS.slice(first), ...BROKERS.slice(0, first)].slice(0, this.#world.oneOf([2, 3]))
+    const replicas = [...BROKERS.slice(first), ...BROKERS.slice(0, first)].slice(
+      0,
+      this.#world.oneOf(this.#world.damages === null ? [2, 3] : [3]),
+    )
     const topics = [{ name, partitions: [{ partition, replicas }] }]
     this.#world.controllers.submit('alter-reassignments', { topics, allowReplicationFactorChange: true })
   }
@@ -176,6 +179,8 @@ export class Faults {
   }
 
   #cutPower(brokers: readonly SimulatedBroker[], forMs: number): void {
+    // A topic that is not durable does not survive a power cut on one broker and damage on another.
+    if (this.#world.damages !== null && this.#world.topics.some(({ isLossy }) => isLossy)) return
     this.#world.outcome.powerCuts += brokers.length
     if (brokers.length === this.#world.brokers.length) this.#world.outcome.blackouts++
     const others = this.#world.brokers.filter((each) => !brokers.includes(each))

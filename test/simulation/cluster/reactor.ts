@@ -1,6 +1,7 @@
 // A shard's reactor on the simulated network. Frames lie in the arena where the add-on would have received them, and sent bytes
 // are copied at the flush. Its owner polls it, and each poll is a tick.
 
+import { constants } from 'node:os'
 import {
   CLOSED_BAD_FRAME_LENGTH,
   CLOSED_BY_ERROR,
@@ -216,8 +217,10 @@ export class SimulatedReactor implements Reactor {
       case SEND_FILE: {
         const position = length * 2 ** 32 + offset
         const bytes = disk.files[sends[at + 2]!]!.readNow(position, sends[at + 5]!)
-        if (bytes.length < sends[at + 5]!) throw new Error('the other end was promised more than the file has')
-        connection.output.push(Buffer.from(bytes))
+        const isShort = bytes.length < sends[at + 5]!
+        if (isShort && !disk.wasTamperedWith) throw new Error('the other end was promised more than the file has')
+        if (isShort) this.#shut(connection, CLOSED_BY_ERROR, constants.errno.EIO)
+        else connection.output.push(Buffer.from(bytes))
         this.#giveBack(connection, sends[at + 7]!)
         break
       }

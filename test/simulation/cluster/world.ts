@@ -7,6 +7,7 @@
 import { RECOVERING } from '../../../src/controller/partition-change.ts'
 import type { PartitionLog } from '../../../src/log/partition-log.ts'
 import { RESOURCE_BROKER } from '../../../src/metadata/configs.ts'
+import { isMarkedDamaged } from '../../../src/model/directory-ids.ts'
 import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
 import { ClientHistory } from '../../kit/client-history.ts'
 import { seededRandom } from '../../kit/random.ts'
@@ -17,6 +18,7 @@ import { checkLogs } from './check.ts'
 import { Committer, Consumer, Producer } from './clients.ts'
 import { BROKERS } from './control-thread.ts'
 import { Controllers } from './controllers.ts'
+import { Damages } from './damage.ts'
 import { Faults, SYNC_MS_MAX } from './faults.ts'
 import { Network } from './network.ts'
 import { KIND_NAMES, SimulatedTopic } from './topics.ts'
@@ -28,6 +30,7 @@ const HEALING_MS = 20_000
 const LED_MS = 8000
 /** One history in this many has disks that are slow to open files. */
 const SLOW_OPENS_EVERY = 3
+const SCRUB_MS = 1000
 const WALL_MS = 1_700_000_000_000
 /** A process that has ended has no work in flight after this time. */
 export const FORGET_MS = 100
@@ -60,6 +63,9 @@ export interface Outcome {
   isrChanges: number
   truncations: number
   deletions: number
+  /** Files that were damaged, and replicas that the controller has marked for it. */
+  damages: number
+  marks: number
   simulatedMs: number
   /** A hash of all responses to producers, and of their times. */
   hash: number
@@ -99,6 +105,9 @@ export class World {
   readonly sessionMs = 1000
   readonly stepMs: number
   readonly inSyncMin: number
+  readonly damages: Damages | null
+  /** Says what was damaged, for debugging a seed. */
+  readonly harms: string[] = []
   isHealed = false
   isOver = false
   readonly outcome: Outcome = {
@@ -119,6 +128,8 @@ export class World {
     isrChanges: 0,
     truncations: 0,
     deletions: 0,
+    damages: 0,
+    marks: 0,
     simulatedMs: 0,
     hash: 0,
   }
@@ -128,14 +139,15 @@ export class World {
   /** The last observed state of each log, by broker, run and partition. */
   readonly #seen = new Map<string, SeenLog>()
 
-  constructor(seed: number) {
+  /** With `hasDamage`, one broker's disk damages its files, and every committed record has two replicas. */
+  constructor(seed: number, hasDamage = false) {
     this.#seed = seed
     this.random = seededRandom(seed)
     for (let i = 0; i < 4; i++) this.random()
     this.stepMs = this.oneOf([4, 8])
     const valueBytesMax = this.oneOf([50, 400, 2500])
     this.setup = {
-      isElrEnabled: this.chance() < 0.7,
+      isElrEnabled: this.chance() < 0.7 || hasDamage,
       isQuorumDynamic: this.chance() < 0.5,
       snapshotLogBytes: this.oneOf([3000, 20_000]),
       shardCount: this.oneOf([1, 2, 2]),
@@ -152,12 +164,13 @@ export class World {
         'log.retention.check.interval.ms=200',
         'log.initial.task.delay.ms=50',
         'log.cleaner.backoff.ms=100',
+        ...(hasDamage ? [`millrace.scrub.interval.ms=${SCRUB_MS}`] : []),
       ],
       chaosMs: this.oneOf([1500, 3000]),
       calmMs: this.oneOf([300, 1000]),
     }
     this.network = new Network(this.agenda, () => this.chance(), this.oneOf([1, 5, 30]))
-    this.inSyncMin = this.oneOf([1, 2, 2])
+    this.inSyncMin = this.oneOf(hasDamage ? [2] : [1, 2, 2])
     this.brokers = BROKERS.map((id) => new SimulatedBroker(this, id))
     this.controllers = new Controllers(this.brokers, (error) => this.fail(error))
     const configs = {
@@ -171,11 +184,12 @@ export class World {
           i + 1,
           kind,
           this.oneOf([1, 2, 3]),
-          this.oneOf([2, 3, 3]),
+          this.oneOf(hasDamage ? [3] : [2, 3, 3]),
           configs,
           () => this.#faults.exceedsDurability,
         ),
     )
+    this.damages = hasDamage ? new Damages(this) : null
   }
 
   /** The initial config records. They bypass validation, so they may hold what no client could set, such as small segments. */
@@ -331,6 +345,8 @@ export class World {
     if (known.leader !== leader || known.leaderEpoch !== leaderEpoch) return
     if (this.topics.some((topic) => topic.name === name && topic.mayLose)) return
     for (const id of known.isr) {
+      // A marked replica cannot lead. It is in the ISR only so that producers go on, and may be copied anew there.
+      if (isMarkedDamaged(known.directories[known.replicas.indexOf(id)])) continue
       const end = this.brokers[id - 1]!.logOf(name, partition)?.endOffset ?? highWatermark
       if (end >= highWatermark) continue
       const ends = `${highWatermark} is committed at broker ${leader}, and broker ${id} ends at ${end}`
@@ -365,6 +381,7 @@ export class World {
     this.committers.push(new Committer(this, place++))
     for (const each of [...this.producers, ...this.consumers, ...this.committers]) each.run()
     this.#faults.begin()
+    this.damages?.begin()
   }
 
   #heal(): void {
@@ -379,6 +396,12 @@ export class World {
   async #settle(): Promise<void> {
     const partitions = () => [...this.controllers.image.topics.all()].flatMap((topic) => topic.partitions)
     await this.#until('every broker serves', HEALING_MS, () => this.brokers.every(({ serves }) => serves))
+    if (this.damages !== null) {
+      const { victim } = this.damages
+      await this.#play(this.agenda.nowMs + 3 * SCRUB_MS)
+      const isWhole = () => victim.node?.shards.every(({ reports }) => reports.damage().replicas.length === 0)
+      await this.#until('the damaged replicas are repaired', HEALING_MS, isWhole)
+    }
     await this.#until('every partition has a leader', LED_MS, () => partitions().every(({ leader }) => leader > 0))
     await this.#until('all replicas are in sync', HEALING_MS, () => {
       return partitions().every(({ leader, isr, replicas, addingReplicas, removingReplicas }) => {
@@ -425,6 +448,7 @@ export class World {
       if (record.type !== 'PartitionChangeRecord') continue
       if (record.leader >= 0) outcome.leaders++
       if (record.isr !== null) outcome.isrChanges++
+      if (record.directories?.some(isMarkedDamaged)) outcome.marks++
       const topic = controllers.image.topics.byId(record.topicId)!.name
       // An unclean election is allowed only for topics that may lose records. For the others, each broker has everything that
       // it acknowledged.
@@ -445,8 +469,9 @@ export class World {
         if (record.type === 'RegisterBrokerRecord') return `${offset} broker ${record.brokerId} registers`
         const isIts = record.type === 'PartitionChangeRecord' || record.type === 'PartitionRecord'
         if (!isIts || record.topicId !== topicId || record.partitionId !== partition) return []
-        const { leader, isr, eligibleLeaderReplicas: elr, lastKnownElr } = record
-        return `${offset} leader ${leader} isr ${isr} elr ${elr} last ${lastKnownElr} ${record.leaderRecoveryState}`
+        const { leader, isr, eligibleLeaderReplicas: elr, lastKnownElr, directories } = record
+        const marks = directories === null ? '' : ` marked ${directories.map(isMarkedDamaged)}`
+        return `${offset} leader ${leader} isr ${isr} elr ${elr} last ${lastKnownElr} ${record.leaderRecoveryState}${marks}`
       }),
     )
     return [...changes, this.#state()].join('\n')
@@ -457,7 +482,9 @@ export class World {
       partitions.map(({ leader, leaderEpoch, isr, eligibleLeaderReplicas: elr }, partition) => {
         const ends = this.brokers.map((broker) => {
           const log = broker.logOf(name, partition)
-          return log === undefined ? '-' : `${log.highWatermark}/${log.endOffset}`
+          return log === undefined
+            ? '-'
+            : `${log.highWatermark}/${log.endOffset}${log.damage ? JSON.stringify(log.damage.stored) : ''}`
         })
         return `${name}-${partition}: ${leader}@${leaderEpoch} [${isr}] [${elr}] ${ends.join(' ')}`
       }),
@@ -465,6 +492,12 @@ export class World {
     const brokers = this.brokers.map(({ id, process }) => {
       return `${id} ${process === null ? 'is down' : process.isUnfenced ? 'serves' : process.isOpen ? 'is open' : 'starts'}`
     })
-    return `\n${[...brokers, ...partitions].join('\n')}`
+    return `\n${[...brokers, ...partitions, ...this.harms].join('\n')}`
+  }
+}
+
+export class DamagedWorld extends World {
+  constructor(seed: number) {
+    super(seed, true)
   }
 }

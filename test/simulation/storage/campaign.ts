@@ -51,7 +51,7 @@ export interface Outcome {
   cachedRestarts: number
   /** Nodes that were stopped, and started again. */
   stops: number
-  /** Corrupted disks, and starts that reported the corruption. */
+  /** Corrupted disks, and starts that have found a log damaged by that. */
   rotten: number
   reported: number
   /** Batches that were carried forward in the journal, and batches that replay saw ahead of their predecessors. */
@@ -192,20 +192,23 @@ export class Campaign {
     for (let i = 0; i < SEAL_TICKS_MAX && !isSealed(); i++) await node.tick()
   }
 
-  /** Corruption must be reported, or do no harm. */
+  /** Corruption must do no harm, or show as the damage of the logs that it concerns. */
   async #tryRot({ disk, history }: Point, random: () => number): Promise<void> {
-    if (!(await rot(disk, history, random))) return
+    const rotten = await rot(disk, history, random)
+    if (rotten === null) return
     this.outcome.rotten++
     let node: SmallNode
     try {
-      node = await this.#start(disk, history, random)
-    } catch {
-      this.outcome.reported++
+      node = await this.#start(disk, history, random, true)
+    } catch (error) {
+      // Without either copy of a checkpoint, a start cannot know what it should have.
+      if (rotten !== 'both copies') throw this.#located(error, 'at a start with one damaged file')
       return
     }
-    await check(node, history, false).catch((error) => {
+    const found = await check(node, history, false).catch((error) => {
       throw this.#located(error, 'with corruption that was not reported')
     })
+    if (found.damagedLogs > 0) this.outcome.reported++
     this.#discard(node)
   }
 
@@ -272,7 +275,7 @@ export class Campaign {
   }
 
   /** Starts a node as a broker does. */
-  async #start(disk: FakeDisk, history: History, random: () => number): Promise<SmallNode> {
+  async #start(disk: FakeDisk, history: History, random: () => number, mayBeDamaged = false): Promise<SmallNode> {
     const { topics } = history
     const runEpoch = history.beginRun()
     await removeDeletedDirectories(disk, DIRECTORY)
@@ -309,7 +312,8 @@ export class Campaign {
       ARENA_BYTES,
     )
     node.isDiskQuick = runEpoch % 2 === 0
-    await node.start()
+    if (!history.isPowerCut) node.untornTopics.push(...topics.map(({ id }) => id))
+    await node.start({ mayBeDamaged })
     // Strays are removed as the control thread would, since metadata has the deletion of each.
     for (const { path, topicId } of await listStrays(disk, DIRECTORY)) await removeDirectory(disk, path, topicId)
     patient.isPatient = true

@@ -34,7 +34,7 @@ import { around, replaceMethod, together } from '../replace-method.ts'
 import { History } from './history.ts'
 
 const LOSES_SYNCED = /ends at \d+, but was synced to/
-const LACKS_REFERENCED = /no intact batch at offset \d+, but the log was fsynced up to/
+const FOUND_DAMAGED = /is found damaged/
 const TAKES_GARBAGE = /\.log: (bad CRC|no whole batch)/
 const UNREPORTED = /with corruption that was not reported/
 const NOT_DURABLE = /is served, but not durable/
@@ -73,12 +73,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
   'reference-before-earlier-segments-are-synced': {
-    breaks: LACKS_REFERENCED,
+    breaks: FOUND_DAMAGED,
     seed: 2,
     install: () => replaceMethod(SegmentSyncs.prototype, 'syncTo', asyncNothing),
   },
   'reference-before-fsync': {
-    breaks: LACKS_REFERENCED,
+    breaks: FOUND_DAMAGED,
     seed: 6,
     install: () =>
       replaceMethod(
@@ -132,7 +132,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
   },
   'written-once-before-its-row': {
-    breaks: /but the log was fsynced up to|but was synced to|but the journal has batches up to/,
+    breaks: /is found damaged|but was synced to/,
     seed: 2,
     install: () => replaceMethod(CheckpointMarks.prototype, 'isRowCurrent', () => () => true),
   },
@@ -182,7 +182,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
-    breaks: LACKS_REFERENCED,
+    breaks: FOUND_DAMAGED,
     seed: 22,
     install: () =>
       replaceMethod(
@@ -223,7 +223,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'batches-left-for-readers-taken-for-new': {
-    breaks: /ends at (offset )?\d+, but (was synced|the journal has batches up) to/,
+    breaks: /is found damaged|ends at \d+, but was synced to/,
     seed: 77,
     install: () =>
       replaceMethod(
@@ -237,7 +237,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'grown-journal-file-without-durable-name': {
-    breaks: /journal-[4-7] is missing/,
+    breaks: FOUND_DAMAGED,
     seed: 4,
     install: () =>
       replaceMethod(
@@ -252,7 +252,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'journal-shrinks-before-its-checkpoint': {
-    breaks: /journal write \d+ is missing/,
+    breaks: FOUND_DAMAGED,
     seed: 68,
     install: () => {
       // A checkpoint that is asked for at the same time would usually be quicker than the removal.
@@ -294,7 +294,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     install: () => replaceMethod(History.prototype, 'epochOnDisk', () => () => 1),
   },
   'journal-file-freed-early': {
-    breaks: /journal write \d+ is missing/,
+    breaks: FOUND_DAMAGED,
     seed: 4,
     install: () =>
       replaceMethod(

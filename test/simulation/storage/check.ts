@@ -36,13 +36,14 @@ function must(holds: boolean, what: () => string): void {
 export interface Found {
   gaps: number
   emptyBatches: number
+  damagedLogs: number
   /** The kinds of followed topics that have records. */
   readonly following: Set<Kind>
 }
 
 /** Checks the node, and updates the history to what was found, since that is served from now on. */
 export async function check(node: SmallNode, history: History, isThorough: boolean): Promise<Found> {
-  const found: Found = { gaps: 0, emptyBatches: 0, following: new Set() }
+  const found: Found = { gaps: 0, emptyBatches: 0, damagedLogs: 0, following: new Set() }
   const names = node.disk.names
   checkDirectories(names, history)
   const durable = node.disk.durableNames
@@ -50,6 +51,11 @@ export async function check(node: SmallNode, history: History, isThorough: boole
     for (const promised of topic.partitions) {
       const log = node.logOf(topic.name, promised.partition)
       const name = `${topic.name}-${promised.partition} (${topic.kind})`
+      if (log.damage !== null) {
+        checkDamaged(node, topic, promised, log, history.isPowerCut, name)
+        found.damagedLogs++
+        continue
+      }
       const batches = scanLog(log, names, durable, topic, name)
       const isLed = topic.isLedIn(history.runs)
       const { fullTruncation } = promised
@@ -70,6 +76,39 @@ export async function check(node: SmallNode, history: History, isThorough: boole
   }
   history.isPowerCut = false
   return found
+}
+
+/** Each record that is due is there, or the log knows that it may lack it. An only replica uses no offset again. */
+function checkDamaged(
+  { disk }: SmallNode,
+  topic: TopicHistory,
+  promised: PartitionHistory,
+  log: PartitionLog,
+  isPowerCut: boolean,
+  name: string,
+): void {
+  const { segments, logStartOffset, endOffset } = log
+  const damage = log.damage!
+  // The leader replaces whatever a follower has from there on.
+  const knownEnd = topic.isFollowing && damage.refetchOffset >= 0 ? damage.refetchOffset : Number.POSITIVE_INFINITY
+  const intact = segments.filter(({ baseOffset, drainedBytes }) => drainedBytes > 0 && !damage.segments.has(baseOffset))
+  const batches = intact.flatMap(({ path }) => batchesIn(disk.bytesOf(path), path))
+  const valueAt = new Map(batches.flatMap(({ offsets, values }) => offsets.map((offset, i) => [offset, values[i]])))
+  // The simulation truncates only replicas too, which nothing else does, and such a truncation may be among what is lost.
+  if (promised.fullTruncation !== null || (topic.isTruncatedIn(0) && !topic.isFollowing)) return
+  for (const [offset, { value, isPromised }] of promised.acknowledged) {
+    const isDue =
+      (isPromised || !isPowerCut) &&
+      offset >= logStartOffset &&
+      offset < Math.min(knownEnd, promised.truncation ?? knownEnd)
+    if (!isDue || log.readableFrom(offset) > offset || (offset >= endOffset && damage.requiredEnd > offset)) continue
+    must(offset < endOffset, () => `${name} ends at ${endOffset}, and would use offset ${offset} again`)
+    const there = valueAt.get(offset)
+    must(
+      there === value || (there === undefined && topic.isCompacted),
+      () => `${name}: ${value} is not at ${offset}, but ${there}`,
+    )
+  }
 }
 
 /**

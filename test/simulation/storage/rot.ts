@@ -23,24 +23,42 @@ interface Place {
   readonly copy?: string
 }
 
-/** Damages the files of a node whose journals are sealed. Resolves to false if it found nothing to damage. */
-export async function rot(disk: FakeDisk, history: History, random: () => number): Promise<boolean> {
-  const dice = random() % 8
-  if (dice === 0) return loseJournalFile(disk, random)
+export type Rotten = 'one file' | 'both copies'
+
+/** Damages the files of a node whose journals are sealed. Resolves to null if it found nothing to damage. */
+export async function rot(disk: FakeDisk, history: History, random: () => number): Promise<Rotten | null> {
+  const dice = random() % 10
+  if (dice === 0) return loseEnd(disk, lastWrites(disk), random)
   if (dice === 1) return flipIn(disk, lastWrites(disk), random)
-  return flipIn(disk, dice < 4 ? await uncheckpointedEnds(disk, history) : journalsAndCheckpoints(disk), random)
+  if (dice < 4) return flipIn(disk, await uncheckpointedEnds(disk, history), random)
+  const places = journalsAndCheckpoints(disk)
+  if (dice < 7) return flipIn(disk, places, random)
+  const writes = places.filter(({ path }) => path.includes('.journal-'))
+  return dice === 7 ? loseEnd(disk, writes, random) : zeroOne(disk, writes, random)
 }
 
-/** Removes a journal file that has writes, cuts it short, or overwrites its end with zeros. */
-function loseJournalFile(disk: FakeDisk, random: () => number): boolean {
-  const writes = lastWrites(disk)
-  const write = writes[random() % Math.max(writes.length, 1)]
-  if (write === undefined) return false
-  const bytes = disk.bytesOf(write.path).slice()
+/** Removes a file, cuts it short at one of the places, or overwrites it with zeros from there on. */
+function loseEnd(disk: FakeDisk, places: readonly Place[], random: () => number): Rotten | null {
+  const place = places[random() % Math.max(places.length, 1)]
+  if (place === undefined) return null
+  const bytes = disk.bytesOf(place.path).slice()
   const dice = random() % 3
-  if (dice === 0) disk.drop(write.path)
-  else disk.setBytes(write.path, dice === 1 ? bytes.subarray(0, write.from) : bytes.fill(0, write.from))
-  return true
+  if (dice === 0) disk.drop(place.path)
+  else disk.setBytes(place.path, dice === 1 ? bytes.subarray(0, place.from) : bytes.fill(0, place.from))
+  return 'one file'
+}
+
+function zeroOne(disk: FakeDisk, places: readonly Place[], random: () => number): Rotten | null {
+  const place = places[random() % Math.max(places.length, 1)]
+  if (place === undefined) return null
+  disk.setBytes(
+    place.path,
+    disk
+      .bytesOf(place.path)
+      .slice()
+      .fill(0, place.from, place.from + WRITE_ALIGNMENT),
+  )
+  return 'one file'
 }
 
 /** Each journal's last write. */
@@ -100,9 +118,9 @@ function journalsAndCheckpoints(disk: FakeDisk): Place[] {
   return places
 }
 
-function flipIn(disk: FakeDisk, places: readonly Place[], random: () => number): boolean {
+function flipIn(disk: FakeDisk, places: readonly Place[], random: () => number): Rotten | null {
   const place = places[random() % Math.max(places.length, 1)]
-  if (place === undefined || place.length === 0) return false
+  if (place === undefined || place.length === 0) return null
   const position = place.from + (random() % place.length)
   const bit = 1 << (random() % 8)
   for (const path of place.copy === undefined ? [place.path] : [place.path, place.copy]) {
@@ -110,7 +128,7 @@ function flipIn(disk: FakeDisk, places: readonly Place[], random: () => number):
     bytes[position]! ^= bit
     disk.setBytes(path, bytes)
   }
-  return true
+  return place.copy === undefined ? 'one file' : 'both copies'
 }
 
 /** A checkpoint's parts up to `generation`, each with the file that has it too. */

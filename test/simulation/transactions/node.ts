@@ -133,7 +133,9 @@ export class Node {
   readonly #requests: CoordinatorRequests
   readonly #transactions: Transactions
   readonly #followerAppends: FollowerAppends
-  readonly #search = new AbortedSearch(null as unknown as Disk, null as unknown as LoadedIndexes)
+  readonly #search = new AbortedSearch(null as unknown as Disk, null as unknown as LoadedIndexes, () =>
+    Promise.reject(),
+  )
   readonly #replicas = new Map<PartitionLog, Replica>()
   readonly #context: Partial<ShardContext & ControlContext>
   /** When the last record on its way to the other replicas is there. */

@@ -11,7 +11,6 @@ import { topicSettings } from '../../../src/config/topic-configs.ts'
 import { realEnv } from '../../../src/lib/real-env.ts'
 import { PartitionLog } from '../../../src/log/partition-log.ts'
 import { recoverLog } from '../../../src/storage/recovery/log-recovery.ts'
-import { isBatchIntact } from '../../../src/wire/record-batch.ts'
 import { kafkaCommand } from '../../kit/kafka.ts'
 import { runToEnd } from '../../kit/run.ts'
 import { crc32c } from '../lib/records.ts'
@@ -69,7 +68,6 @@ export async function cleanWithMillrace(job: Job): Promise<Cleaned> {
       config,
       crc32c,
       evictFile: () => undefined,
-      isBatchIntact: (batch: Uint8Array) => isBatchIntact(batch, crc32c),
       leaderEpoch: 0,
       checkpointRow: undefined,
       logStartOffset: 0,

@@ -1,25 +1,46 @@
-// Chooses a file of a partition, and damages it.
-import { existsSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
+// Chooses any file of a node, and damages it.
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
+import { paddedLength } from '../../../src/journal/write-format.ts'
+import { groupBy } from '../../../src/lib/group-by.ts'
 import { flipBit, segmentsIn, storedBatchesIn, zeroSector } from '../../kit/damage.ts'
 import type { Random } from '../../kit/random.ts'
 import { INTERNAL_TOPICS, TOPICS } from './traffic.ts'
 
 const BATCH_HEADER_BYTES = 61
-const FILE_KINDS = ['.log', '.log', '.log', '.log', '.index', '.timeindex', '.checksums']
 const HARMS = ['a flipped bit', 'a flipped bit in a header', 'a zeroed sector', 'truncated', 'removed'] as const
+/** Segments and journals have the records, so they are chosen more often than other files. */
+const PLACES = [
+  'segment',
+  'segment',
+  'segment',
+  'journal',
+  'journal',
+  'partition',
+  'partition',
+  'metadata',
+  'node',
+] as const
+const DIRECTORY_PERCENT = 6
+
+export interface Circumstances {
+  readonly state: 'running' | 'stopped' | 'killed'
+  readonly isAlone: boolean
+}
 
 export interface Harm {
-  readonly topic: string
+  /** The topics that it may concern. */
+  readonly topics: readonly string[]
+  /** Only the node's next start reads the file. */
+  readonly isLatent: boolean
   readonly description: string
 }
 
-export function harmOne(data: string, isRunning: boolean, random: Random): Harm {
+export function harmOne(data: string, circumstances: Circumstances, random: Random): Harm {
   for (;;) {
-    const topic = random.oneOf([...TOPICS, ...INTERNAL_TOPICS])
     try {
-      const description = harm(topic, join(data, `${topic}-0`), isRunning, random)
-      if (description !== null) return { topic, description }
+      const harm = tryToHarm(data, circumstances, random)
+      if (harm !== null) return harm
     } catch (error) {
       // A running node may have replaced or evicted the file meanwhile.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
@@ -27,33 +48,74 @@ export function harmOne(data: string, isRunning: boolean, random: Random): Harm 
   }
 }
 
-/** Returns null if there is no such file, or if a start would refuse that damage. */
-function harm(topic: string, directory: string, isRunning: boolean, random: Random): string | null {
+/** Returns null if there is no such file. */
+function tryToHarm(data: string, { state, isAlone }: Circumstances, random: Random): Harm | null {
+  const place = random.oneOf(PLACES)
+  const topic = random.oneOf([...TOPICS, ...INTERNAL_TOPICS])
+  const isOfPartition = place === 'segment' || place === 'partition'
+  const folder = isOfPartition ? `${topic}-0` : place === 'metadata' ? '__cluster_metadata-0' : '.'
+  const directory = join(data, folder)
   if (!existsSync(directory)) return null
-  if (!isRunning && random.chance(8)) {
-    if (topic === 'os' || topic === 'tiered') return null
+  const topics = isOfPartition ? [topic] : TOPICS
+  if (isOfPartition && state !== 'running' && random.chance(DIRECTORY_PERCENT)) {
     rmSync(directory, { recursive: true })
-    return `${topic}-0 removed`
+    return { topics, isLatent: false, description: `${folder} removed` }
   }
 
-  const kind = random.oneOf(FILE_KINDS)
-  const names = readdirSync(directory).filter((name) => name.endsWith(kind))
-  if (names.length === 0) return null
-  const name = random.oneOf(names)
+  const name = fileIn(directory, place, random)
+  if (name === null) return null
   const path = join(directory, name)
-  const { size } = statSync(path)
-  const isNewest = segmentsIn(directory).slice(-2).includes(path)
-  if (size === 0 || (topic === 'os' && !isRunning && isNewest)) return null
+  const kind = random.oneOf(HARMS)
+  // Nothing but the segments says where an `os` topic of a killed node has ended: see docs/operating.md.
+  const isNewest = topic === 'os' && place === 'segment' && segmentsIn(directory).at(-1) === path
+  if (isAlone && isNewest && state === 'killed' && (kind === 'truncated' || kind === 'removed')) return null
 
-  const kindOfHarm = random.oneOf(HARMS)
-  let position = random.below(size)
-  if (kindOfHarm === 'a flipped bit in a header' && kind === '.log') {
-    const batches = storedBatchesIn(directory).filter((batch) => batch.path === path)
-    if (batches.length > 0) position = random.oneOf(batches).position + random.below(BATCH_HEADER_BYTES)
-  }
-  if (kindOfHarm === 'removed') rmSync(path)
-  else if (kindOfHarm === 'truncated') truncateSync(path, position)
-  else if (kindOfHarm === 'a zeroed sector') zeroSector(path, position)
+  const { size } = statSync(path)
+  const position = positionIn(path, kind, random)
+  if (kind === 'removed') rmSync(path)
+  else if (kind === 'truncated') truncateSync(path, position)
+  else if (kind === 'a zeroed sector') zeroSector(path, position)
   else flipBit(path, position, 1 << random.below(8))
-  return `${topic}-0/${name} ${kindOfHarm}, at byte ${position} of ${size}`
+  return {
+    topics,
+    isLatent: place !== 'segment',
+    description: `${folder}/${name} ${kind}, at byte ${position} of ${size}`,
+  }
+}
+
+/** Each kind of file has the same chance, however many there are of it. */
+function fileIn(directory: string, place: (typeof PLACES)[number], random: Random): string | null {
+  const isWanted = (name: string) => {
+    if (place === 'segment') return name.endsWith('.log')
+    return !name.startsWith('millrace.damaged-') && (place !== 'journal' || name.includes('.journal-'))
+  }
+  const files = readdirSync(directory).filter((name) => {
+    const stats = statSync(join(directory, name))
+    return stats.isFile() && stats.size > 0 && isWanted(name)
+  })
+  // Most journal files have only writes that nobody needs any more.
+  const modifiedMs = (name: string) => statSync(join(directory, name)).mtimeMs
+  if (place === 'journal' && random.chance(70))
+    return files.sort((a, b) => modifiedMs(b) - modifiedMs(a))[random.below(2)] ?? null
+  const kinds = [...groupBy(files, (name) => name.replaceAll(/\d+/g, '')).values()]
+  return kinds.length === 0 ? null : random.oneOf(random.oneOf(kinds))
+}
+
+function positionIn(path: string, kind: (typeof HARMS)[number], random: Random): number {
+  if (path.endsWith('.log') && kind === 'a flipped bit in a header') {
+    const batches = storedBatchesIn(join(path, '..')).filter((batch) => batch.path === path)
+    if (batches.length > 0) return random.oneOf(batches).position + random.below(BATCH_HEADER_BYTES)
+  }
+  const bytes = readFileSync(path)
+  if (!path.includes('.journal-')) return random.below(bytes.length)
+
+  // Much of a journal file may be from an earlier run, or may never have been written.
+  const runOf = (at: number) => bytes.readUInt32LE(at + 24)
+  let end = 0
+  while (end < bytes.length && bytes.toString('latin1', end, end + 4) === 'MJG1' && runOf(end) === runOf(0)) {
+    end += paddedLength(bytes.readUInt32LE(end + 36))
+  }
+  const position = random.below(end || bytes.length)
+  const isAtHeader = kind === 'a flipped bit in a header' || (kind === 'a zeroed sector' && random.chance(50))
+  return isAtHeader ? Math.max(0, bytes.lastIndexOf('MJG1', position)) + random.below(64) : position
 }

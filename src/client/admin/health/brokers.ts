@@ -58,7 +58,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     broker.request(describeLogDirsApi, { topics: [], onlyLoad: false }),
     configsOf(broker, [{ broker: `${node}` }], [ROLES, AUTHORIZER, OPEN_LISTENERS]),
     isElrOn(broker),
-    callBroker(broker, 'describeDamage', {}),
+    callBroker(broker, 'describeDamage', { isComplete: false }),
   ])
   throwIfError(directories.errorCode)
   // Another node that has taken over this one's address rejects the id.

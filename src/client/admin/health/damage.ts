@@ -1,10 +1,13 @@
 // Describes the damaged replicas that the brokers report. Pure.
-import { holesInWords } from '../../../model/damage.ts'
+import { byUrgency, lossInWords } from '../../../model/damage.ts'
+import { isInternalTopic } from '../../../model/internal-topics.ts'
 import { nameOf } from '../../partitions.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import type { ReplicaDamage } from './report.ts'
 
 const REPLICAS_NAMED_MAX = 10
+const INTERNAL_LOSS =
+  'internal topics lack records, so some groups or transactions may be neither served nor listed until that loss is accepted'
 
 export function judgeDamage(brokers: readonly SurveyedBroker[]): { damaged: ReplicaDamage[]; problems: string[] } {
   const reports = brokers.flatMap(({ node, facts }) =>
@@ -12,11 +15,14 @@ export function judgeDamage(brokers: readonly SurveyedBroker[]): { damaged: Repl
   )
   const damaged = reports
     .flatMap(({ node, replicas }) => replicas.map((replica) => ({ node, ...replica })))
-    .sort((a, b) => Number(b.state === 'lost') - Number(a.state === 'lost'))
+    .sort(byUrgency)
   const problems = damaged.slice(0, REPLICAS_NAMED_MAX).map(problemOf)
 
   const count = reports.reduce((sum, { repairingCount, lostCount }) => sum + repairingCount + lostCount, 0)
-  if (count > problems.length) problems.push(`${count - problems.length} more replicas are damaged`)
+  const hasMoreLost = reports.reduce((sum, { lostCount }) => sum + lostCount, 0) > problems.length
+  const advice = hasMoreLost ? '. To list what they have lost: millrace topic accept-loss --all --dry-run' : ''
+  if (count > problems.length) problems.push(`${count - problems.length} more replicas are damaged${advice}`)
+  if (damaged.some(({ topic, state }) => state === 'lost' && isInternalTopic(topic))) problems.push(INTERNAL_LOSS)
   return { damaged, problems }
 }
 
@@ -26,8 +32,12 @@ function problemOf(replica: ReplicaDamage): string {
     const repair = problem === null ? 'is being repaired' : `its repair fails: ${problem}`
     return `${nameOf(replica)} is damaged on node ${node}, and ${repair}`
   }
+  if (!replica.isLeader) {
+    const advice = 'See "A partition is offline" in docs/cluster.md'
+    return `${nameOf(replica)} has no leader: it lacks ${lossInWords(replica)} on node ${node}, and ${problem}. ${advice}`
+  }
   return (
-    `${nameOf(replica)} lacks ${holesInWords(replica)} on node ${node}, no other replica gives those records, and ` +
+    `${nameOf(replica)} lacks ${lossInWords(replica)} on node ${node}, no other replica gives those records, and ` +
     `consumers stop there. To go on without them: millrace topic accept-loss ${topic}:${partition}`
   )
 }

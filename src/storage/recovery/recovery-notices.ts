@@ -1,0 +1,70 @@
+// Tells the operator what recovery has found, and sets the bytes aside that it is about to cut off or overwrite.
+//
+// Owner: the shard, at startup.
+import type { JournalReader } from '../../journal/journal-reader.ts'
+import { manifestPath } from '../../journal/manifest.ts'
+import type { Disk } from '../../lib/env.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { warnOfDamagedFile } from '../../observe/damaged-file.ts'
+import type { Log } from '../../observe/log.ts'
+import { SET_ASIDE_BYTES_MAX, setRangeAside } from '../disk/set-aside.ts'
+
+export interface RecoveryNoticesOptions {
+  readonly disk: Disk
+  readonly directory: string
+  readonly wallMs: number
+  readonly log: Log
+  /** Has the log repaired. */
+  readonly onDamaged: (log: PartitionLog) => void
+}
+
+export class RecoveryNotices {
+  readonly #options: RecoveryNoticesOptions
+
+  constructor(options: RecoveryNoticesOptions) {
+    this.#options = options
+  }
+
+  /** Recovery cuts these bytes off without a proof that nobody was told about them. */
+  async onDiscarded(path: string, position: number, bytes: number): Promise<void> {
+    const setAsidePath = await this.#setAside(path, position, bytes)
+    this.#options.log.warn(
+      { path, position, bytes, setAsidePath },
+      'the end of a file is not intact, and is discarded: a crash has interrupted its last write, or it is damaged',
+    )
+  }
+
+  onDamagedFile(path: string): void {
+    warnOfDamagedFile(this.#options.log, path)
+  }
+
+  async onJournal({ place, damage, isManifestDamaged }: JournalReader): Promise<void> {
+    const { log } = this.#options
+    if (isManifestDamaged) {
+      log.warn(
+        { path: manifestPath(place) },
+        "a journal's manifest is torn or damaged, so this start cannot tell whether the journal is complete",
+      )
+    }
+    if (damage === null) return
+    if (!damage.hasLoss) {
+      log.warn(`a journal is torn or damaged where it has no acknowledged records: ${damage.fault}`)
+      return
+    }
+    const setAsidePaths: (string | null)[] = []
+    for (const path of damage.paths) setAsidePaths.push(await this.#setAside(path, 0, SET_ASIDE_BYTES_MAX))
+    log.error({ setAsidePaths }, `a journal is damaged, and only its intact records are recovered: ${damage.fault}`)
+  }
+
+  onDamagedLog(damaged: PartitionLog): void {
+    const { log, onDamaged } = this.#options
+    const { topic, partition } = damaged.identity
+    if (!damaged.damage!.isEmpty) log.warn({ topic, partition }, 'a replica starts damaged, and may lack records')
+    onDamaged(damaged)
+  }
+
+  #setAside(path: string, position: number, bytes: number): Promise<string | null> {
+    const { disk, directory, wallMs } = this.#options
+    return setRangeAside(disk, directory, path, { from: position, to: position + bytes }, wallMs)
+  }
+}

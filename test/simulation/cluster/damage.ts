@@ -1,0 +1,74 @@
+// Damages the files of one broker of the simulated cluster, again and again. Two replicas have every committed record, so
+// the world's usual invariants must hold all the same.
+import { dirname } from 'node:path'
+import type { FakeDisk } from '../../raft/fake-disk.ts'
+import type { SimulatedBroker } from './broker.ts'
+import type { World } from './world.ts'
+
+const SECTOR_BYTES = 512
+const SEGMENT = /^data\/(?!__cluster_metadata).+\/\d{20}\.log$/
+const JOURNAL = /\.journal-\d+$/
+const METADATA = /\/__cluster_metadata-0\//
+const ANY = /./
+const PAUSE_MS_MAX = 700
+
+export class Damages {
+  readonly victim: SimulatedBroker
+  readonly #world: World
+  /** A file with a copy was damaged in this run or before it, and only a whole start mends that. */
+  #mendedByRun = 0
+
+  constructor(world: World) {
+    this.#world = world
+    this.victim = world.oneOf(world.brokers)
+  }
+
+  begin(): void {
+    const world = this.#world
+    const strike = () => {
+      if (world.isHealed) return
+      if (world.chance() < 0.4) this.#harm(this.victim.disk, SEGMENT)
+      else if (this.victim.serves && this.victim.run >= this.#mendedByRun) this.#harmWhileDown()
+      world.agenda.after(world.chance() * PAUSE_MS_MAX, strike)
+    }
+    world.agenda.after(300 + world.chance() * PAUSE_MS_MAX, strike)
+  }
+
+  /** Sometimes the other brokers are killed too, so that the damaged one may be the first to return. */
+  #harmWhileDown(): void {
+    const world = this.#world
+    const killed = world.chance() < 0.3 ? world.brokers : [this.victim]
+    for (const broker of killed) {
+      broker.end('kill')
+      world.agenda.after(world.chance() * 600, () => broker.start())
+    }
+    this.#mendedByRun = this.victim.run + 1
+    this.#harm(this.victim.disk, world.oneOf([JOURNAL, JOURNAL, SEGMENT, METADATA, ANY]))
+  }
+
+  #harm(disk: FakeDisk, kind: RegExp): void {
+    const world = this.#world
+    const isWritten = (path: string) => disk.bytesOf(path).some((byte) => byte !== 0)
+    // The simulated start reads neither the directory's identity nor its first records.
+    const paths = [...disk.names.keys()].filter(
+      (path) => kind.test(path) && !/millrace\.damaged-|meta\.properties/.test(path) && isWritten(path),
+    )
+    if (paths.length === 0) return
+    const path = world.oneOf(paths)
+    const bytes = disk.bytesOf(path).slice()
+    const position = world.random() % (bytes.findLastIndex((byte) => byte !== 0) + 1)
+    const sector = position - (position % (world.chance() < 0.5 ? SECTOR_BYTES : 8 * SECTOR_BYTES))
+    const harm = world.oneOf(['flipped', 'flipped', 'zeroed', 'truncated', 'removed'])
+    // Nothing but its segments says where an `os` log ends, so that it loses its newest unnoticed: see docs/operating.md.
+    const isNewest = !paths.some((other) => other > path && dirname(other) === dirname(path) && SEGMENT.test(other))
+    if (/-os-\d+\/\d+\.log$/.test(path) && isNewest && (harm === 'truncated' || harm === 'removed')) return
+    if (harm === 'flipped') bytes[position]! ^= 1 << (world.random() % 8)
+    if (harm === 'zeroed') bytes.fill(0, sector, sector + SECTOR_BYTES)
+    if (harm === 'removed') disk.drop(path)
+    else disk.setBytes(path, harm === 'truncated' ? bytes.subarray(0, position) : bytes)
+    world.outcome.damages++
+    world.harms.push(
+      `${world.agenda.nowMs.toFixed(0)} ms: broker ${this.victim.id}, ${path} ${harm} at ${position} of ${bytes.length}`,
+    )
+  }
+}
