@@ -144,7 +144,7 @@ test('a follower passes records that no replica has only after the loss is accep
   await write(topic, 0, COUNT)
   flipAt(1, topic, 20, FIELD.record)
   await cluster.start(2)
-  await until(async () => (await command('status')).includes(`${topic}-0 lacks offset 20 on node 1`))
+  await until(async () => (await command('status')).includes(`${topic}-0 on node 1 lacks offset 20`))
   expect(storedBatchesIn(directoryOf(2, topic)).at(-1)!.to).toBe(20)
   expect((await cluster.stateOf(topic)).isr).toBe('1')
 

@@ -110,7 +110,7 @@ test.each([
   await untilLostAt(client, offset)
   expect(await consume(client, 0)).toEqual({ offsets: offsetsFrom(0, offset), errorCode: ErrorCode.CorruptMessage })
   expect(await consume(client, next)).toEqual({ offsets: offsetsFrom(next, COUNT), errorCode: ErrorCode.None })
-  expect(await command('status')).toContain(`orders-0 lacks offsets ${offset} to ${next - 1} on node 1`)
+  expect(await command('status')).toContain(`orders-0 on node 1 lacks offsets ${offset} to ${next - 1}`)
 })
 
 test('a node starts without the directory of a partition, and uses none of its offsets again', async () => {
@@ -119,7 +119,7 @@ test('a node starts without the directory of a partition, and uses none of its o
   const client = await start()
   await untilLostAt(client, 0)
   expect((await produce(client, 'orders', 0, batchOf(['new']))).baseOffset).toBe(COUNT)
-  await until(async () => (await command('status')).includes(`orders-0 lacks offsets 0 to ${COUNT - 1} on node 1`))
+  await until(async () => (await command('status')).includes(`orders-0 on node 1 lacks offsets 0 to ${COUNT - 1}`))
   expect(await command('topic accept-loss orders')).toMatch(/^exit 0/)
   expect(await consume(client, 0)).toEqual({ offsets: [COUNT], errorCode: ErrorCode.None })
 })
@@ -191,7 +191,7 @@ test("millrace's consumer has the broker check a batch that arrives corrupt", as
   await start()
   const output = await command('consume orders --from 238 --format %o\\n')
   expect(output).toMatch(/^exit 1.*the batch at offset 240 cannot be read: .*no replica has it/s)
-  expect(await command('status')).toContain('orders-0 lacks offset 240 on node 1')
+  expect(await command('status')).toContain('orders-0 on node 1 lacks offset 240')
 })
 
 test.each([

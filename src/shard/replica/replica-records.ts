@@ -16,7 +16,7 @@ import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 /** The first version that names a topic by its id. */
 const VERSION = 13
-const codec = inVersion({ ...fetchApi, writeRequest: writeFetchRequest, readResponse: recordsIn }, VERSION)
+const codec = inVersion({ ...fetchApi, writeRequest: writeFetchRequest, readResponse: fetchedIn }, VERSION)
 const BYTES_MAX = 1 << 20
 const ANY_EPOCH = -1
 
@@ -24,6 +24,8 @@ export class ReplicaRecords implements PeerRequests {
   readonly #nodeId: number
   readonly #image: MetadataImage
   readonly #others: Brokers
+  /** The logs whose last read an ACL has denied. */
+  readonly #denied = new WeakSet<PartitionLog>()
 
   constructor(nodeId: number, image: MetadataImage, others: Brokers) {
     this.#nodeId = nodeId
@@ -58,11 +60,19 @@ export class ReplicaRecords implements PeerRequests {
     return found?.errorCode === ErrorCode.None && found.timestamp === LOG_END_TIMESTAMP ? found.offset : null
   }
 
-  async read(brokerId: number, { identity }: PartitionLog, offset: number): Promise<Uint8Array | null> {
+  async read(brokerId: number, log: PartitionLog, offset: number): Promise<Uint8Array | null> {
+    const { identity } = log
     const request = fetchRequest(identity.topic, [[identity.partition, offset]], { maxBytes: BYTES_MAX })
     request.topics.at(0).topicId = identity.topicId
-    const records = await this.#others.send(brokerId, codec, request)
-    return records === null || records.length === 0 ? null : records
+    const fetched = await this.#others.send(brokerId, codec, request)
+    if (fetched === null) return null
+    if (fetched.errorCode === ErrorCode.TopicAuthorizationFailed) this.#denied.add(log)
+    else this.#denied.delete(log)
+    return fetched.records
+  }
+
+  isDenied(log: PartitionLog): boolean {
+    return this.#denied.has(log)
   }
 
   async verify(brokerId: number, log: PartitionLog, offset: number): Promise<number | null> {
@@ -89,11 +99,12 @@ export class ReplicaRecords implements PeerRequests {
 }
 
 /** Copies the records, because the response's memory is soon reused. */
-function recordsIn(reader: Reader): Uint8Array {
+function fetchedIn(reader: Reader): { readonly errorCode: number; readonly records: Uint8Array | null } {
   const { errorCode, responses } = readFetchResponse(reader, VERSION, new FetchResponse())
-  const none = new Uint8Array()
-  if (errorCode !== ErrorCode.None || responses.count === 0 || responses.at(0).partitions.count === 0) return none
+  if (errorCode !== ErrorCode.None || responses.count === 0 || responses.at(0).partitions.count === 0) {
+    return { errorCode, records: null }
+  }
   const data = responses.at(0).partitions.at(0)
-  if (data.errorCode !== ErrorCode.None || data.recordsLength <= 0) return none
-  return reader.bytes.slice(data.recordsOffset, data.recordsOffset + data.recordsLength)
+  if (data.errorCode !== ErrorCode.None || data.recordsLength <= 0) return { errorCode: data.errorCode, records: null }
+  return { errorCode, records: reader.bytes.slice(data.recordsOffset, data.recordsOffset + data.recordsLength) }
 }

@@ -33,6 +33,8 @@ export interface PeerRequests {
   endOffset(brokerId: number, log: PartitionLog): Promise<number | null>
   /** Fetches whole batches, starting with the one that contains `offset`. Resolves to null if the broker returns none. */
   read(brokerId: number, log: PartitionLog, offset: number): Promise<Uint8Array | null>
+  /** Whether an ACL has denied the last read. The other replicas may have the records then. */
+  isDenied(log: PartitionLog): boolean
   /** See `Inspector.verify`. A broker that does not know the question is believed to be intact. */
   verify(brokerId: number, log: PartitionLog, offset: number): Promise<number | null>
   /** Resolves to the leader's log end offset in the current leader epoch, or to null. */

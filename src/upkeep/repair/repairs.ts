@@ -23,6 +23,7 @@ const BACKOFF_MS_MAX = 10_000
 const WAIT_MS = 100
 const REPORTED_REPLICAS_MAX = 100
 const REPORTED_HOLES_MAX = 100
+const DENIED = 'the other nodes deny this one Read on the topic: see docs/acls.md'
 
 /** A repair uses replication through these calls. On a single node both return false. */
 export interface ReplicationHooks {
@@ -63,8 +64,8 @@ interface Repair {
 
 interface Obstacle {
   readonly reason: string
-  /** Another replica has more records, and would have to truncate them. */
-  readonly isFinal: boolean
+  /** A replica that has more records, and would have to truncate them. */
+  readonly longer: number | undefined
 }
 
 /** `waiting` is for the controller or the leader to act. */
@@ -127,7 +128,7 @@ export class Repairs {
     const { damage, identity, partition } = log
     if (damage === null || log.isClosed) throw new Error('this replica lacks no records')
     const obstacle = this.#repairs.get(log)?.obstacle ?? null
-    if (obstacle?.isFinal) throw new Error(obstacle.reason)
+    if (obstacle?.longer !== undefined) throw new Error(`node ${obstacle.longer} has more records, and would lose them`)
     if (!partition.isLeader && obstacle === null) throw new Error('this replica is not the leader')
     if (!damage.isLost || damage.segments.size > 0) throw new Error('its repair is still under way')
     if (damage.missingCount !== missingCount) throw new Error('its missing offsets have just changed: look again')
@@ -172,6 +173,7 @@ export class Repairs {
     const abort = new AbortController()
     const done = this.#takeStep(log, repair, abort.signal)
       .then((outcome) => {
+        if (outcome === 'stuck' && this.#options.peers.isDenied(log)) throw new Error(DENIED)
         repair.problem = null
         return outcome
       })
@@ -334,17 +336,16 @@ export class Repairs {
   async #obstacleOf(log: PartitionLog, peers: readonly Peer[]): Promise<Obstacle | null> {
     const { peers: requests } = this.#options
     const silent = [...requests.absentOf(log)]
+    let longer: number | undefined
     for (const { brokerId } of peers) {
       const end = await requests.endOffset(brokerId, log)
       if (end === null) silent.push(brokerId)
-      else if (end > log.endOffset) {
-        const reason = `node ${brokerId} has more records but may lack some too, so only an unclean election can make it the leader`
-        return { reason, isFinal: true }
-      }
+      else if (end > log.endOffset) longer ??= brokerId
     }
-    return silent.length === 0
-      ? null
-      : { reason: `node ${silent.join(', ')} is down, and may have them`, isFinal: false }
+    if (silent.length > 0) return { reason: `node ${silent.join(', ')} is down, and may have them`, longer }
+    if (longer === undefined) return null
+    const reason = `node ${longer} has more records but may lack some too, so only an unclean election can make it the leader`
+    return { reason, longer }
   }
 
   /** No follower is in sync and intact, and none has given the missing records. */
@@ -364,8 +365,9 @@ export class Repairs {
       return 'waiting'
     }
     const isInTier = damage.holes.at(-1)!.to <= (log.tier?.endOffset ?? 0) && log.config.tiering.copies
-    if (isInTier) damage.isLost = false
-    if (damage.isLost || isInTier) return 'stuck'
+    const mayBeElsewhere = isInTier || this.#options.peers.isDenied(log)
+    if (mayBeElsewhere) damage.isLost = false
+    if (damage.isLost || mayBeElsewhere) return 'stuck'
 
     damage.isLost = true
     const { topic, partition } = log.identity

@@ -34,10 +34,10 @@ function problemOf(replica: ReplicaDamage): string {
   }
   if (!replica.isLeader) {
     const advice = 'See "A partition is offline" in docs/cluster.md'
-    return `${nameOf(replica)} has no leader: it lacks ${lossInWords(replica)} on node ${node}, and ${problem}. ${advice}`
+    return `${nameOf(replica)} has no leader: node ${node} lacks ${lossInWords(replica)}, and ${problem}. ${advice}`
   }
   return (
-    `${nameOf(replica)} lacks ${lossInWords(replica)} on node ${node}, no other replica gives those records, and ` +
+    `${nameOf(replica)} on node ${node} lacks ${lossInWords(replica)}, no other replica gives those records, and ` +
     `consumers stop there. To go on without them: millrace topic accept-loss ${topic}:${partition}`
   )
 }
