@@ -35,6 +35,7 @@ import { Segment } from '../../log/segment/segment.ts'
 import { removeAllSegments, removeSegmentFiles, type SegmentFiles } from '../../log/segment/segment-files.ts'
 import { storeTier } from '../../log/tier-state.ts'
 import type { DescriptorHolds } from '../../memory/descriptor-holds.ts'
+import { isBatchIntact } from '../../wire/record-batch.ts'
 import type { FileChanges } from '../disk/file-changes.ts'
 import { rebuildTransactions } from '../transaction-recovery.ts'
 import type { Drainer } from '../write/drainer.ts'
@@ -65,6 +66,8 @@ interface TruncatedSegment {
   readonly segment: Segment
   readonly endOffset: number
   readonly indexes: FoundIndexes
+  /** It ends before the offset that was asked for, and a damaged header may be the reason. */
+  readonly isCutInDoubt: boolean
 }
 
 export class Truncations {
@@ -101,6 +104,11 @@ export class Truncations {
     const isDamaged = log.damage?.segments.has(segment.baseOffset) === true
     const truncated = await this.#truncateSegment(log, segment, isDamaged ? segment.baseOffset : offset)
     if (truncated === null) return
+    if (!isDamaged && truncated.isCutInDoubt) {
+      log.changeDamage().segments.add(segment.baseOffset)
+      this.#options.onDamaged(log)
+      return this.#truncate(log, offset)
+    }
     // The log start is within the truncated batch, so nothing is left.
     if (truncated.endOffset < log.localStartOffset) return this.#truncateFully(log, truncated.endOffset)
     // The log begins with a gap, and every batch after it is truncated. The log then ends at its start, as after a
@@ -189,7 +197,8 @@ export class Truncations {
     if (truncated === null || truncated.segment.drainedBytes > 0 || before === undefined || !log.isSparse)
       return truncated
     const earlier = await this.#truncateSegment(log, before, offset)
-    return earlier !== null && earlier.endOffset >= log.localStartOffset ? earlier : truncated
+    const endsEarlier = earlier !== null && earlier.endOffset >= log.localStartOffset
+    return endsEarlier ? { ...earlier, isCutInDoubt: truncated.isCutInDoubt } : truncated
   }
 
   async #truncateWithin(log: PartitionLog, old: Segment, offset: number): Promise<TruncatedSegment | null> {
@@ -207,8 +216,22 @@ export class Truncations {
       const indexes = await loadTruncatedIndexes(disk, old, segment, file, log.config.indexIntervalBytes, end.offset)
       const aborted = old.aborted ?? (await loadAborted(disk, old)) ?? NONE_ABORTED
       if (aborted !== NONE_ABORTED) segment.aborted = aborted.filter(({ lastOffset }) => lastOffset < end.offset)
-      return { segment, endOffset: end.offset, indexes }
+      const isCutInDoubt = end.offset < offset && !(await this.#isCutIntact(log, old, file, end))
+      return { segment, endOffset: end.offset, indexes, isCutInDoubt }
     })
+  }
+
+  /** Whether the batches on both sides of a cut are intact, and follow each other. */
+  async #isCutIntact({ hasGaps }: PartitionLog, { drainedBytes }: Segment, file: DiskFile, cut: Cut): Promise<boolean> {
+    let end = cut.lastPosition
+    for await (const { position, length, baseOffset } of batchHeaders(file, cut.lastPosition, drainedBytes)) {
+      const batch = new Uint8Array(length)
+      const isIntact = (await file.read(batch, position)) === length && isBatchIntact(batch, this.#options.crc32c)
+      if (!isIntact) return false
+      if (position === cut.position) return hasGaps || baseOffset === cut.offset
+      end = position + length
+    }
+    return end === drainedBytes
   }
 
   /** Truncates the file of the first segment, and removes the files of the others. */
@@ -270,16 +293,24 @@ export class Truncations {
   }
 }
 
+interface Cut {
+  position: number
+  offset: number
+  /** The position of the last batch before the cut; 0 if there is none. */
+  lastPosition: number
+}
+
 /** Finds the end of the last batch in a segment's file whose records are all before `offset`. */
 export async function endBefore(
   file: DiskFile,
   segmentBaseOffset: number,
   segmentBytes: number,
   offset: number,
-): Promise<{ position: number; offset: number }> {
-  const end = { position: 0, offset: segmentBaseOffset }
+): Promise<Cut> {
+  const end = { position: 0, offset: segmentBaseOffset, lastPosition: 0 }
   for await (const { lastOffset, position, length } of batchHeaders(file, 0, segmentBytes)) {
     if (lastOffset >= offset) break
+    end.lastPosition = position
     end.position = position + length
     end.offset = lastOffset + 1
   }

@@ -205,7 +205,7 @@ export class Campaign {
       if (rotten !== 'both copies') throw this.#located(error, 'at a start with one damaged file')
       return
     }
-    const found = await check(node, history, false).catch((error) => {
+    const found = await check(node, history, false, true).catch((error) => {
       throw this.#located(error, 'with corruption that was not reported')
     })
     if (found.damagedLogs > 0) this.outcome.reported++

@@ -42,7 +42,7 @@ export interface Found {
 }
 
 /** Checks the node, and updates the history to what was found, since that is served from now on. */
-export async function check(node: SmallNode, history: History, isThorough: boolean): Promise<Found> {
+export async function check(node: SmallNode, history: History, isThorough: boolean, isRotten = false): Promise<Found> {
   const found: Found = { gaps: 0, emptyBatches: 0, damagedLogs: 0, following: new Set() }
   const names = node.disk.names
   checkDirectories(names, history)
@@ -51,6 +51,8 @@ export async function check(node: SmallNode, history: History, isThorough: boole
     for (const promised of topic.partitions) {
       const log = node.logOf(topic.name, promised.partition)
       const name = `${topic.name}-${promised.partition} (${topic.kind})`
+      // An only replica cannot learn of a truncation that a lost journal write had: see docs/operating.md.
+      if (isRotten && log.damage === null && topic.isTruncatedIn(0) && !topic.isFollowing) continue
       if (log.damage !== null) {
         checkDamaged(node, topic, promised, log, history.isPowerCut, name)
         found.damagedLogs++
