@@ -217,7 +217,9 @@ export class Producer {
     }
     const isForgotten = error === ErrorCode.OutOfOrderSequenceNumber || error === ErrorCode.UnknownProducerId
     if (isForgotten && batch === this.#unacknowledged[0]) {
-      if (this.#isStrict) {
+      // A damaged replica that has to lead knows nothing of the batches that it lacks.
+      const isDamaged = Boolean(this.#world.damages?.victim.logOf(this.#topic.name, this.#partition)?.damage)
+      if (this.#isStrict && !isDamaged) {
         const where = `${this.#topic.nameOf(this.#partition)}, sequence ${batch.baseSequence}`
         this.#world.fail(new Error(`a producer that lost nothing gets ${errorName(error)}: ${where}`))
       }
