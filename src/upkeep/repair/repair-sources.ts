@@ -3,6 +3,7 @@
 // Any replica will do, in the ISR or not, because it serves only committed records. After an unclean election it may
 // have other records at the same offsets, but those have another leader epoch.
 import type { Crc32c } from '../../lib/crc32c.ts'
+import { NO_OFFSET } from '../../log/damage.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { OffsetRange } from '../../model/damage.ts'
 import {
@@ -161,7 +162,10 @@ export class RepairSources {
   }
 
   #hasRightEpoch(peer: Peer, baseOffset: number, epoch: number): boolean {
-    const isKnown = this.#log.leaderEpochs.at(baseOffset) >= 0
+    // An epoch may have begun among the batches that recovery has missed.
+    const refetchOffset = this.#log.damage?.refetchOffset ?? NO_OFFSET
+    const isKnown =
+      this.#log.leaderEpochs.at(baseOffset) >= 0 && (refetchOffset === NO_OFFSET || baseOffset < refetchOffset)
     return isKnown ? !contradictsEpochs(this.#log, baseOffset, epoch) : peer.isInSync
   }
 
