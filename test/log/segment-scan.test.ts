@@ -102,6 +102,18 @@ test.each(['zeros', 'EIO'])('a sector that reads as %s costs the batches that to
   }
 })
 
+test.each([0, 4])('a batch whose base offset a bad sector has lowered is not taken, with gaps of %i', async (gap) => {
+  const lengths = Array.from({ length: 512 }, (_, length) => length)
+  const segment = lengths
+    .map((length) => segmentOf([length, 5, 5, 5], gap))
+    .find(({ batches }) => batches[1]!.position === 504)!
+  const damaged = Buffer.from(segment.bytes).fill(0, 0, 512)
+  // Zeros are what a segment at offset 0 expects there.
+  damaged.writeBigInt64BE(BigInt(FIRST_OFFSET), 504)
+  const rest = segment.batches.slice(2).map(({ from }) => from)
+  expect(await scan(segment, damaged)).toEqual({ intact: rest, missing: [[FIRST_OFFSET, rest[0]]] })
+})
+
 test('a short file lacks everything after its last whole batch', async () => {
   const segment = segmentOf([5, 9, 7])
   for (let length = 0; length < segment.bytes.length; length++) {

@@ -100,6 +100,16 @@ test.each([
   },
 )
 
+test('a last batch whose length has grown is not taken for a write that a kill has interrupted', async () => {
+  const world = await worldWith({ 'millrace.durability': 'os' })
+  const lengthen = changed(SEGMENT, (bytes) => {
+    const endOf = (position: number) => position + 12 + bytes.readInt32BE(position + 8)
+    bytes[endOf(endOf(0)) + 10]! ^= 1
+  })
+  await world.restart(lengthen, { ...DAMAGED, isUntorn: true })
+  expect(world.log.damage!.holes).toEqual([{ from: 2, to: 2 + SKIPPED_OFFSETS }])
+})
+
 test('a flipped digit in the file of log start offsets deletes nothing', async () => {
   const world = await worldWith()
   await world.node.settle(world.node.deleteBefore(0, 't', 0, 1))

@@ -1,14 +1,16 @@
 // Separates the intact batches of a segment file from its damage. Unlike a walk (segment-walk.ts), a scan goes on after
 // a bad batch: it searches for the next intact one.
 //
-// No CRC covers a batch's base offset. So a batch that does not begin where the one before it ends needs the
-// confirmation of the batch after it. That also keeps the search from taking a batch within a record's value.
+// No CRC covers a batch's base offset. So a batch that does not begin where the one before it ends, in offsets or
+// in bytes, needs the confirmation of the batch after it. That also keeps the search from taking a batch within a
+// record's value.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import { type Readable, readAround } from '../../lib/read-around.ts'
 import type { OffsetRange } from '../../model/damage.ts'
 import {
   BATCH_HEADER_BYTES,
   BATCH_MAGIC,
+  BATCH_OVERHEAD_BYTES,
   batchBaseOffset,
   batchBytes,
   batchCrc,
@@ -23,6 +25,7 @@ const WINDOW_BYTES = 256 << 10
 /** A batch's CRC covers its bytes from here on. */
 const CRC_FROM = 21
 const MAGIC_AT = 16
+const SECTOR_BYTES = 512
 
 export interface ScanRules {
   readonly crc32c: Crc32c
@@ -57,6 +60,7 @@ export function scanSegment(file: Readable, rules: ScanRules, visitor: ScanVisit
 }
 
 class SegmentScan {
+  readonly #file: Readable
   readonly #window: FileWindow
   readonly #rules: ScanRules
   readonly #visitor: ScanVisitor
@@ -66,6 +70,7 @@ class SegmentScan {
   #nextOffset: number
 
   constructor(file: Readable, rules: ScanRules, visitor: ScanVisitor) {
+    this.#file = file
     this.#window = new FileWindow(file, rules.size)
     this.#rules = rules
     this.#visitor = visitor
@@ -126,7 +131,8 @@ class SegmentScan {
     this.#position = end
     const isWithin = baseOffset >= this.#nextOffset && endOffset > baseOffset && endOffset <= offsets.to
     if (!isWithin || suspectRanges?.some(({ from, to }) => from <= position && position < to)) return undefined
-    if (baseOffset > this.#nextOffset && !this.#isJumpConfirmed(position, end, baseOffset, endOffset)) return undefined
+    const isJump = baseOffset > this.#nextOffset || position > this.#intactEnd
+    if (isJump && !this.#isJumpConfirmed(position, end, baseOffset, endOffset)) return undefined
 
     const reporting = this.#reportUpTo(position, baseOffset)
     this.#intactEnd = end
@@ -140,6 +146,10 @@ class SegmentScan {
     const followingOffset = this.#offsetAt(end)
     if (followingOffset === endOffset) return true
 
+    // A zeroed sector that ends within the base offset lowers it, and leaves the rest of the batch intact.
+    const followsBadBytes = position > this.#intactEnd
+    if (followsBadBytes && SECTOR_BYTES - (position % SECTOR_BYTES) < BATCH_OVERHEAD_BYTES) return false
+
     const isExplained = this.#rules.mayLack(this.#nextOffset, baseOffset)
     if (followingOffset < endOffset) {
       if (followingOffset < this.#nextOffset) return isExplained
@@ -147,7 +157,7 @@ class SegmentScan {
       if (isExplained) this.#position++
       return false
     }
-    if (position === this.#intactEnd) return isExplained
+    if (!followsBadBytes) return isExplained
     const isLast = end >= this.#window.fileEnd
     return isLast || (followingOffset > endOffset && this.#rules.mayLack(endOffset, followingOffset))
   }
@@ -171,18 +181,28 @@ class SegmentScan {
     return this.#visitor.onDamage({ bytes: { from: this.#intactEnd, to: position }, offsets: { from, to: offset } })
   }
 
-  /** Checks a long batch in pieces, so that a damaged length allocates nothing. */
-  async #hasRightCrc(position: number, length: number): Promise<boolean> {
+  #hasRightCrc(position: number, length: number): Promise<boolean> {
     const window = this.#window
-    const expected = batchCrc(window.view, window.indexOf(position))
-    let crc = 0
-    for (let from = position + CRC_FROM; from < position + length; from += WINDOW_BYTES) {
-      const pieceBytes = Math.min(WINDOW_BYTES, position + length - from)
-      await window.load(from, pieceBytes)
-      crc = this.#rules.crc32c(window.bytes, window.indexOf(from), pieceBytes, crc)
-    }
-    return crc >>> 0 === expected >>> 0
+    const crc = batchCrc(window.view, window.indexOf(position))
+    return hasRightCrc(this.#file, { from: position, to: position + length }, crc, this.#rules.crc32c)
   }
+}
+
+/** Checks the batch in these bytes in pieces, so that a damaged length allocates nothing. */
+export async function hasRightCrc(
+  file: Readable,
+  bytes: CorruptRange,
+  expected: number,
+  crc32c: Crc32c,
+): Promise<boolean> {
+  const buffer = new Uint8Array(WINDOW_BYTES)
+  let crc = 0
+  for (let from = bytes.from + CRC_FROM; from < bytes.to; from += WINDOW_BYTES) {
+    const piece = buffer.subarray(0, Math.min(WINDOW_BYTES, bytes.to - from))
+    if ((await readAround(file, piece, from)) < piece.length) return false
+    crc = crc32c(piece, 0, piece.length, crc)
+  }
+  return crc >>> 0 === expected >>> 0
 }
 
 /** A part of the file in memory. */

@@ -38,7 +38,7 @@ import { storeIndexes } from '../segment/index-files.ts'
 import { SEGMENT_GAP_MAX, Segment, segmentPath } from '../segment/segment.ts'
 import { removeSegmentFiles } from '../segment/segment-files.ts'
 import { forEachBatch } from './batch-iteration.ts'
-import { scanSegment } from './segment-scan.ts'
+import { hasRightCrc, scanSegment } from './segment-scan.ts'
 
 export interface WalkOptions {
   disk: Disk
@@ -203,7 +203,7 @@ async function reportDiscarded(options: WalkOptions, walked: Walked, path: strin
     const size = await file.size()
     // Under an intent the batch may also be an acknowledged one with a damaged length.
     const hasIntent = options.committedEndMax !== undefined
-    const isHarmless = hasIntent ? size === position : await isUnfinished(file, position, walked.endOffset)
+    const isHarmless = hasIntent ? size === position : await isUnfinished(options, file, position, walked.endOffset)
     if (!isHarmless) await options.onDiscarded(path, position, size - position)
   } finally {
     await file.close()
@@ -211,11 +211,19 @@ async function reportDiscarded(options: WalkOptions, walked: Walked, path: strin
 }
 
 /** Whether the file ends with the beginning of a write, which a killed process may leave, and which nobody was told about. */
-async function isUnfinished(file: DiskFile, position: number, offset: number): Promise<boolean> {
+async function isUnfinished(
+  { crc32c }: WalkOptions,
+  file: DiskFile,
+  position: number,
+  offset: number,
+): Promise<boolean> {
   const header = new Uint8Array(BATCH_HEADER_BYTES)
   if ((await readAround(file, header, position)) < BATCH_HEADER_BYTES) return true
   const view = new DataView(header.buffer)
-  return batchBaseOffset(view, 0) === offset && batchBytes(view, 0) > (await file.size()) - position
+  const size = await file.size()
+  if (batchBaseOffset(view, 0) !== offset || batchBytes(view, 0) <= size - position) return false
+  // No CRC covers the length, so a whole batch may only claim to be longer.
+  return !(await hasRightCrc(file, { from: position, to: size }, batchCrc(view, 0), crc32c))
 }
 
 /**
@@ -305,7 +313,7 @@ async function salvageRest(
   )
 
   const hasBadEnd = options.isUntorn && nextBase === undefined && walked.endOffset < limitOf(options)
-  if (hasBadEnd && !(await isUnfinished(file, intactBytes, walked.endOffset))) damage.requireEnd(UNKNOWN_END)
+  if (hasBadEnd && !(await isUnfinished(options, file, intactBytes, walked.endOffset))) damage.requireEnd(UNKNOWN_END)
   if (walked.endOffset === from) return false
 
   damage.segments.add(segment.baseOffset)
