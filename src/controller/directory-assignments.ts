@@ -40,7 +40,12 @@ export function assignDirectories(
     // The image still has the mark that this change removes.
     const canLead = (id: number) =>
       isRepaired && id === brokerId ? isActiveBroker(state, id) : circumstances.canLead(id)
-    const record = changePartition(topic.topicId, partitionId, partition, change, { ...circumstances, canLead })
+    const isDamaged = (id: number) => !(isRepaired && id === brokerId) && circumstances.isDamaged(id)
+    const record = changePartition(topic.topicId, partitionId, partition, change, {
+      ...circumstances,
+      canLead,
+      isDamaged,
+    })
     if (record !== null) records.push(record)
     if (!brokers.hasDirectory(brokerId, directory)) {
       lost.set(topic, (lost.get(topic) ?? new Set()).add(partitionId))

@@ -31,6 +31,7 @@ export interface Circumstances {
   readonly isElrEnabled: boolean
   readonly inSyncMin: number
   canLead(brokerId: number): boolean
+  isDamaged(brokerId: number): boolean
   /** Such a broker leads only if no other can. */
   isAvoided(brokerId: number): boolean
   /** A registered broker may return with its replica, however long it has been fenced. */
@@ -157,9 +158,11 @@ function elect(
 ): { readonly leader: number; readonly isUnclean: boolean } {
   const { replicas, isr } = assigned
   const { election = 'online' } = change
-  const { isElrEnabled, canLead, isAvoided } = circumstances
+  const { isElrEnabled, canLead, isAvoided, isDamaged } = circumstances
 
-  const hasAll = isr.length > 0 ? isr : eligible
+  // A damaged replica may be left alone in the ISR, which it has joined so that producers could go on.
+  const isIsrSpent = isr.length === 0 || (eligible.length > 0 && isr.every(isDamaged))
+  const hasAll = isIsrSpent ? eligible : isr
   const order = [...(election === 'preferred' ? replicas.slice(0, 1) : []), before.leader, ...replicas]
   const able = order.filter((id) => hasAll.includes(id) && canLead(id))
   const clean = able.find((id) => !isAvoided(id)) ?? able[0]

@@ -4,6 +4,7 @@ import { RESOURCE_BROKER } from '../metadata/configs.ts'
 import { holdsLease } from '../metadata/leader-leases.ts'
 import { moveNoteOf } from '../metadata/move-notes.ts'
 import { isReassigned, type PartitionImage, type TopicImage } from '../metadata/topics.ts'
+import { isMarkedDamaged } from '../model/directory-ids.ts'
 import { NO_BROKER } from '../model/ids.ts'
 import { sameChange } from '../wire/alike-records.ts'
 import type { PartitionChangeRecord } from '../wire/generated/metadata-records.ts'
@@ -112,6 +113,7 @@ export function circumstancesOf(
     isElrEnabled: isElrEnabled(state),
     inSyncMin: inSyncMinOf(state, topic),
     canLead: (id) => isActive(id) && brokers.hasDirectory(id, partition.directories[partition.replicas.indexOf(id)]),
+    isDamaged: (id) => isMarkedDamaged(partition.directories[partition.replicas.indexOf(id)]),
     // A leader with a lease stays until it has given that back, or it could take acknowledged records with it.
     isAvoided: (id) => isAvoided(state, id) && !(id === partition.leader && holdsLease(image, id)),
     isRegistered: (id) => brokers.get(id) !== undefined,

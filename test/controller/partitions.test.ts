@@ -201,6 +201,19 @@ describe('with eligible leader replicas', () => {
     expect(assign(uuid(5003))).toBe('3@4 [3] [2]')
   })
 
+  test('an eligible replica leads if only a damaged one is left in the ISR', () => {
+    const play = threeOf(elr)
+    const directories = [
+      { id: damagedIdOf(uuid(5002)), topics: [{ topicId: uuid(1), partitions: [{ partitionIndex: 0 }] }] },
+    ]
+    play.do('assign-directories', { brokerId: 2, brokerEpoch: play.epochOf(2), directories })
+    play.alterIsr([1, 2])
+    stop(play, 1)
+    expect(play.state()).toBe('-1@1 [2] [1]')
+    play.beat(1)
+    expect(play.state()).toBe('1@2 [1] []')
+  })
+
   test('another replica leads when the node that stopped last comes back without its disk', () => {
     const play = threeOf({ ...elr, sessionTimeoutMs: 0 })
     stop(play, 1, 2, 3)
