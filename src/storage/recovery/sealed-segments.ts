@@ -6,6 +6,9 @@ import type { Damage } from '../../log/damage.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
 
+/** Any size but 0 makes the scan of a missing file find damage. */
+const UNKNOWN_SIZE = 1
+
 export interface SealedSegmentsOptions {
   readonly disk: Disk
   readonly identity: LogIdentity
@@ -28,12 +31,15 @@ export async function openSealedSegments(
 ): Promise<Segment[]> {
   const { disk, identity, damage } = options
   const listedSizes = listedSizesOf(options, checkpointRow)
-  const all = [...new Set([...bases, ...listedSizes.keys()])].filter((base) => base < endOffset).sort((a, b) => a - b)
+  // A row does not list a segment whose repair is about to replace it, and the file may be missing until then.
+  const known = new Set([...bases, ...listedSizes.keys(), ...damage.segments])
+  const all = [...known].filter((base) => base < endOffset).sort((a, b) => a - b)
 
   const segments: Segment[] = []
-  for (const base of all) {
+  for (const [i, base] of all.entries()) {
     const size = await disk.sizeOf(segmentPath(identity.directory, base, 'log'))
-    const listedSize = listedSizes.get(base) ?? size
+    if (size < 0 && (all[i + 1] ?? endOffset) <= options.logStartOffset) continue
+    const listedSize = listedSizes.get(base) ?? (size < 0 ? UNKNOWN_SIZE : size)
     if (size !== listedSize) damage.segments.add(base)
     segments.push(new Segment(identity, base, Math.max(size, listedSize)))
   }
