@@ -11,8 +11,9 @@ import { forEachLimited } from '../lib/limited.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { expiredCount, heldSourceStart, undatedSegment } from '../log/retention.ts'
 import { loadLargestTimestamp } from '../log/segment/index-files.ts'
-import type { Segment } from '../log/segment/segment.ts'
+import { Segment } from '../log/segment/segment.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
+import type { Retained } from '../log/tier-state.ts'
 import type { DescriptorHolds } from '../memory/descriptor-holds.ts'
 import { COUNTER, type Counters } from '../observe/counters.ts'
 import type { Log } from '../observe/log.ts'
@@ -40,6 +41,8 @@ export interface RetentionOptions {
   starts: LogStarts
   retentionHolds: RetentionHolds
   guard: WallClockGuard
+  /** See `Inspector.verify`. */
+  verify: (log: PartitionLog, offset: number) => Promise<number | null>
   checkIntervalMs: number
   initialDelayMs: number
   producerExpirationMs: () => number
@@ -177,11 +180,12 @@ export class Retention {
     const { starts, retentionHolds, counters, log: lines } = this.#options
     await forEachLimited(logs, DATED_AT_ONCE, (log) => this.#dateOldest(log, timeMs))
     await retentionHolds.refreshOffsets(logs)
+    await forEachLimited(logs, DATED_AT_ONCE, (log) => this.#confirmDates(log, timeMs))
     const later: NewLogStart[] = []
     let segments = 0
     let bytes = 0
     for (const log of logs) {
-      const count = log.isClosed ? 0 : retentionHolds.release(log, expiredCount(log, timeMs), nowMs)
+      const count = log.isClosed ? 0 : retentionHolds.release(log, confirmedCount(log, timeMs), nowMs)
       if (count === 0) {
         // A mirror follows its source into a segment too, as far as the groups have read.
         const offset = log.isClosed
@@ -202,6 +206,22 @@ export class Retention {
     counters.add(COUNTER.retentionSegments, segments)
     counters.add(COUNTER.retentionBytes, bytes)
     lines.info({ partitions: later.length, segments, bytes }, 'retention deleted segments')
+  }
+
+  /**
+   * Damage may hide a segment's newest timestamp, and all replicas would follow a deletion. So the batch with the largest
+   * timestamp is checked first, and so is the last one, which a walk of the headers may not have reached.
+   */
+  async #confirmDates(log: PartitionLog, timeMs: number): Promise<void> {
+    for (const segment of log.retained.slice(agelessCount(log), expiredCount(log, timeMs))) {
+      if (!isUnconfirmed(segment)) continue
+      const offsets = [segment.baseOffset + Math.max(0, segment.largestTimestampOffset), log.endOffsetOf(segment) - 1]
+      for (const offset of offsets) {
+        const isChecked = (await this.#options.verify(log, offset)) !== null
+        if (!isChecked || segment.isGone || log.damage?.segments.has(segment.baseOffset)) return
+      }
+      segment.isDatedByHeaders = false
+    }
   }
 
   /** Loads the timestamps that decide which segments have expired. */
@@ -237,4 +257,28 @@ export class Retention {
       return false
     }
   }
+}
+
+/** Counts the segments that go whatever their age. */
+function agelessCount(log: PartitionLog): number {
+  return expiredCount(log, Number.NEGATIVE_INFINITY)
+}
+
+/** Counts the expired segments, up to the first whose age decides and is not confirmed. */
+function confirmedCount(log: PartitionLog, timeMs: number): number {
+  const { retained } = log
+  const expired = expiredCount(log, timeMs)
+  let count = agelessCount(log)
+  while (count < expired && !isUnconfirmed(retained[count]!) && !awaitsRecords(log, count)) count++
+  return count
+}
+
+/** The records that a repair may still bring back can be younger than the segment's others. */
+function awaitsRecords({ damage, retained, endOffset }: PartitionLog, index: number): boolean {
+  if (damage === null || damage.isLost) return false
+  return damage.hasHoleBetween(retained[index]!.baseOffset, retained[index + 1]?.baseOffset ?? endOffset)
+}
+
+function isUnconfirmed(segment: Retained): segment is Segment {
+  return segment instanceof Segment && segment.isDatedByHeaders
 }

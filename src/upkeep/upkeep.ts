@@ -110,6 +110,7 @@ export class Upkeep {
       ...common,
       logs: () => manager.everyLog(),
       starts,
+      verify: (checked, offset) => this.inspector.verify(checked, offset),
       checkIntervalMs: settings['log.retention.check.interval.ms'],
       initialDelayMs: settings['log.initial.task.delay.ms'],
       onTimeTrusted: shard.onTimeTrusted,

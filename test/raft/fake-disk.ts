@@ -189,6 +189,7 @@ export class FakeDisk implements Disk {
     }
     const next = new FakeDisk()
     next.conflict = this.conflict
+    next.modifiedMs = this.modifiedMs
     next.#root = survivor(this.#root)
     return next
   }
@@ -209,6 +210,7 @@ export class FakeDisk implements Disk {
     }
     const next = new FakeDisk()
     next.conflict = this.conflict
+    next.modifiedMs = this.modifiedMs
     next.#root = copyOf(this.#root)
     next.#pending = this.#pending.map((changes) =>
       changes.map(({ folder, name, to }) => ({ folder: copyOf(folder), name, to: to === null ? null : copyOf(to) })),

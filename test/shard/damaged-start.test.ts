@@ -1,6 +1,7 @@
 // An only replica starts on a damaged journal, or on damaged segments that no checkpoint covers yet.
 import { expect, test } from 'vitest'
 import { SKIPPED_OFFSETS } from '../../src/model/damage.ts'
+import { batchOf } from '../kit/batches.ts'
 import type { FakeDisk } from '../raft/fake-disk.ts'
 import { World } from './world.ts'
 
@@ -108,6 +109,26 @@ test('a last batch whose length has grown is not taken for a write that a kill h
   })
   await world.restart(lengthen, { ...DAMAGED, isUntorn: true })
   expect(world.log.damage!.holes).toEqual([{ from: 2, to: 2 + SKIPPED_OFFSETS }])
+})
+
+test('retention deletes no segment whose newest timestamp is hidden by damage', async () => {
+  const overrides = ['log.retention.check.interval.ms=10', 'log.initial.task.delay.ms=0']
+  const world = await new World({ 'retention.ms': '-1', 'segment.ms': '9000000000000' }, { overrides }).start()
+  const { node } = world
+  for (const timestampMs of [1000, 2000, node.wallMs]) {
+    await node.settle(node.append(0, 't', 0, batchOf([{ value: 'value', timestampMs }]), -1))
+  }
+  world.log.roll()
+  await world.sent('next', -1)
+  node.shards[0]!.relieve()
+  await world.until(() => world.log.drainedOffset === 4)
+  await node.settle(node.shards[0]!.logs.storage.checkpointAgain())
+
+  const hideSecond = changed(SEGMENT, (bytes) => bytes.fill(0, bytes.length / 3, bytes.length / 3 + 20))
+  await world.restart(hideSecond, DAMAGED)
+  world.configure('retention.ms', '3600000')
+  await world.until(() => world.log.damage?.isLost === true || world.log.logStartOffset > 0)
+  expect([world.log.logStartOffset, world.log.damage?.holes]).toEqual([0, [{ from: 1, to: 2 }]])
 })
 
 test('a flipped digit in the file of log start offsets deletes nothing', async () => {

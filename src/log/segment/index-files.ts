@@ -218,6 +218,7 @@ async function rebuildIndexes(segment: Segment, file: DiskFile, intervalBytes: n
 function takeTimestamps(segment: Segment, { largestTimestamp, largestTimestampOffset }: Segment): void {
   segment.largestTimestamp = largestTimestamp
   segment.largestTimestampOffset = largestTimestampOffset
+  segment.isDatedByHeaders = true
 }
 
 /** Rewrites the files that differ from the loaded indexes. */

@@ -63,6 +63,8 @@ export class Segment {
   rollChance = 0
   /** The file's modification time, and its size then. Retention uses it if no record has a timestamp. */
   fileDate: { readonly ms: number; readonly bytes: number } | null = null
+  /** The largest timestamp was read from batch headers in the file, whose CRCs nobody has checked. */
+  isDatedByHeaders = false
   /** The time at which the file was last read and found intact; 0 if unknown. See upkeep/scrubber.ts. */
   checkedMs = 0
   /** Whether the file's name survives a power cut: the directory was fsynced after the file was created. */

@@ -26,6 +26,8 @@ export class Damages {
   begin(): void {
     const world = this.#world
     const strike = () => {
+      // Retention takes the file's time for a segment that has no intact record.
+      this.victim.disk.modifiedMs = world.wallMs
       if (world.isHealed) return
       if (world.chance() < 0.4) this.#harm(this.victim.disk, SEGMENT)
       else if (this.victim.serves && this.victim.run >= this.#mendedByRun) this.#harmWhileDown()
