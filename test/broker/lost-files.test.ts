@@ -1,4 +1,4 @@
-// A real broker that has lost one of its own files either has every record, or refuses to start.
+// A real broker that has lost one of its own files has every record, names what it may lack, or refuses to start.
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -62,17 +62,17 @@ test.runIf(isFullTier)('a damaged manifest is named by the check and by the star
 test.runIf(isFullTier)('a bad last batch of the metadata log is named by the check and by the start', async () => {
   await runOnce('stop')
   flipLastBit('__cluster_metadata-0/00000000000000000000.log')
-  expect(await checkLog()).toMatch(/__cluster_metadata.*torn.*the next start truncates/)
+  expect(await checkLog()).toMatch(/__cluster_metadata.*damaged.*The next start mends that from its copy/)
   const broker = await startBroker({ directory })
   await broker.stop()
-  expect(broker.log).toContain('are not intact, and are discarded')
+  expect(broker.log).toMatch(/__cluster_metadata-0.*is made anew/)
+  expect(await runOnce('stop')).toBe(1)
 })
 
-test.runIf(isFullTier)('a damaged count of the runs is named by the check and by the start', async () => {
+test.runIf(isFullTier)('with a damaged count of the runs, it has every record', async () => {
   await runOnce('stop')
   writeFileSync(join(directory, 'millrace.run'), 'x')
-  expect(await checkLog()).toContain('millrace.run holds no number')
-  await expect(runOnce('stop')).rejects.toThrow('millrace.run holds no number. Remove it')
+  expect([await runOnce('kill'), await runOnce('stop')]).toEqual([1, 2])
 })
 
 test.runIf(isFullTier)('a damaged topic id does not make a stray of a partition with records', async () => {
@@ -102,16 +102,14 @@ test.runIf(isFullTier)('it needs its journals after a kill, but not after a clea
   remove(/^millrace-shard-/)
   expect(await runOnce('kill')).toBe(1)
   remove(/journal-|manifest/)
-  await expect(runOnce('stop')).rejects.toThrow('manifest is missing or short')
+  expect(await checkLog()).toMatch(/events-0: damaged: it may lack records/)
   remove(/^millrace-shard-/)
   await expect(runOnce('stop')).rejects.toThrow('millrace-shard-* of the last run are missing')
 })
 
-test.runIf(isFullTier)('it refuses a damaged record of the needed run, until that is removed', async () => {
+test.runIf(isFullTier)('with a damaged record of the needed run, it has every record', async () => {
   await runOnce('kill')
   writeFileSync(join(directory, 'millrace.needed-run'), Buffer.alloc(2))
-  await expect(runOnce('stop')).rejects.toThrow('millrace.needed-run is damaged')
-  remove(/needed-run/)
   expect(await runOnce('stop')).toBe(1)
 })
 

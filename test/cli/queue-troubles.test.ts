@@ -73,7 +73,7 @@ test('retention waits for a group with a hold; what it takes from another is tol
   await shows('status', 'loser in held-0: 2 unsettled records have been deleted')
   expect(await run('group describe loser')).toContain('up to 2 unsettled records')
   await run('consume held --share loser --until-end')
-  expect(await run('group describe loser')).toContain('held-0: 2 records were deleted or compacted away')
+  expect(await run('group describe loser')).toContain('held-0: 2 offsets were deleted, compacted away or given up')
   expect(await broker.metric('millrace_share_lost_records_total')).toBe(2)
 })
 

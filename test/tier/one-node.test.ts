@@ -283,7 +283,7 @@ test('an upload rebuilds a missing snapshot, and stops at a corrupt batch', asyn
   const path = `${folder}/00000000000000000200.log`
   writeFileSync(path, readFileSync(path).fill(1, 500, 501))
   await node.broker.start({ ...node.settings, 'millrace.tier.url': `file://${node.directory}` })
-  await node.untilStatus('events-0 lacks offsets 200 to 209')
+  await node.untilStatus('events-0 on node 1 lacks offsets 200 to 209')
   expect(await offsetOf(await node.broker.connect(), -6)).toBe(200)
   const key = (await keysIn(storeOf({ 'millrace.tier.url': `file://${node.directory}` }))).find((each) =>
     each.endsWith('.index'),
