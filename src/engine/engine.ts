@@ -71,7 +71,12 @@ export interface LostRecords {
   /** The partition's number. */
   readonly partition: number
   /** Each has the offsets from `from` up to, but without, `to`. */
-  readonly holes: readonly { readonly from: number; readonly to: number }[]
+  readonly holes: readonly {
+    /** The first lost offset. */
+    readonly from: number
+    /** The offset after the last lost one. */
+    readonly to: number
+  }[]
 }
 
 /**

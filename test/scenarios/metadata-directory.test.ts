@@ -49,6 +49,7 @@ test('a single node keeps its metadata there, and does not start without it', as
     LOG,
     'meta.properties',
     'millrace.format',
+    'millrace.identity',
   ])
   const before = await readdir(data)
   expect(before).not.toContain(LOG)
