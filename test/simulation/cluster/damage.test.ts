@@ -17,6 +17,7 @@ const LOSES =
 
 const CANARIES: Readonly<Record<string, Canary>> = {
   'a damaged replica is not marked': {
+    seed: 474,
     breaks: LOSES,
     install: () => {
       const undos = [
@@ -27,6 +28,7 @@ const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'lost journal writes concern no partition': {
+    seed: 74,
     breaks: LOSES,
     install: () => replaceMethod(LostWrites.prototype, 'exposureOf', () => () => 'none'),
   },
@@ -35,6 +37,7 @@ const CANARIES: Readonly<Record<string, Canary>> = {
     install: () => replaceMethod(Inspector.prototype, 'inspect', () => async () => true),
   },
   'the metadata log is not mended from its copy': {
+    seed: 62,
     breaks: /is corrupt at position|is not JSON/,
     install: () => replaceMethod(MetadataCopies.prototype, 'mend', () => async () => undefined),
   },
