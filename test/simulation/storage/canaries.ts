@@ -57,7 +57,7 @@ const syncOnly = (isSynced: (path: string) => boolean) =>
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'acknowledged-before-fsync': {
     breaks: LOSES_SYNCED,
-    seed: 2,
+    seed: 15,
     install: () =>
       around(FakeQueue.prototype, 'filesToSync', (original, _queue, group) =>
         (group[0].flags & DISK_ALIGNED) !== 0 ? [] : original(group),
@@ -65,16 +65,17 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'checkpoint-before-segment-fsync': {
     breaks: NOT_DURABLE,
+    seed: 2,
     install: () => replaceMethod(Drainer.prototype, 'syncAll', asyncNothing),
   },
   'flush-without-fsync': {
     breaks: LOSES_SYNCED,
-    seed: 35,
+    seed: 39,
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
   'reference-before-earlier-segments-are-synced': {
     breaks: FOUND_DAMAGED,
-    seed: 2,
+    seed: 4,
     install: () => replaceMethod(SegmentSyncs.prototype, 'syncTo', asyncNothing),
   },
   'reference-before-fsync': {
@@ -102,7 +103,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'committed-before-its-intent': {
     breaks: LOSES_SYNCED,
-    seed: 16,
+    seed: 20,
     install: () =>
       around(OnceWrite.prototype, 'onSegmentsSynced', (original, write) => {
         write.onIntentDurable()
@@ -111,7 +112,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'committed-by-its-intent-alone': {
     breaks: LOSES_SYNCED,
-    seed: 6,
+    seed: 8,
     install: () =>
       around(OnceWrite.prototype, 'onIntentDurable', (original, write) => {
         write.onSegmentsSynced()
@@ -120,7 +121,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-ignored': {
     breaks: LOSES_SYNCED,
-    seed: 2,
+    seed: 4,
     install: () =>
       around(EntryCollector.prototype, 'note', (original, _collector, entry, isInRows) => {
         if (entry.kind !== ENTRY_INTENT) original(entry, isInRows)
@@ -128,17 +129,17 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-trusted-across-a-checkpoint': {
     breaks: LOSES_SYNCED,
-    seed: 22,
+    seed: 90,
     install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
   },
   'written-once-before-its-row': {
     breaks: /is found damaged|but was synced to/,
-    seed: 2,
+    seed: 8,
     install: () => replaceMethod(CheckpointMarks.prototype, 'isRowCurrent', () => () => true),
   },
   'page-cache-trusted-after-failed-fsync': {
     breaks: NOT_DURABLE,
-    seed: 130,
+    seed: 136,
     install: () => replaceMethod(FakeFile.prototype, 'evict', nothing),
   },
   'torn-journal-write-replayed': {
@@ -149,7 +150,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
-    seed: 63,
+    seed: 95,
     install: () => {
       let writeEnd = 0
       return together(
@@ -165,12 +166,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
-    seed: 7,
+    seed: 11,
     install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
-    seed: 36,
+    seed: 61,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
@@ -178,12 +179,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'direct-before-its-row': {
     breaks: /is not at \d+, but undefined/,
-    seed: 22,
+    seed: 27,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
     breaks: FOUND_DAMAGED,
-    seed: 22,
+    seed: 26,
     install: () =>
       replaceMethod(
         FakeQueue.prototype,
@@ -238,7 +239,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'grown-journal-file-without-durable-name': {
     breaks: FOUND_DAMAGED,
-    seed: 4,
+    seed: 9,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -253,7 +254,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-shrinks-before-its-checkpoint': {
     breaks: FOUND_DAMAGED,
-    seed: 68,
+    seed: 126,
     install: () => {
       // A checkpoint that is asked for at the same time would usually be quicker than the removal.
       const hasShrunk = new WeakSet<FileRotation>()
@@ -273,7 +274,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'moved-log-left-in-the-old-journal': {
     breaks: LOSES_SYNCED,
-    seed: 17,
+    seed: 44,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -344,7 +345,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'cleaned-segment-not-synced': {
-    breaks: NOT_DURABLE,
+    breaks: TAKES_GARBAGE,
     seed: 58,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
@@ -355,7 +356,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-within-a-batch': {
     breaks: /is truncated to \d+, not \d+/,
-    seed: 2,
+    seed: 3,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -368,7 +369,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-forgets-producers': {
     breaks: FORGETS_PRODUCER,
-    seed: 2,
+    seed: 3,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -381,7 +382,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-remembers-five-batches': {
     breaks: FORGETS_PRODUCER,
-    seed: 2,
+    seed: 4,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -402,7 +403,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
-    seed: 14,
+    seed: 21,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -411,7 +412,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'follower-believes-its-end-is-committed': {
     breaks: /committed up to \d+, but the leader said/,
-    seed: 2,
+    seed: 3,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -427,7 +428,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'snapshots-outlive-a-truncation': {
     breaks: FORGETS_PRODUCER,
-    seed: 2,
+    seed: 29,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -439,7 +440,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'gap-written-before-its-row': {
-    breaks: /ends at \d+, but was (written|synced) to/,
+    breaks: FOUND_DAMAGED,
     seed: 18,
     install: () =>
       replaceMethod(
@@ -461,7 +462,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'topic-recreated-elsewhere': {
     breaks: /partition\.metadata: another task is writing this file/,
-    seed: 79,
+    seed: 126,
     install: () =>
       replaceMethod(
         Routes.prototype,

@@ -58,6 +58,8 @@ export async function check(node: SmallNode, history: History, isThorough: boole
         found.damagedLogs++
         continue
       }
+      // A lost journal write may have had a deletion, which retention then repeats.
+      if (isRotten) promised.start = Math.min(promised.start, log.logStartOffset)
       const batches = scanLog(log, names, durable, topic, name)
       const isLed = topic.isLedIn(history.runs)
       const { fullTruncation } = promised
