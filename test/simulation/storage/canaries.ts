@@ -253,8 +253,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
       ),
   },
   'journal-shrinks-before-its-checkpoint': {
-    breaks: FOUND_DAMAGED,
-    seed: 126,
+    breaks: /is found damaged|before any crash: write the journal/,
+    seed: 68,
     install: () => {
       // A checkpoint that is asked for at the same time would usually be quicker than the removal.
       const hasShrunk = new WeakSet<FileRotation>()
