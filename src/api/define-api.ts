@@ -136,7 +136,7 @@ export interface ControlContext extends RequestContext {
   /** Resolves to the producers of each partition, in order. A partition that this node does not host has none. */
   activeProducers(partitions: readonly PartitionName[]): Promise<readonly (readonly ActiveProducer[])[]>
   damage(isComplete?: boolean): Promise<DamageReport>
-  /** Rejects with the reason if the loss is not accepted. */
+  /** Resolves to one result for each acceptance, in order. */
   acceptLosses(acceptances: readonly LossAcceptance[]): Promise<LossRefusal[]>
   /** Resolves to a line for each voter that this leader does not reach at its address. */
   addressProblems(): Promise<string[]>

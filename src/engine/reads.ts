@@ -25,7 +25,7 @@ const NO_EPOCH = -1
 /** A fetch is retried after this backoff if the shard had no memory for the response. */
 const MEMORY_RETRY_MS = 5
 
-/** The repair of a segment of 1 GiB takes less than this on a slow disk. */
+/** A read waits this long for a repair. A disk needs 18 MB/s to read and write a segment of 1 GiB in that time. */
 const REPAIR_MS_MAX = 120_000
 export const REPAIR_POLL_MS = 50
 const LOST = 'CORRUPT_MESSAGE'

@@ -94,7 +94,7 @@ export async function hasManifest(place: JournalPlace): Promise<boolean> {
   return (await place.disk.sizeOf(manifestPath(place))) >= MANIFEST_BYTES
 }
 
-/** What a run's journal must have. */
+/** A run's journal must have these files, and must reach this seal. */
 export interface ExpectedJournal extends Omit<Manifest, 'runEpoch'> {
   /** The run has left no manifest, or it is damaged. The length of the files and the seal are 0 then. */
   readonly isGuessed: boolean

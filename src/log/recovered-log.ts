@@ -7,7 +7,7 @@ import type { Transactions } from './producers/transactions.ts'
 import type { Segment } from './segment/segment.ts'
 import type { StoredTier } from './tier-state.ts'
 
-/** The log as recovery found it on disk. */
+/** Recovery has found the log in this state on disk. */
 export interface RecoveredLog {
   leaderEpoch: number
   /** The first offset on this disk, as in checkpoints and journal entries. */
