@@ -149,3 +149,18 @@ test('a consumer passes an accepted loss at the end of the log, because an empty
   await world.restart()
   expect([world.log.endOffset, ...world.values()]).toEqual([3 + SKIPPED_OFFSETS, 'zero', 'one'])
 })
+
+test.each([0, 1, 2])(
+  'a flipped leader epoch in batch %i of an os topic does not reach the epoch cache',
+  async (nth) => {
+    const world = await worldWith({ 'millrace.durability': 'os' })
+    const raiseEpoch = changed(SEGMENT, (bytes) => {
+      let position = 0
+      for (let i = 0; i < nth; i++) position += 12 + bytes.readInt32BE(position + 8)
+      bytes[position + 12]! ^= 1
+    })
+    await world.restart(raiseEpoch, { ...DAMAGED, isUntorn: true })
+    expect(world.log.leaderEpochs.at(nth)).toBe(0)
+    expect(world.log.leaderEpochs.latest()).toBe(world.log.partition.leaderEpoch)
+  },
+)

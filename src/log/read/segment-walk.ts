@@ -64,6 +64,8 @@ export interface WalkOptions {
   committedEndMax?: number
   /** The journal has every committed batch from `syncedOffset` on, so nothing is lost wherever the walk ends after that. */
   isRestJournaled?: boolean
+  /** The partition's leader epoch in metadata that is as new as the segments. Absent if that is unknown. */
+  leaderEpochMax?: number
   evictFile: EvictFile
   /** Called before bytes are truncated that may have been acknowledged. */
   onDiscarded?: (path: string, position: number, bytes: number) => Promise<void>
@@ -76,6 +78,8 @@ export interface Walked {
   endOffset: number
   readonly segments: Segment[]
   readonly leaderEpochs: LeaderEpochs
+  /** The base offset of the last batch, if nothing but that batch says that its leader epoch has begun. */
+  loneEpochOffset?: number | undefined
   readonly producers: ProducerState
   /** Null until there is a transaction. */
   transactions: Transactions | null
@@ -109,6 +113,7 @@ export async function walkSegments(options: WalkOptions, walked: Walked, bases: 
     await reportDiscarded(options, walked, segmentPath(identity.directory, base, 'log'), 0)
     await removeSegmentFiles(disk, identity.directory, base)
   }
+  forgetFutureEpoch(options, walked)
   const isEndLost = options.damage !== undefined && walked.endOffset < options.syncedOffset
   if (isEndLost) skipHole(options, walked, options.syncedOffset)
   const last = segments.at(-1)
@@ -346,11 +351,30 @@ function take(
     walked.producers.expire(Number.POSITIVE_INFINITY)
     walked.transactions?.forgetEnded()
   }
-  walked.leaderEpochs.endAt(walked.endOffset, batchLeaderEpoch(view, at))
+  takeEpoch(walked, batchLeaderEpoch(view, at), baseOffset)
   walked.endOffset = lastOffset + 1
-  walked.leaderEpochs.assign(batchLeaderEpoch(view, at), baseOffset)
   countProducer(walked.producers, view, at, nowMs)
   if (batchIsTransactional(view, at)) takeTransaction(walked, segment, batch)
+}
+
+/**
+ * No CRC covers a batch's leader epoch. One batch that jumps ahead of both its neighbours is not believed, because the cache
+ * would ignore every true epoch after it. An inspection corrects its header from the cache.
+ */
+function takeEpoch(walked: Walked, epoch: number, baseOffset: number): void {
+  const { leaderEpochs, loneEpochOffset } = walked
+  if (loneEpochOffset !== undefined && epoch < leaderEpochs.latest() && epoch >= leaderEpochs.at(loneEpochOffset - 1)) {
+    leaderEpochs.truncateFrom(loneEpochOffset)
+    if (leaderEpochs.count === 0) leaderEpochs.assign(epoch, loneEpochOffset)
+  }
+  leaderEpochs.endAt(walked.endOffset, epoch)
+  walked.loneEpochOffset = leaderEpochs.assign(epoch, baseOffset) ? baseOffset : undefined
+}
+
+/** The log's last batch has no later neighbour, but it cannot be of an epoch that has not begun. */
+function forgetFutureEpoch({ leaderEpochMax }: WalkOptions, { leaderEpochs, loneEpochOffset }: Walked): void {
+  if (loneEpochOffset === undefined || leaderEpochMax === undefined) return
+  if (leaderEpochs.latest() > leaderEpochMax) leaderEpochs.truncateFrom(loneEpochOffset)
 }
 
 /** Applies a batch to the producer state, so that a retry of it is still recognised. */

@@ -336,6 +336,7 @@ async function openLogs(
       config,
       mayHaveGaps: isForeign && (config.cleanupPolicy.compact || cleanOffset > 0),
       leaderEpoch: 0,
+      leaderEpochMax: route.topic.image.partitions[partition]!.leaderEpoch,
       hasNoDirectory: !hasDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
       evictFile: native.evictFile,
