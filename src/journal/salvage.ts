@@ -2,9 +2,11 @@
 //
 // Each write names its run and its sequence under a CRC, so it is found wherever the damage is. A write whose table is
 // intact loses only its bad batches, and the table says which those are. Of any other write nothing is known.
+
 import { LIMITS } from '../config/limits.ts'
 import type { DiskFile } from '../lib/env.ts'
 import { readAround } from '../lib/read-around.ts'
+import { withFile } from '../lib/with-file.ts'
 import { isBatchEntry } from '../log/entry-kinds.ts'
 import { journalPath } from './checkpoint.ts'
 import { type ExpectedJournal, journalNumbers } from './manifest.ts'
@@ -99,7 +101,7 @@ async function findWrites(
   const { runEpoch, checksum } = options
   const piece = new Uint8Array(Math.min(PIECE_BYTES, paddedLength(fileBytes)))
   const words = new Int32Array(piece.buffer)
-  await withFile(options, fileNumber, async (file) => {
+  await withJournal(options, fileNumber, async (file) => {
     for (let start = 0; start < fileBytes; ) {
       const read = await readAround(file, piece, start)
       if (read < WRITE_HEADER_BYTES) return
@@ -137,7 +139,9 @@ async function endsAfter(
   if (!(await options.disk.exists(journalPath(options.directory, options.shard, fileNumber)))) return false
 
   const words = new Int32Array(WRITE_HEADER_BYTES / 4)
-  const read = await withFile(options, fileNumber, (file) => readAround(file, new Uint8Array(words.buffer), position))
+  const read = await withJournal(options, fileNumber, (file) =>
+    readAround(file, new Uint8Array(words.buffer), position),
+  )
   if (read < WRITE_HEADER_BYTES) return false
   const header = decodeWriteHeader(words, 0, fileBytes)
   return words[0] !== WRITE_MAGIC || header?.runEpoch !== options.runEpoch || header.sequence < next
@@ -172,7 +176,7 @@ async function replayFile(
   }
   try {
     const bytes = arena.bytes.subarray(start, start + size)
-    bytes.fill(0, await withFile(visitor, fileNumber, (file) => readAround(file, bytes, 0)))
+    bytes.fill(0, await withJournal(visitor, fileNumber, (file) => readAround(file, bytes, 0)))
     for (const write of writes) {
       const at = start + write.position
       if (write.sequence > syncedSequence && !isWriteIntact(visitor, at, write)) {
@@ -188,11 +192,10 @@ async function replayFile(
   }
 }
 
-async function withFile<Result>(
+function withJournal<Result>(
   { disk, directory, shard }: ReplayOptions,
   fileNumber: number,
   use: (file: DiskFile) => Promise<Result>,
 ): Promise<Result> {
-  const file = await disk.open(journalPath(directory, shard, fileNumber), 'read')
-  return use(file).finally(() => file.close())
+  return withFile(disk, journalPath(directory, shard, fileNumber), use)
 }

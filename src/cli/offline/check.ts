@@ -2,6 +2,7 @@
 //
 // It runs the real recovery on a disk that discards writes (lib/dry-run-disk.ts), so the report is exactly what a start would do. It also
 // reads in full the fsynced segments, which recovery trusts.
+
 import { LIMITS } from '../../config/limits.ts'
 import { topicSettings } from '../../config/topic-configs.ts'
 import { type Checkpoint, SHARD_FILE } from '../../journal/checkpoint.ts'
@@ -9,6 +10,7 @@ import { Incarnations, incarnationFilesIn } from '../../journal/incarnations.ts'
 import { bootId } from '../../lib/boot-id.ts'
 import { DryRunDisk } from '../../lib/dry-run-disk.ts'
 import type { Disk } from '../../lib/env.ts'
+import { withFile } from '../../lib/with-file.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import { PartitionLog } from '../../log/partition-log.ts'
 import { Arena, createArenaMemory } from '../../memory/arena.ts'
@@ -34,7 +36,6 @@ import { type Evidence, knownOf } from '../../storage/recovery/evidence.ts'
 import { readLastRun, untornTopicsOf } from '../../storage/recovery/last-run.ts'
 import { recoverLog } from '../../storage/recovery/log-recovery.ts'
 import { trustedCheckpoints } from '../../storage/recovery/shard-recovery.ts'
-import { withFile } from './dump-context.ts'
 import type { Finding } from './finding.ts'
 import { JournalCheck } from './journal-check.ts'
 import { checkSegments, faultsOf } from './segment-check.ts'
@@ -261,6 +262,7 @@ class DirectoryCheck {
       config,
       mayHaveGaps: known.isForeign && hasGaps,
       leaderEpoch,
+      leaderEpochMax: leaderEpoch,
       syncedOffset: Math.max(syncedOffset, this.#recoveryPoints.get(`${name} ${partition}`) ?? 0),
       isRestJournaled: checkpointRow === undefined && !known.isForeign && config.durable && !known.mayLackEntries,
       isUntorn: this.#untornTopics.includes(topicId) && !config.durable && !known.isForeign,

@@ -1,5 +1,7 @@
 // Dumps the batches of a segment, the metadata log or a metadata snapshot, optionally with their records.
+
 import { decompressedBatch } from '../../compression/record-batches.ts'
+import { withFile } from '../../lib/with-file.ts'
 import { forEachBatch } from '../../log/read/batch-iteration.ts'
 import { Codec } from '../../model/codec.ts'
 import { MetadataDecoder } from '../../raft/store/record-codec.ts'
@@ -23,7 +25,7 @@ import {
   LOG_APPEND_TIME,
 } from '../../wire/record-batch.ts'
 import { RecordCursor } from '../../wire/record-cursor.ts'
-import { type DumpContext, LONGEST_BATCH_BYTES, type Row, withFile } from './dump-context.ts'
+import { type DumpContext, LONGEST_BATCH_BYTES, type Row } from './dump-context.ts'
 import { hiddenMetadataIn, withoutSecrets } from './hidden-secrets.ts'
 
 const CODECS = Object.keys(Codec).map((name) => name.toLowerCase())

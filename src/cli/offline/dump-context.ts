@@ -1,6 +1,6 @@
 // Types and helpers for the commands that read the files of a stopped node.
 import type { Crc32c } from '../../lib/crc32c.ts'
-import type { Disk, DiskFile } from '../../lib/env.ts'
+import type { Disk } from '../../lib/env.ts'
 
 /** The fields of one output line. */
 export type Row = Readonly<Record<string, unknown>>
@@ -14,12 +14,3 @@ export interface DumpContext {
 
 /** No longer batch is read or decompressed, so a corrupt length cannot exhaust memory. */
 export const LONGEST_BATCH_BYTES = 256 << 20
-
-export async function withFile<T>(disk: Disk, path: string, action: (file: DiskFile) => Promise<T>): Promise<T> {
-  const file = await disk.open(path, 'read')
-  try {
-    return await action(file)
-  } finally {
-    await file.close()
-  }
-}

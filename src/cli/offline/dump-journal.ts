@@ -1,4 +1,5 @@
 // Dumps a journal file's writes with their entries, and a checkpoint's row for each partition.
+
 import { partsIn } from '../../journal/checkpoint.ts'
 import { decodeBody, PART_BASE } from '../../journal/checkpoint-part.ts'
 import {
@@ -12,6 +13,7 @@ import {
   type WriteHeader,
 } from '../../journal/write-format.ts'
 import type { DiskFile } from '../../lib/env.ts'
+import { withFile } from '../../lib/with-file.ts'
 import {
   ENTRY_APPEND,
   ENTRY_APPEND_SPARSE,
@@ -28,7 +30,7 @@ import {
 import { uuidFromBytes } from '../../model/uuid.ts'
 import { BATCH_HEADER_BYTES, batchRecordCount, isBatchIntact } from '../../wire/record-batch.ts'
 import { dumpRecords } from './dump-batches.ts'
-import { type DumpContext, LONGEST_BATCH_BYTES, withFile } from './dump-context.ts'
+import { type DumpContext, LONGEST_BATCH_BYTES } from './dump-context.ts'
 
 const KINDS: Readonly<Record<number, string>> = {
   [ENTRY_APPEND]: 'append',

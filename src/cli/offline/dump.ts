@@ -1,13 +1,15 @@
 // `millrace log dump`: prints the files of a log directory line by line, with the decoders that a start uses.
+
 import type { Disk } from '../../lib/env.ts'
 import { readSmallFile } from '../../lib/files.ts'
+import { withFile } from '../../lib/with-file.ts'
 import { ABORTED_TRANSACTION_BYTES, decodeAbortedTransactions } from '../../log/producers/aborted-transactions.ts'
 import { OffsetIndex } from '../../log/segment/offset-index.ts'
 import { decodeProducerSnapshot } from '../../log/segment/producer-snapshot.ts'
 import { BLOCK_BYTES, decodeChecksums } from '../../log/segment/segment-checksums.ts'
 import { TimeIndex } from '../../log/segment/time-index.ts'
 import { dumpBatches } from './dump-batches.ts'
-import { type DumpContext, withFile } from './dump-context.ts'
+import type { DumpContext } from './dump-context.ts'
 import { dumpCheckpoint, dumpJournal } from './dump-journal.ts'
 
 /** Resolves to what is wrong with the file, or to null if it is intact. */

@@ -1,5 +1,7 @@
 // Reads the segments of one log in full, up to where recovery trusts them without reading.
+
 import type { Disk, DiskFile } from '../../lib/env.ts'
+import { withFile } from '../../lib/with-file.ts'
 import { BatchOrder } from '../../log/batch-order.ts'
 import { type Damage, NO_OFFSET } from '../../log/damage.ts'
 import { type BatchVisitor, forEachBatch } from '../../log/read/batch-iteration.ts'
@@ -16,7 +18,7 @@ import {
   batchMaxTimestamp,
   isBatchIntact,
 } from '../../wire/record-batch.ts'
-import { LONGEST_BATCH_BYTES, withFile } from './dump-context.ts'
+import { LONGEST_BATCH_BYTES } from './dump-context.ts'
 import { faultOfRecords } from './records-check.ts'
 
 export interface SegmentCheckOptions {

@@ -2,12 +2,14 @@
 //
 // Apache Kafka and earlier releases keep no copies, so one may be stale. It is believed only where it is intact for longer
 // than its original. The disk here is the plain one. Nothing may be truncated or removed meanwhile.
+
 import type { Crc32c } from '../../../lib/crc32c.ts'
-import type { Disk, DiskFile } from '../../../lib/env.ts'
+import type { Disk } from '../../../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../../lib/files.ts'
 import { join } from '../../../lib/paths.ts'
 import { isWithoutRoom } from '../../../lib/patient-disk.ts'
 import { readAround } from '../../../lib/read-around.ts'
+import { withFile } from '../../../lib/with-file.ts'
 import { CorruptLogError, scanSegment } from '../log-scan.ts'
 import { segmentsIn } from '../metadata-log.ts'
 import { parseQuorumState, type StoredElection } from '../quorum-state.ts'
@@ -127,7 +129,7 @@ async function intactPartOf(
   crc32c: Crc32c,
 ): Promise<IntactPart> {
   const state = { nextOffset: baseOffset, lastEpoch: 0, epochMax }
-  const bytes = await withFile(disk, path, 'read', (file) => scanSegment(file, state, crc32c, () => undefined)).catch(
+  const bytes = await withFile(disk, path, (file) => scanSegment(file, state, crc32c, () => undefined)).catch(
     (error) => {
       if (error instanceof CorruptLogError) return error.position
       throw error
@@ -143,8 +145,8 @@ async function firstDifference(disk: Disk, path: string): Promise<number | null>
   if (common < 0) return Math.max(...sizes) > 0 ? 0 : null
   const ours = Buffer.alloc(Math.min(PIECE_BYTES, common))
   const theirs = Buffer.alloc(ours.length)
-  return withFile(disk, path, 'read', (file) =>
-    withFile(disk, path + COPY_SUFFIX, 'read', async (copy) => {
+  return withFile(disk, path, (file) =>
+    withFile(disk, path + COPY_SUFFIX, async (copy) => {
       for (let position = 0; position < common; position += PIECE_BYTES) {
         const piece = ours.subarray(0, common - position)
         await readAround(file, piece, position)
@@ -166,24 +168,19 @@ function copyRange(
   isEnd: boolean,
 ): Promise<void> {
   const piece = new Uint8Array(PIECE_BYTES)
-  return withFile(disk, fromPath, 'read', (source) =>
-    withFile(disk, toPath, 'write', async (target) => {
-      if (isEnd) await target.truncate(from)
-      // A bad block can only be overwritten as a whole, so the copying begins with a whole piece.
-      for (let position = from - (from % PIECE_BYTES); position < to; position += PIECE_BYTES) {
-        await target.write(piece.subarray(0, await source.read(piece.subarray(0, to - position), position)), position)
-      }
-      await target.sync()
-    }),
+  return withFile(disk, fromPath, (source) =>
+    withFile(
+      disk,
+      toPath,
+      async (target) => {
+        if (isEnd) await target.truncate(from)
+        // A bad block can only be overwritten as a whole, so the copying begins with a whole piece.
+        for (let position = from - (from % PIECE_BYTES); position < to; position += PIECE_BYTES) {
+          await target.write(piece.subarray(0, await source.read(piece.subarray(0, to - position), position)), position)
+        }
+        await target.sync()
+      },
+      'write',
+    ),
   )
-}
-
-async function withFile<Result>(
-  disk: Disk,
-  path: string,
-  mode: 'read' | 'write',
-  use: (file: DiskFile) => Promise<Result>,
-): Promise<Result> {
-  const file = await disk.open(path, mode)
-  return use(file).finally(() => file.close())
 }
