@@ -17,6 +17,7 @@ import type { Timed } from '../lib/deadlines.ts'
 import { type FetchIsolation, HIGH_WATERMARK, LOG_END, TXN_COMMITTED } from '../log/read/commit-limit.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../model/acl.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import { LOG_END_READER } from '../model/ids.ts'
 import { QuotaKey } from '../model/quota.ts'
 import type { Quotas } from '../quota/quotas.ts'
 import type { Authorizer } from '../security/authorizer.ts'
@@ -100,6 +101,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
   #commitNewsDeadlineMs = -1
   /** The connection has closed: the call ends as soon as no read is in flight. */
   #isCancelled = false
+  /** Another broker repairs its replica from this one, which need not be the leader. */
+  #readsUncommitted = false
   /** The follower's broker id; -1 for a consumer. */
   replicaId = -1
   deadlineMs = 0
@@ -122,7 +125,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   }
 
   get isolation(): FetchIsolation {
-    if (this.replicaId >= 0) return LOG_END
+    if (this.replicaId >= 0 || this.#readsUncommitted) return LOG_END
     return this.request.isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
   }
 
@@ -154,6 +157,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     this.replicaId = Math.max(replicaId, replicaState.replicaId)
     const isExempt = this.replicaId >= 0 && this.#mayRead('')
     this.isExempt = isExempt
+    this.#readsUncommitted = replicaId === LOG_END_READER && this.#isFromBroker()
     this.#begin(context)
     return isExempt
   }
@@ -304,8 +308,12 @@ export class FetchCall extends Call implements Timed, PartOwner {
   /** Followers are other brokers: they may read every topic or none. */
   #mayRead(topic: string): boolean {
     return this.replicaId >= 0
-      ? this.#authorizer.allows(this.caller!, Operation.ClusterAction, ResourceType.Cluster, CLUSTER_NAME)
+      ? this.#isFromBroker()
       : this.#authorizer.allows(this.caller!, Operation.Read, ResourceType.Topic, topic)
+  }
+
+  #isFromBroker(): boolean {
+    return this.#authorizer.allows(this.caller!, Operation.ClusterAction, ResourceType.Cluster, CLUSTER_NAME)
   }
 
   #evaluate(): void {

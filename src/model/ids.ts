@@ -28,3 +28,9 @@ export const SHARE_STATE_TOPIC = '__share_group_state'
 
 /** The feature that enables eligible leader replicas (KIP-966). */
 export const ELR_FEATURE = 'eligible.leader.replicas.version'
+
+/**
+ * A fetch with this replica id reads any replica up to its log end, and counts as no follower's. Apache Kafka reads so for
+ * a move between log directories.
+ */
+export const LOG_END_READER = -3

@@ -5,6 +5,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { fetchRecords, produceRecords } from '../../src/client/records.ts'
 import { millrace } from '../cli/millrace.ts'
 import { createTopics } from '../kit/admin.ts'
+import { batchOf } from '../kit/batches.ts'
+import { produce, Client as RawClient } from '../kit/client.ts'
 import { FIELD, flipBit, segmentsIn, storedBatchAt, storedBatchesIn, zeroSector } from '../kit/damage.ts'
 import type { NodeSettings } from '../kit/settings.ts'
 import { SmallCluster } from '../kit/small-cluster.ts'
@@ -97,6 +99,20 @@ test('followers find the damage of their leaders, and copy none of it', async ()
   await cluster.start(3)
 
   for (const topic of topics) await expectWhole(topic)
+})
+
+test('a repair gets records that are not committed yet', async () => {
+  const topic = await create({ 'min.insync.replicas': 3 })
+  await cluster.stop(3)
+  await until(async () => (await cluster.stateOf(topic)).isr === '1,2')
+  const client = await RawClient.connect(cluster.portOf(1))
+  for (const offset of offsetsFrom(0, 50)) await produce(client, topic, 0, batchOf([valueAt(offset)]), { acks: 1 })
+  client.close()
+  await retry(async () => storedBatchAt(directoryOf(2, topic), 49))
+  flipAt(1, topic, 20, FIELD.record)
+  await cluster.start(3)
+  // Nothing is committed until the damaged replica is in the ISR again.
+  await expectWhole(topic, offsetsFrom(0, 50))
 })
 
 test('a consumer of a damaged leader gets every record', async () => {

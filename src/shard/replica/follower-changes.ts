@@ -69,7 +69,7 @@ export class FollowerChanges {
   async copyAsConsumer(partition: FollowedPartition): Promise<number> {
     const { arena, replicas, followerAppends } = this.#options
     const { log, leaderId, requestedEpoch, requestedOffset } = partition
-    const bytes = await replicas.read(leaderId, log, requestedOffset)
+    const bytes = await replicas.read(leaderId, log, requestedOffset, 'committed')
     if (bytes === null || partition.isGone || log.partition.leaderEpoch !== requestedEpoch) return 0
     const offset = arena.allocate(bytes.length)
     if (offset < 0) return 0

@@ -7,8 +7,9 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { isMarkedDamaged } from '../../model/directory-ids.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { LOG_END_READER } from '../../model/ids.ts'
 import { LATEST, LOG_END_TIMESTAMP, verifyMark } from '../../model/offset-marks.ts'
-import type { Peer, PeerRequests } from '../../upkeep/repair/repair-sources.ts'
+import type { Peer, PeerRequests, Reach } from '../../upkeep/repair/repair-sources.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../wire/generated/01-fetch.ts'
 import { listOffsetsCodec } from '../../wire/generated/02-list-offsets.ts'
 import type { Reader } from '../../wire/reader.ts'
@@ -60,10 +61,11 @@ export class ReplicaRecords implements PeerRequests {
     return found?.errorCode === ErrorCode.None && found.timestamp === LOG_END_TIMESTAMP ? found.offset : null
   }
 
-  async read(brokerId: number, log: PartitionLog, offset: number): Promise<Uint8Array | null> {
+  async read(brokerId: number, log: PartitionLog, offset: number, reach: Reach): Promise<Uint8Array | null> {
     const { identity } = log
     const request = fetchRequest(identity.topic, [[identity.partition, offset]], { maxBytes: BYTES_MAX })
     request.topics.at(0).topicId = identity.topicId
+    if (reach === 'uncommitted') request.replicaId = LOG_END_READER
     const fetched = await this.#others.send(brokerId, codec, request)
     if (fetched === null) return null
     if (fetched.errorCode === ErrorCode.TopicAuthorizationFailed) this.#denied.add(log)

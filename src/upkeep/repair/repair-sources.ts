@@ -1,7 +1,10 @@
 // Takes the records that a damaged replica lacks from the other replicas, and trusts none of them blindly.
 //
-// Any replica will do, in the ISR or not, because it serves only committed records. After an unclean election it may
-// have other records at the same offsets, but those have another leader epoch.
+// Any replica will do, in the ISR or not. It may have other records at the same offsets, after an unclean election or beyond
+// its high watermark, but those have another leader epoch.
+//
+// A replica learns of a commit only from its leader, so committed records may lie beyond its high watermark. They are
+// read last, and only where the damaged log still knows their epoch.
 import type { Crc32c } from '../../lib/crc32c.ts'
 import { NO_OFFSET } from '../../log/damage.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -24,6 +27,10 @@ export interface Peer {
   readonly canLead: boolean
 }
 
+/** A read ends at the replica's high watermark, or at its log end. */
+export type Reach = 'committed' | 'uncommitted'
+const REACHES: readonly Reach[] = ['committed', 'uncommitted']
+
 /** The requests to the other replicas of a log. None of them rejects. */
 export interface PeerRequests {
   /** Returns the other replicas whose brokers are alive: the leader, then the rest of the ISR, then the others. */
@@ -33,7 +40,7 @@ export interface PeerRequests {
   /** Resolves to the log end offset of any replica, or to null. */
   endOffset(brokerId: number, log: PartitionLog): Promise<number | null>
   /** Fetches whole batches, starting with the one that contains `offset`. Resolves to null if the broker returns none. */
-  read(brokerId: number, log: PartitionLog, offset: number): Promise<Uint8Array | null>
+  read(brokerId: number, log: PartitionLog, offset: number, reach: Reach): Promise<Uint8Array | null>
   /** Whether an ACL has denied the last read. The other replicas may have the records then. */
   isDenied(log: PartitionLog): boolean
   /** See `Inspector.verify`. A broker that does not know the question is believed to be intact. */
@@ -43,6 +50,12 @@ export interface PeerRequests {
 }
 
 export type TakeBatch = (batch: Uint8Array) => Promise<void>
+
+interface Fetched {
+  readonly peer: Peer
+  readonly reach: Reach
+  readonly records: Uint8Array
+}
 
 export class RepairSources {
   readonly #requests: PeerRequests
@@ -93,7 +106,7 @@ export class RepairSources {
     for (let from = range.from; from < range.to; ) {
       this.#signal.throwIfAborted()
       const wanted = { from, to: Number.POSITIVE_INFINITY }
-      from = await this.#copySome(wanted, 0, async () => undefined)
+      from = await this.#copySome(wanted, 0, async () => undefined, ['committed'])
       if (from > wanted.from) continue
       const verified = await Promise.all(
         this.#peers.map(({ brokerId }) => this.#requests.verify(brokerId, this.#log, from)),
@@ -110,24 +123,22 @@ export class RepairSources {
   }
 
   /** Copies the batches of one response. Resolves to the offset up to which the range is complete then. */
-  async #copySome(wanted: OffsetRange, firstBaseOffset: number, take: TakeBatch): Promise<number> {
-    for (const peer of this.#peers) {
-      const records = await this.#requests.read(peer.brokerId, this.#log, wanted.from)
-      const end = records === null ? wanted.from : await this.#takeFrom(peer, records, wanted, firstBaseOffset, take)
-      if (end === wanted.from) continue
-      this.used.add(peer.brokerId)
-      return end
+  async #copySome(wanted: OffsetRange, firstBaseOffset: number, take: TakeBatch, reaches = REACHES): Promise<number> {
+    for (const reach of reaches) {
+      for (const peer of this.#peers) {
+        const records = await this.#requests.read(peer.brokerId, this.#log, wanted.from, reach)
+        if (records === null) continue
+        const end = await this.#takeFrom({ peer, reach, records }, wanted, firstBaseOffset, take)
+        if (end === wanted.from) continue
+        this.used.add(peer.brokerId)
+        return end
+      }
     }
     return wanted.from
   }
 
-  async #takeFrom(
-    peer: Peer,
-    records: Uint8Array,
-    wanted: OffsetRange,
-    firstBaseOffset: number,
-    take: TakeBatch,
-  ): Promise<number> {
+  async #takeFrom(fetched: Fetched, wanted: OffsetRange, firstBaseOffset: number, take: TakeBatch): Promise<number> {
+    const { peer, records } = fetched
     const view = new DataView(records.buffer, records.byteOffset, records.length)
     let offset = wanted.from
     for (let at = 0; at + BATCH_HEADER_BYTES <= records.length && offset < wanted.to; at += batchBytes(view, at)) {
@@ -138,9 +149,12 @@ export class RepairSources {
       const baseOffset = batchBaseOffset(view, at)
       const endOffset = batchLastOffset(view, at) + 1
       if (baseOffset < (at === 0 ? firstBaseOffset : offset) || endOffset <= offset) break
+      const hasRightEpoch = this.#hasRightEpoch(fetched, baseOffset, batchLeaderEpoch(view, at))
+      // The gap in a divergent log says nothing about this one.
+      if (fetched.reach === 'uncommitted' && !hasRightEpoch) break
       if (baseOffset > offset && !(await this.#trustsGap(peer, offset, view, at))) break
       if (baseOffset >= wanted.to) return wanted.to
-      if (endOffset > wanted.to || !this.#hasRightEpoch(peer, baseOffset, batchLeaderEpoch(view, at))) break
+      if (endOffset > wanted.to || !hasRightEpoch) break
 
       await take(records.subarray(at, at + length))
       offset = endOffset
@@ -161,12 +175,13 @@ export class RepairSources {
     return true
   }
 
-  #hasRightEpoch(peer: Peer, baseOffset: number, epoch: number): boolean {
+  #hasRightEpoch({ peer, reach }: Fetched, baseOffset: number, epoch: number): boolean {
     // An epoch may have begun among the batches that recovery has missed.
     const refetchOffset = this.#log.damage?.refetchOffset ?? NO_OFFSET
     const isKnown =
       this.#log.leaderEpochs.at(baseOffset) >= 0 && (refetchOffset === NO_OFFSET || baseOffset < refetchOffset)
-    return isKnown ? !contradictsEpochs(this.#log, baseOffset, epoch) : peer.isInSync
+    if (isKnown) return !contradictsEpochs(this.#log, baseOffset, epoch)
+    return peer.isInSync && reach === 'committed'
   }
 
   /** No replica has given the first offset. Asking for the next one also tells each replica to check its bytes. */

@@ -1,6 +1,7 @@
 // Damages the files of one broker of the simulated cluster, again and again. Two replicas have every committed record, so
 // the world's usual invariants must hold all the same.
 import { dirname } from 'node:path'
+import type { DamagedReplica } from '../../../src/model/damage.ts'
 import type { FakeDisk } from '../../raft/fake-disk.ts'
 import type { SimulatedBroker } from './broker.ts'
 import type { World } from './world.ts'
@@ -17,6 +18,7 @@ export class Damages {
   readonly #world: World
   /** A file with a copy was damaged in this run or before it, and only a whole start mends that. */
   #mendedByRun = 0
+  #isAccepting = false
 
   constructor(world: World) {
     this.#world = world
@@ -34,6 +36,33 @@ export class Damages {
       world.agenda.after(world.chance() * PAUSE_MS_MAX, strike)
     }
     world.agenda.after(300 + world.chance() * PAUSE_MS_MAX, strike)
+  }
+
+  /**
+   * Whether the victim has no damage left. Records that it alone had, as the last replica in sync, were never committed,
+   * and nothing can repair them. An operator accepts their loss, and no other.
+   */
+  tendVictim(): boolean {
+    const shards = this.victim.node?.shards
+    const damaged = shards?.flatMap(({ logs, reports }) => reports.damage().replicas.map((each) => ({ logs, each })))
+    for (const { logs, each } of damaged ?? []) {
+      if (this.#isAccepting || !this.#wasOnlyHere(each)) continue
+      this.#isAccepting = true
+      void logs.acceptLosses([each]).then(([refusal]) => {
+        this.#isAccepting = false
+        if (refusal === null) this.#world.outcome.acceptedLosses++
+      })
+    }
+    return damaged?.length === 0
+  }
+
+  #wasOnlyHere({ topic, partition, state, isLeader, holes: [first] }: DamagedReplica): boolean {
+    if (state !== 'lost' || !isLeader || first === undefined) return false
+    return this.#world.brokers.every((broker) => {
+      const log = broker.logOf(topic, partition)
+      if (log === undefined) return broker.serves
+      return (broker === this.victim ? log.highWatermark : log.endOffset) <= first.from
+    })
   }
 
   /** Sometimes the other brokers are killed too, so that the damaged one may be the first to return. */

@@ -66,6 +66,8 @@ export interface Outcome {
   /** Files that were damaged, and replicas that the controller has marked for it. */
   damages: number
   marks: number
+  /** Losses of uncommitted records that needed an operator. */
+  acceptedLosses: number
   simulatedMs: number
   /** A hash of all responses to producers, and of their times. */
   hash: number
@@ -130,6 +132,7 @@ export class World {
     deletions: 0,
     damages: 0,
     marks: 0,
+    acceptedLosses: 0,
     simulatedMs: 0,
     hash: 0,
   }
@@ -396,11 +399,10 @@ export class World {
   async #settle(): Promise<void> {
     const partitions = () => [...this.controllers.image.topics.all()].flatMap((topic) => topic.partitions)
     await this.#until('every broker serves', HEALING_MS, () => this.brokers.every(({ serves }) => serves))
-    if (this.damages !== null) {
-      const { victim } = this.damages
+    const { damages } = this
+    if (damages !== null) {
       await this.#play(this.agenda.nowMs + 3 * SCRUB_MS)
-      const isWhole = () => victim.node?.shards.every(({ reports }) => reports.damage().replicas.length === 0)
-      await this.#until('the damaged replicas are repaired', HEALING_MS, isWhole)
+      await this.#until('the damaged replicas are repaired', HEALING_MS, () => damages.tendVictim())
     }
     await this.#until('every partition has a leader', LED_MS, () => partitions().every(({ leader }) => leader > 0))
     await this.#until('all replicas are in sync', HEALING_MS, () => {
