@@ -15,6 +15,7 @@ import {
   type EngineError,
   InvalidTopicError,
   LogDirectoryError,
+  LogReadError,
   TopicNotFoundError,
 } from '../client/log/errors.ts'
 import { TopicTargets } from '../client/producer/topic-targets.ts'
@@ -231,7 +232,8 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
 
   /**
    * Gives up the records that the disk has lost, so that reads go on after them. Resolves to what was given up, and with
-   * `dryRun` to what would be. It waits for the repairs that are under way, and leaves out those that fail.
+   * `dryRun` to what would be. It waits for the repairs that are under way. It rejects with a `LogReadError` if a partition
+   * stays damaged, after it has given up the losses of the others.
    */
   async acceptLoss({ dryRun = false }: { readonly dryRun?: boolean } = {}): Promise<LostRecords[]> {
     this.#check()
@@ -242,8 +244,12 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
       replicas = (await this.#broker.losses.damage(true)).replicas
     }
     const lost = replicas.filter(({ state }) => state === 'lost')
-    const refusals = dryRun ? lost.map(() => null) : await this.#broker.losses.acceptLosses(lost)
-    return lost.flatMap(({ topic, partition, holes }, i) => (refusals[i] === null ? { topic, partition, holes } : []))
+    const refusals = dryRun ? [] : await this.#broker.losses.acceptLosses(lost)
+    for (const replica of replicas) {
+      const reason = replica.state === 'lost' ? refusals[lost.indexOf(replica)] : replica.problem
+      if (reason) throw new LogReadError(`${replica.topic}-${replica.partition} stays damaged: ${reason}`)
+    }
+    return lost.map(({ topic, partition, holes }) => ({ topic, partition, holes }))
   }
 
   /** Resolves when there is room for records again, after `append` has returned false. */

@@ -106,7 +106,7 @@ export class PartitionLog extends LogProgress {
     this.transactions = state.transactions
     this.isSparse = state.isSparse === true
     this.#rows = rows
-    this.tier = state.tier ? new TierState(state.tier) : null
+    this.tier = state.tier ? new TierState(state.tier, state.lacksTierFile) : null
     this.damage = state.damage ?? null
     this.hasLostEnd = (this.damage?.missingCount ?? 0) >= SKIPPED_OFFSETS
   }

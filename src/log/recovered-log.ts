@@ -22,5 +22,7 @@ export interface RecoveredLog {
   /** Only a log from another shard has them. */
   arrivals?: Arrivals
   tier?: StoredTier
+  /** There was no directory in which to store the tier's state anew. */
+  lacksTierFile?: boolean
   damage?: Damage
 }

@@ -4,6 +4,7 @@
 import { checkedJson, parseCheckedJson } from '../lib/checked-json.ts'
 import type { Disk } from '../lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../lib/files.ts'
+import type { OffsetRange } from '../model/damage.ts'
 import type { SnapshotProducer } from './producers/producer-state.ts'
 import type { Segment } from './segment/segment.ts'
 
@@ -44,9 +45,16 @@ export class TierState {
   runs: readonly TieredRun[] = []
   /** That manifest has this log's own records up to here. */
   endOffset = 0
+  /** These were the log's holes during a whole round with the store, so it cannot serve their records. */
+  unservedHoles: readonly OffsetRange[] | null = null
+  /** The last rounds with the store have failed. */
+  isFailing = false
+  /** The file was lost with the partition's directory. The next round stores it. */
+  lacksFile: boolean
 
-  constructor(stored: StoredTier | null) {
+  constructor(stored: StoredTier | null, lacksFile = false) {
     this.stored = stored
+    this.lacksFile = lacksFile
   }
 
   /** Each offset counts once, so a run that is partly on disk has a part of its bytes. */

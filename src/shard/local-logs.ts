@@ -162,8 +162,9 @@ export class LocalLogs {
     const replicas = new ReplicaRecords(nodeId, image, core.brokerRequests)
     const groups = new ClusterGroups({ ...core, apiVersion: BY_NAME_VERSION })
     const appendEmptyBatch = (log: PartitionLog) => {
-      followerAppends.appendEmpty(log)
+      const isAppended = followerAppends.appendEmpty(log)
       wake()
+      return isAppended
     }
     this.upkeep = new Upkeep({ ...core, ...logs, ...options, groups, peers: replicas, appendEmptyBatch, wake })
     const trustedMs = () => this.upkeep.trustedMs()

@@ -3,6 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { Client } from '../../src/client/client.ts'
 import { fetchRecords } from '../../src/client/records.ts'
+import { millrace } from '../cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import { alterTopic, createTopic, fetch, offsetAt, produce } from '../kit/client.ts'
 import { FIELD, flipBit, storedBatchAt } from '../kit/damage.ts'
@@ -118,4 +119,19 @@ test('the tier serves the records that the disk has lost', async () => {
   expect(await read(node.client)).toEqual(numbers(0, 450))
   await node.untilStatus('all is well')
   expect(await offsetOf(node.client, -4)).toBe(200)
+})
+
+test('a node without the directory of a partition loses only what the tier lacks', async () => {
+  const node = await startUploaded()
+  await node.broker.stop()
+  rmSync(`${node.broker.directory}/events-0`, { recursive: true })
+  await node.crash()
+  await node.untilStatus('events-0 on node 1 lacks offsets 400 to 449, no other replica')
+  expect(await node.command('topic accept-loss events')).toContain('gave up offsets 400 to 449')
+  await produce(node.client, 'events', 0, batchOf(['new']))
+  const client = await Client.connect({ host: '127.0.0.1', port: node.broker.port })
+  onTestFinished(() => client.close())
+  expect((await fetchRecords(client, 'events', 0, 0)).map(({ offset }) => offset)).toEqual([...numbers(0, 400), 451])
+  await node.broker.stop()
+  expect((await millrace(`log check ${node.broker.directory}`)).join('\n')).toMatch(/^exit 0/)
 })

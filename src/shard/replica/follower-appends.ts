@@ -110,17 +110,22 @@ export class FollowerAppends {
     return ErrorCode.None
   }
 
-  /** Appends a batch without records in the current epoch, as compaction leaves one. A leader marks the end of a gap with it. */
-  appendEmpty(log: PartitionLog): void {
+  /**
+   * Appends a batch without records in the current epoch, as compaction leaves one, to mark the end of a gap. Returns false
+   * if the log cannot take it now. A read-only mirror needs none, because its next offsets are its source's.
+   */
+  appendEmpty(log: PartitionLog): boolean {
     const { arena, native, wallMs } = this.#options
-    const offset = isReadOnly(log.config.mirror) ? -1 : arena.allocate(BATCH_HEADER_BYTES)
-    if (offset < 0) return
+    if (isReadOnly(log.config.mirror)) return true
+    const offset = arena.allocate(BATCH_HEADER_BYTES)
+    if (offset < 0) return false
     const header = { ...emptyBatchHeader(), baseOffset: log.endOffset, leaderEpoch: log.partition.leaderEpoch }
     setBatchHeader(arena.view, offset, BATCH_HEADER_BYTES, 0, { ...header, maxTimestamp: Math.floor(wallMs()) })
     sealBatch(arena.bytes.subarray(offset, offset + BATCH_HEADER_BYTES), native.crc32c)
     const block = arena.blockOf(offset)
-    this.append(log, offset, BATCH_HEADER_BYTES, block)
+    const error = this.append(log, offset, BATCH_HEADER_BYTES, block)
     arena.release(block)
+    return error === ErrorCode.None
   }
 
   #isPartialBatch(from: number, end: number): boolean {

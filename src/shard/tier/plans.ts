@@ -87,15 +87,16 @@ export function evictableEnd(log: PartitionLog, endMax: number, timeMs: number, 
     runs.find((run) => timeMs - Math.min(dateOfRun(run), run.writtenMs) <= config.tiering.localRetentionMs)
       ?.baseOffset ?? limit
   let spareBytes = bytesFrom(log, 0) - config.tiering.localRetentionBytes
-  // The tier has the records of these holes, and serves them once they are evicted.
-  const holesEnd = log.damage?.holes.findLast(({ to }) => to <= limit)?.to ?? 0
   let end = log.localStartOffset
   for (let i = 1; i < segments.length && segments[i]!.baseOffset <= limit; i++) {
     spareBytes -= segments[i - 1]!.appendedBytes
-    if (!isShort && end >= holesEnd && spareBytes < 0 && segments[i]!.baseOffset > youngOffset) break
+    if (!isShort && spareBytes < 0 && segments[i]!.baseOffset > youngOffset) break
     end = Math.max(end, segments[i]!.baseOffset)
   }
-  return end
+  // The tier serves what it has of a hole once that is evicted, even if the rest of the segment must stay.
+  const lastHole = log.damage?.holes.findLast(({ from }) => from < limit)
+  if (lastHole === undefined) return end
+  return Math.max(end, Math.min(limit, log.endOffsetOf(log.segmentOf(lastHole.to - 1))))
 }
 
 /** Counts the bytes that the log would evict if its disk were short of space. */

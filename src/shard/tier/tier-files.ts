@@ -46,6 +46,7 @@ export class TierFiles {
       await storeTier(this.#disk, identity.directory, stored)
       if (!log.isClosed) log.beforeRowChange()
       tier.stored = stored
+      tier.lacksFile = false
       if (log.isClosed || log.logStartOffset === logStartOffset) return
       log.leaderEpochs.truncateBefore(log.logStartOffset)
       log.waits.wakeReaders()

@@ -120,6 +120,16 @@ export class TieredReplica {
 
   /** Resolves to true if more is to be uploaded at once. An idle partition costs no request. */
   async round(): Promise<boolean> {
+    const { log } = this
+    const tier = log.tier!
+    const holes = log.damage?.holes ?? null
+    if (tier.lacksFile) await this.#options.tierFiles.change(log, (stored) => stored)
+    const hasMore = await this.#catchUpWithStore()
+    tier.unservedHoles = holes
+    return hasMore
+  }
+
+  async #catchUpWithStore(): Promise<boolean> {
     const [{ log }, { call }, still] = [this, this.#options, guardOf(this.log, this.#options.storage)]
     if (log.config.tiering.isCleared) return this.#clear(still).then(() => false)
     // A round would restore from the tier what the mirror truncates, or upload it again.

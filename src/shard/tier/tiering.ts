@@ -106,17 +106,21 @@ export class Tiering {
 
   async #round(replica: TieredReplica): Promise<void> {
     const { clock, log: lines } = this.#options
-    const { topic, partition } = replica.log.identity
+    const { tier, identity } = replica.log
+    const { topic, partition } = identity
+    if (tier === null) return
     try {
       if (this.#isOpen && ((await this.#serveClaim(replica)) || (await replica.round()))) this.#hurry(replica)
       replica.failures = 0
       replica.problem = null
+      tier.isFailing = false
     } catch (error) {
       replica.dueMs = clock.nowMs() + Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** replica.failures)
       if (error instanceof Outdated || !this.#isOpen || replica.log.isClosed) return
       // A single failure is usual when the leader changes.
       if (++replica.failures === 1) return
       replica.problem = (error as Error).message
+      tier.isFailing = true
       if (clock.nowMs() < this.#nextLineMs) return
       this.#nextLineMs = clock.nowMs() + ERROR_LINE_MS
       lines.error({ topic, partition }, `tiered storage fails, and segments stay on disk: ${replica.problem}`)

@@ -92,6 +92,7 @@ async function recoverDirectory(options: Recovery): Promise<RecoveredLog> {
   const recovered = await recoverFiles(checkpointRow?.isSparse ? { ...options, isSparse: true } : options, names)
   await removeLaterSnapshots(disk, directory, names, recovered.endOffset)
   if (tier !== undefined) recovered.tier = tier
+  if (tier !== undefined && names.length === 0) recovered.lacksTierFile = true
   return checkpointRow?.isSparse ? { ...recovered, isSparse: true } : recovered
 }
 

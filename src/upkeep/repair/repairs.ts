@@ -38,8 +38,8 @@ export interface RepairsOptions extends SegmentRewriteOptions {
   readonly replication: ReplicationHooks
   /** Resolves when no compaction pass works on the log. */
   readonly endCleaning: (log: PartitionLog) => Promise<void>
-  /** Appends a batch without records as the leader, if the log can take one now. */
-  readonly appendEmptyBatch: (log: PartitionLog) => void
+  /** Appends a batch without records. Returns false if the log cannot take one now. */
+  readonly appendEmptyBatch: (log: PartitionLog) => boolean
   /** Called when a file was set aside. */
   readonly onSetAside: () => void
   /** Called when the log is whole again, or its loss is accepted. */
@@ -122,10 +122,32 @@ export class Repairs {
    * durable, and rejects with the reason if it is refused.
    */
   async acceptLoss(log: PartitionLog, missingCount: number): Promise<void> {
-    const { checkpoint, log: lines } = this.#options
+    const { checkpoint, appendEmptyBatch, log: lines } = this.#options
+    this.#requireAcceptable(log, missingCount)
+    // A log takes a batch without records only when its stored row allows gaps.
+    log.markSparse()
+    await checkpoint()
     // A repair in flight may be about to bring some of the records back.
     while (this.#step?.log === log) await this.#step.done
-    const { damage, identity, partition } = log
+    const { damage, isStranded } = this.#requireAcceptable(log, missingCount)
+
+    if (isStranded) giveUpEnd(log)
+    const { holes } = damage
+    // Consumers and followers pass a gap only with the batch after it.
+    if (holes.at(-1)?.to === log.endOffset && !appendEmptyBatch(log))
+      throw new Error('it takes no batch now: try again')
+    log.changeDamage().holes = []
+    damage.refetchOffset = NO_OFFSET
+    const { topic, partition } = log.identity
+    const fields = { topic, partition, holes: holes.slice(0, REPORTED_HOLES_MAX) }
+    lines.warn(fields, `an operator has accepted the loss of ${missingCount} offsets`)
+    this.#settle(log)
+    await checkpoint()
+  }
+
+  /** `isStranded` says that the log is short, and that its partition has no leader. */
+  #requireAcceptable(log: PartitionLog, missingCount: number): { damage: Damage; isStranded: boolean } {
+    const { damage, partition } = log
     if (damage === null || log.isClosed) throw new Error('this replica lacks no records')
     const obstacle = this.#repairs.get(log)?.obstacle ?? null
     if (obstacle?.longer !== undefined) throw new Error(`node ${obstacle.longer} has more records, and would lose them`)
@@ -133,18 +155,7 @@ export class Repairs {
     if (!damage.isLost || damage.segments.size > 0) throw new Error('its repair is still under way')
     if (damage.missingCount !== missingCount) throw new Error('its missing offsets have just changed: look again')
     if (obstacle !== null && !isAtRest(log)) throw new Error('it is being changed: try again')
-
-    if (obstacle !== null) giveUpEnd(log)
-    const { holes } = damage
-    log.markSparse()
-    log.changeDamage().holes = []
-    damage.refetchOffset = NO_OFFSET
-    const fields = { topic: identity.topic, partition: identity.partition, holes: holes.slice(0, REPORTED_HOLES_MAX) }
-    lines.warn(fields, `an operator has accepted the loss of ${missingCount} offsets`)
-    this.#settle(log)
-    await checkpoint()
-    // Consumers and followers pass a gap only with the batch after it.
-    if (holes.at(-1)?.to === log.endOffset && partition.isLeader) this.#options.appendEmptyBatch(log)
+    return { damage, isStranded: obstacle !== null }
   }
 
   nextDeadlineMs(): number {
@@ -364,9 +375,10 @@ export class Repairs {
       log.changeDamage().requireEnd(log.endOffset)
       return 'waiting'
     }
-    const isInTier = damage.holes.at(-1)!.to <= (log.tier?.endOffset ?? 0) && log.config.tiering.copies
-    const mayBeElsewhere = isInTier || this.#options.peers.isDenied(log)
+    const mayBeInTier = log.tier !== null && log.config.tiering.copies && log.tier.unservedHoles !== damage.holes
+    const mayBeElsewhere = mayBeInTier || this.#options.peers.isDenied(log)
     if (mayBeElsewhere) damage.isLost = false
+    if (mayBeInTier && log.tier!.isFailing) throw new Error('the tier may have its records, but the store fails')
     if (damage.isLost || mayBeElsewhere) return 'stuck'
 
     damage.isLost = true
