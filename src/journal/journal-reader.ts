@@ -15,6 +15,7 @@ import {
   hasManifest,
   isManifestReadable,
   type JournalPlace,
+  longestFileBytes,
   requireFiles,
 } from './manifest.ts'
 import { readNeededRun } from './needed-run.ts'
@@ -80,8 +81,10 @@ export class JournalReader {
     let expected = await expectedJournal(place, runEpoch)
     this.hasManifest = !expected.isGuessed
     this.isClosed = this.hasManifest && neededRun === 0
-    if (isNeeded && this.isManifestDamaged)
-      expected = { ...expected, files: Math.max(expected.files, LIMITS.journalFiles) }
+    if (isNeeded && this.isManifestDamaged) {
+      const files = Math.max(expected.files, LIMITS.journalFiles)
+      expected = { ...expected, files, fileBytes: await longestFileBytes(place) }
+    }
 
     const onEntry = (entry: JournalEntry) => {
       if (isBatchEntry(entry.kind)) onBatch(entry)

@@ -117,6 +117,15 @@ export async function requireFiles(place: JournalPlace, { files, fileBytes }: Ex
   }
 }
 
+/** All files of a journal are equally long, so this stands in for the length in a manifest that is damaged. */
+export async function longestFileBytes(place: JournalPlace): Promise<number> {
+  let bytes = 0
+  for (const number of await journalNumbers(place)) {
+    bytes = Math.max(bytes, await place.disk.sizeOf(journalPath(place.directory, place.shard, number)))
+  }
+  return bytes
+}
+
 export async function isManifestReadable(place: JournalPlace): Promise<boolean> {
   return (await readManifest(place)) !== null
 }
