@@ -71,6 +71,8 @@ export interface LeaderLog {
   readonly highWatermark: number
   readonly endOffset: number
   readonly config: { readonly minInSyncReplicas: number }
+  /** It is null or absent while the log is healthy. */
+  readonly damage?: object | null
   readonly leaderEpochs: Pick<LeaderEpochs, 'latestStartOffset'>
 }
 
@@ -228,10 +230,12 @@ export class IsrTracker {
     const { inSync } = this.#others
     const hasRequired = ({ end }: Follower) => Math.max(end, log.highWatermark) >= requiredEnd
     const mayGrow = this.#followers.every((each) => !inSync.includes(each.id) || hasRequired(each))
+    // A follower that waits at a hole in this log has reached the high watermark, and would join and leave again and again.
+    const isStuck = (each: Follower) => Boolean(log.damage) && isOutOfSync(each, log, context)
     const able = this.#followers.filter((each) =>
       inSync.includes(each.id)
         ? !isOutOfSync(each, log, context)
-        : mayGrow && hasRequired(each) && !this.#isKeptOut(each, log) && canJoin(each, log, context),
+        : mayGrow && hasRequired(each) && !this.#isKeptOut(each, log) && canJoin(each, log, context) && !isStuck(each),
     )
     const members = this.#sparesSlow(able, log, context) ? able.filter(({ id }) => id !== context.slowId) : able
     if (members.length === inSync.length && members.every(({ id }) => inSync.includes(id))) return null

@@ -16,6 +16,7 @@ class Play implements IsrContext, LeaderLog {
   highWatermark = 0
   endOffset = 0
   leaderEpochs = { latestStartOffset: 0 }
+  damage: object | null = null
   /** Brokers that may join no ISR. */
   readonly barred = new Set<number>()
   readonly inSync: IsrTracker
@@ -70,6 +71,22 @@ describe('a replica stays in sync', () => {
 })
 
 describe('a replica leaves', () => {
+  test("if it waits at a hole in the leader's log, and does not join again while it waits", () => {
+    const play = new Play([2], [2])
+    play.endOffset = 10
+    play.highWatermark = 5
+    play.damage = {}
+    play.fetch(2, 5)
+    expect(play.propose()).toBe(null)
+    play.nowMs += LAG_MS
+    expect(play.propose()).toEqual([])
+    play.inSync.settle({ all: [2], inSync: [], partitionEpoch: 8 })
+    play.fetch(2, 5)
+    expect(play.propose()).toBe(null)
+    play.damage = null
+    expect(play.propose()).toEqual([2])
+  })
+
   test('if it falls behind for replica.lag.time.max.ms', () => {
     const play = new Play([2, 3], [2, 3])
     let offset = 0

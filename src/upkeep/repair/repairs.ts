@@ -228,10 +228,11 @@ export class Repairs {
     if (damage === null || damage.isEmpty) return 'progress'
     await endCleaning(log)
 
+    const { leaderEpoch } = partition
     const peers = requests.peersOf(log)
-    const hasNoSuccessor = partition.isLeader && !partition.hasHealthyFollower
+    const hasNoSuccessor = partition.isLeader && (!partition.hasHealthyFollower || blocksFollowers(log, damage))
     const leader = peers.find(({ isLeader }) => isLeader)
-    const isStranded = damage.isShort && leader === undefined && !peers.some(({ canLead }) => canLead)
+    const isStranded = damage.isShort && noneCanLead(peers)
     if (!isStranded) repair.obstacle = null
     if (!hasNoSuccessor && !isStranded) damage.isLost = false
     const mayFill = hasNoSuccessor || !log.config.cleanupPolicy.compact
@@ -242,6 +243,8 @@ export class Repairs {
     const holes = damage.holes.filter(({ from }) => from < refetchedFrom)
     const segment = damagedSegmentOf(log, damage) ?? (await fillableSegmentOf(log, holes, others))
     if (segment !== undefined) return this.#rewrite(log, segment, others, signal)
+    // The roles above were those of that epoch.
+    if (partition.leaderEpoch !== leaderEpoch) return 'waiting'
 
     const needsRefetch =
       damage.refetchOffset !== NO_OFFSET || damage.holes.some((hole) => !mayFill || isBeforeSegments(log, hole))
@@ -330,6 +333,7 @@ export class Repairs {
     const obstacle = log.damage!.requiredEnd <= log.endOffset ? null : await this.#obstacleOf(log, peers)
     signal.throwIfAborted()
     if (log.damage === null || log.partition.leaderEpoch !== leaderEpoch || !isAtRest(log)) return 'waiting'
+    if (!noneCanLead(this.#options.peers.peersOf(log))) return 'waiting'
     repair.obstacle = obstacle
     log.damage.isLost = obstacle !== null
     if (obstacle !== null) return 'stuck'
@@ -392,6 +396,15 @@ export class Repairs {
     log.waits.wakeReaders()
     return 'stuck'
   }
+}
+
+function noneCanLead(peers: readonly Peer[]): boolean {
+  return !peers.some(({ isLeader, canLead }) => isLeader || canLead)
+}
+
+/** A leader steps aside only when its followers have all that it has acknowledged, which they cannot fetch across a hole. */
+function blocksFollowers({ partition }: PartitionLog, { holes }: Damage): boolean {
+  return holes.some(({ from, to }) => from < partition.acknowledgedEnd && !partition.isReplicatedTo(to))
 }
 
 function damagedSegmentOf(log: PartitionLog, damage: Damage): Segment | undefined {

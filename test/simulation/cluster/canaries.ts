@@ -15,7 +15,7 @@ import { replaceMethod } from '../replace-method.ts'
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'recovery drops records that a follower has acknowledged': {
     breaks: /a consumer has read beyond the end|was acknowledged, and is lost/,
-    seed: 10,
+    seed: 12,
     install: () =>
       replaceMethod(
         LogManager.prototype,
@@ -46,7 +46,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated records come back after a crash': {
     breaks: /is found damaged/,
-    seed: 41,
+    seed: 88,
     install: () =>
       replaceMethod(
         JournalEntryWriter.prototype,
@@ -76,16 +76,17 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'an epoch without records is forgotten (KAFKA-7415)': {
     breaks: /epoch \d+ has begun, and -?\d+ is known/,
-    seed: 4,
+    seed: 5,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
   'a coordinator starts without the committed offsets': {
     breaks: /committed \d+, and gets -1/,
-    seed: 4,
+    seed: 5,
     install: () => replaceMethod(GroupMachine.prototype, 'replay', () => () => undefined),
   },
   'a power cut takes a broker out of the eligible leader replicas': {
     breaks: /leads by an unclean election/,
+    seed: 9,
     install: () => replaceMethod(RunRecordKeeper.prototype, 'onMetadata', () => () => undefined),
   },
 }

@@ -16,7 +16,8 @@ test(`a cluster loses nothing that was acknowledged, and its replicas are equal:
   const sum: Record<string, number> = {}
   const needsMore = (played: number) => played < SEEDS || (played < SEEDS_MAX && Object.values(sum).includes(0))
   for (let seed = FIRST_SEED; needsMore(seed - FIRST_SEED); seed++) {
-    const { damages: _damages, marks: _marks, ...outcome } = await new World(seed).run()
+    const { damages: _damages, marks: _marks, acceptedLosses, ...outcome } = await new World(seed).run()
+    expect(acceptedLosses).toBe(0)
     for (const [name, count] of Object.entries(outcome)) sum[name] = (sum[name] ?? 0) + count
   }
   if (!isFullTier) return
