@@ -58,3 +58,17 @@ test('a recreated topic does not inherit the files of the earlier one', async ()
   await new LogDirectories(disk, 'data').ensure(identity('AAAAAAAAAAAAAAAAAAAAIg'))
   expect(await disk.list('data/t-0')).toEqual(['partition.metadata'])
 })
+
+test.each([
+  ['a flipped bit', 'AAAAAAAAAAAAAAAAAAAAEP'],
+  ['a cut', 'AAAAAAAAAAAA'],
+])('%s in the topic id of a directory does not make it the directory of another topic', async (_, written) => {
+  const disk = new FakeDisk()
+  const identity = (topicId: string) => ({ topic: 't', topicId, partition: 0, directory: 'data/t-0' })
+  await new LogDirectories(disk, 'data').ensure(identity(written))
+  const segment = await disk.open('data/t-0/00000000000000000000.log', 'write')
+  await segment.write(new Uint8Array(100), 0)
+  await segment.close()
+  await new LogDirectories(disk, 'data').ensure(identity('AAAAAAAAAAAAAAAAAAAAEQ'))
+  expect(await disk.list('data/t-0')).toContain('00000000000000000000.log')
+})

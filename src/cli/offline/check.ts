@@ -30,7 +30,7 @@ import { readRecoveryPoints } from '../../storage/checkpoint/clean-shutdown.ts'
 import { requireKnownFormat } from '../../storage/disk/format-version.ts'
 import { LogStartCheckpoint } from '../../storage/disk/log-start-checkpoint.ts'
 import { CLEAN_OFFSETS_FILE, OffsetCheckpoint } from '../../storage/disk/offset-checkpoint.ts'
-import { METADATA_FILE, topicIdIn } from '../../storage/disk/renamed-directories.ts'
+import { isOtherTopicId, METADATA_FILE, topicIdIn } from '../../storage/disk/renamed-directories.ts'
 import { listStrays, STRAYS_KEPT_MS } from '../../storage/disk/stray-directories.ts'
 import { type Evidence, knownOf } from '../../storage/recovery/evidence.ts'
 import { readLastRun, untornTopicsOf } from '../../storage/recovery/last-run.ts'
@@ -335,7 +335,8 @@ class DirectoryCheck {
       const isKnown = known?.partitions[Number(partition)] !== undefined
       const isItsTopic = isKnown && (topicId === null || topicId === known.topicId)
       if (isItsTopic && this.#isHere(known, Number(partition))) continue
-      if (this.#written.has(name)) {
+      const hasDamagedId = isKnown && topicId !== null && !isItsTopic && !isOtherTopicId(topicId, known.topicId)
+      if (this.#written.has(name) || hasDamagedId) {
         const detail = `it has the id ${topicId} instead of ${known?.topicId}: the partition's next segment corrects that`
         this.#report({ log: `${name}/${METADATA_FILE}`, verdict: 'damaged', detail })
         continue

@@ -8,7 +8,7 @@ import type { Disk } from '../../lib/env.ts'
 import { replaceSmallFile } from '../../lib/files.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { METADATA_FILE, removeDirectory, setAside, topicIdIn } from './renamed-directories.ts'
+import { isOtherTopicId, METADATA_FILE, removeDirectory, setAside, topicIdIn } from './renamed-directories.ts'
 
 const encoder = new TextEncoder()
 
@@ -22,7 +22,7 @@ export async function clearOtherTopic(
   hasRecords = () => false,
 ): Promise<boolean> {
   const written = await topicIdIn(disk, directory)
-  if (written === null || written === topicId || hasRecords()) return false
+  if (written === null || !isOtherTopicId(written, topicId) || hasRecords()) return false
   await setAside(disk, directory, written)
   return true
 }

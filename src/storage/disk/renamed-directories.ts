@@ -24,6 +24,19 @@ export async function topicIdIn(disk: Disk, directory: string): Promise<string |
   return (written !== null && /^topic_id: (\S+)$/m.exec(written)?.[1]) || null
 }
 
+/**
+ * Whether the id that a directory names is that of another topic. The file has no checksum, but random ids are equally long, and
+ * never differ in a single bit.
+ */
+export function isOtherTopicId(written: string, topicId: Uuid): boolean {
+  if (written.length !== topicId.length) return false
+  const differences = Array.from(written, (_, i) => written.charCodeAt(i) ^ topicId.charCodeAt(i)).filter(Boolean)
+  if (differences.length !== 1) return differences.length > 1
+  // A character whose highest bit has flipped is no UTF-8, and is read as the replacement character.
+  const isOneBit = Number.isInteger(Math.log2(differences[0]!)) || written.includes('\uFFFD')
+  return !isOneBit
+}
+
 /** Renames the directory first, so that a crash leaves either all of it under its name or nothing. */
 export async function removeDirectory(
   disk: Disk,

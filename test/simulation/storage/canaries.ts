@@ -57,7 +57,7 @@ const syncOnly = (isSynced: (path: string) => boolean) =>
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'acknowledged-before-fsync': {
     breaks: LOSES_SYNCED,
-    seed: 15,
+    seed: 16,
     install: () =>
       around(FakeQueue.prototype, 'filesToSync', (original, _queue, group) =>
         (group[0].flags & DISK_ALIGNED) !== 0 ? [] : original(group),
@@ -382,7 +382,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-remembers-five-batches': {
     breaks: FORGETS_PRODUCER,
-    seed: 4,
+    seed: 9,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -403,7 +403,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
-    seed: 21,
+    seed: 30,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -461,8 +461,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'topic-recreated-elsewhere': {
-    breaks: /partition\.metadata: another task is writing this file/,
-    seed: 126,
+    breaks: /another task is writing this file/,
+    seed: 186,
     install: () =>
       replaceMethod(
         Routes.prototype,

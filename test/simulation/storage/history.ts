@@ -229,7 +229,12 @@ export class TopicHistory {
   }
 
   get id(): string {
-    return uuid(this.number)
+    return uuid(this.idNumber)
+  }
+
+  /** Ids that differ in a single bit would be taken for one id, with damage. */
+  get idNumber(): number {
+    return this.number * 0x01010101
   }
 
   /** A leader's log is never truncated, except in the kinds that exist for it. */
@@ -264,12 +269,12 @@ export class TopicHistory {
   records(leaderEpoch: number): MetadataRecord[] {
     const configs = Object.entries({ ...this.configs, ...KINDS[this.kind] })
     return [
-      topicRecord(this.name, this.number),
+      topicRecord(this.name, this.idNumber),
       ...configs.map(([key, value]) => configRecord(this.name, key, value)),
       ...(this.kind === 'moving' ? [this.durability()] : []),
       ...(this.kind === 'long' ? [this.batchBytesMax()] : []),
       ...this.partitions.map(({ partition }) =>
-        partitionRecord(this.number, partition, { leaderEpoch, ...replicasOf(this, leaderEpoch) }),
+        partitionRecord(this.idNumber, partition, { leaderEpoch, ...replicasOf(this, leaderEpoch) }),
       ),
     ]
   }
