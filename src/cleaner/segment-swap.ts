@@ -5,12 +5,16 @@
 //   <base>-<end>.swap      is its name from the commit point on. Recovery completes the swap: the file replaces
 //                          every segment with a base offset from `base` up to, but without, `end`.
 //   <base>.log             is its name once the removal of the replaced files is durable.
+//
+// An empty file `<base>-<end>.merged` precedes the removal of other segments. The last checkpoint still names those, and a start
+// would take their absence for damage. The next pass removes it.
 import type { Disk } from '../lib/env.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { Segment, segmentPath } from '../log/segment/segment.ts'
 import { removeSegmentFiles } from '../log/segment/segment-files.ts'
 
 const INDEXES = ['index', 'timeindex'] as const
+const MERGED = /^(\d{20})-(\d{20})\.merged$/
 
 export interface SegmentSwap {
   readonly baseOffset: number
@@ -61,6 +65,7 @@ export async function finishSwap(
   replaced: readonly number[],
 ): Promise<void> {
   const { baseOffset } = swap
+  if (replaced.some((base) => base !== baseOffset)) await noteMerge(disk, directory, swap)
   for (const base of replaced) if (base !== baseOffset) await removeSegmentFiles(disk, directory, base)
   // These files describe the old segment.
   for (const kind of [...INDEXES, 'txnsum', 'txnindex', 'checksums'])
@@ -72,6 +77,26 @@ export async function finishSwap(
   }
   await disk.rename(swapPath(directory, swap), segmentPath(directory, baseOffset, 'log'))
   await disk.syncDirectory(directory)
+}
+
+async function noteMerge(disk: Disk, directory: string, { baseOffset, endOffset }: SegmentSwap): Promise<void> {
+  const file = await disk.open(`${directory}/${name(baseOffset)}-${name(endOffset)}.merged`, 'write')
+  await file.close()
+  await disk.syncDirectory(directory)
+}
+
+/** Whether compaction has merged the segment at this base offset into an earlier one. */
+export async function wasMerged(disk: Disk, directory: string, baseOffset: number): Promise<boolean> {
+  const names = (await disk.exists(directory)) ? await disk.list(directory) : []
+  return names.some((each) => {
+    const [, from, to] = MERGED.exec(each) ?? []
+    return Number(from) < baseOffset && baseOffset < Number(to)
+  })
+}
+
+/** A checkpoint must be durable that began after the log's last swap. */
+export async function forgetMerges(disk: Disk, directory: string): Promise<void> {
+  for (const each of await disk.list(directory)) if (MERGED.test(each)) await disk.remove(`${directory}/${each}`)
 }
 
 /** Removes a cleaned segment that is incomplete or no longer wanted. */

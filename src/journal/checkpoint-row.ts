@@ -3,6 +3,9 @@ import type { StoredDamage } from '../log/damage.ts'
 import type { ProducerBatch } from '../log/producers/producer-state.ts'
 import type { TransactionalProducer } from '../log/producers/transactions.ts'
 
+/** No segment is so short, so this says that a segment has records, and that its size is unknown. */
+export const UNKNOWN_SIZE = 1
+
 export interface SealedSegment {
   readonly baseOffset: number
   readonly bytes: number

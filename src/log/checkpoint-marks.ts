@@ -21,8 +21,8 @@ export class CheckpointMarks {
   #hasWalkedRow = false
   #logStart = 0
   /**
-   * Rows do not list the segments before this offset, because their files are about to be replaced. Recovery would take
-   * the new files for damage. Call `PartitionLog.beforeRowChange` before a change.
+   * Rows list no sizes for the segments before this offset, because their files are about to be replaced. Recovery
+   * would take the new files for damage. Call `PartitionLog.beforeRowChange` before a change.
    */
   listedFrom = 0
 

@@ -116,7 +116,7 @@ export class Cleaning {
   #backoffMs: number
   /** It is true from `open` until `close`. */
   #isOpen = false
-  /** The last checkpoint does not list the segments that a pass has written, so a start would not miss one. */
+  /** The last checkpoint lacks the sizes of the segments that a pass has written, so a start would not notice a short one. */
   #hasUnlisted = false
 
   constructor(options: CleaningOptions) {
@@ -275,7 +275,7 @@ export class Cleaning {
     }
   }
 
-  /** No durable row lists the segments while the pass may replace them. */
+  /** No durable row has the sizes of the segments while the pass may replace them. */
   async #cleanUnlisted(found: Cleanable, timeMs: number, signal: AbortSignal): Promise<void> {
     const { drainer, checkpoint } = this.#options
     const { log } = found
@@ -303,6 +303,9 @@ export class Cleaning {
     const name = `${topic}-${partition}`
     await retentionHolds.refreshOffsets([log])
     if (log.isClosed || log.isMoving || signal.aborted || log.checkpoint.durableOffset < found.endOffset) return
+    // Only an earlier pass can have merged segments.
+    if (log.cleanOffset > 0) await replacements.forgetMerges(log)
+    if (log.isClosed || log.isMoving) return
     const segments = [...log.segments]
     const { localStartOffset } = log
     let report: CleaningReport | null

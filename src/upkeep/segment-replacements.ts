@@ -3,7 +3,7 @@
 // Owner: the shard. First the swap is committed durably (cleaner/segment-swap.ts). From then on the log has the new
 // segment, and readers wait to open it. Then the old segments are released and their files removed. Last, the new file
 // gets its final name.
-import { commitSwap, finishSwap, replacementOf, type SegmentChange } from '../cleaner/segment-swap.ts'
+import { commitSwap, finishSwap, forgetMerges, replacementOf, type SegmentChange } from '../cleaner/segment-swap.ts'
 import type { Disk } from '../lib/env.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Segment } from '../log/segment/segment.ts'
@@ -45,6 +45,13 @@ export class SegmentReplacements {
         return false
       }
     })
+  }
+
+  /** The last checkpoint knows the log's present segments. A note that cannot be removed does no harm. */
+  async forgetMerges(log: PartitionLog): Promise<void> {
+    const { disk, fileChanges } = this.#options
+    const forget = async () => (log.isClosed ? undefined : forgetMerges(disk, log.identity.directory))
+    await fileChanges.run(log, forget).catch(() => undefined)
   }
 
   async #replace(log: PartitionLog, replaced: readonly Segment[], change: SegmentChange): Promise<void> {

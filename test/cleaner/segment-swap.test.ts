@@ -2,7 +2,14 @@
 // after it. The log is always the old one or the new one.
 import { expect, test } from 'vitest'
 import { CleanedSegment } from '../../src/cleaner/cleaned-segment.ts'
-import { cleanedPath, commitSwap, finishSwap, recoverSwaps } from '../../src/cleaner/segment-swap.ts'
+import {
+  cleanedPath,
+  commitSwap,
+  finishSwap,
+  forgetMerges,
+  recoverSwaps,
+  wasMerged,
+} from '../../src/cleaner/segment-swap.ts'
 import type { Disk } from '../../src/lib/env.ts'
 import { segmentPath } from '../../src/log/segment/segment.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -58,10 +65,14 @@ test('a crash leaves the old segments or the new one, never a mixture', async ()
         if (start < 2) disk.operationsLeft = random() % 25
         await untilCut(async () => recoverSwaps(disk, DIRECTORY, await disk.list(DIRECTORY)))
       }
+      const merged = await Promise.all([0, 10, 20, 30].map((base) => wasMerged(disk, DIRECTORY, base)))
+      await forgetMerges(disk, DIRECTORY)
       const files = filesOf(disk)
       const isNew = files['0.log'] === 'new'
       seen[isNew ? 'new' : 'old']++
       if (isDecided) expect(isNew, `cut after ${cutAfter}, seed ${seed}`).toBe(true)
+      // A start can tell the segments that were merged from one that is lost.
+      expect(merged).toEqual([false, isNew, isNew, false])
       const logs = Object.fromEntries(Object.entries(files).filter(([name]) => !name.endsWith('index')))
       expect(logs).toEqual(
         isNew

@@ -4,7 +4,7 @@
 // Owner: the shard. `changing` is called before anything in a log's row changes (`PartitionLog.beforeRowChange`). If
 // the checkpoint in flight has no row for the log yet, it takes the row then. Appends change no row, because a row ends
 // at the drained offset.
-import type { PartitionCheckpoint, SealedSegment } from '../../journal/checkpoint-row.ts'
+import { type PartitionCheckpoint, type SealedSegment, UNKNOWN_SIZE } from '../../journal/checkpoint-row.ts'
 import type { CheckpointRows } from '../../journal/checkpoint-writer.ts'
 import { KEPT } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -160,8 +160,11 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
 
 function listSegmentsBefore({ segments, checkpoint }: PartitionLog, last: Segment): SealedSegment[] {
   return segments
-    .filter(({ baseOffset }) => baseOffset >= checkpoint.listedFrom && baseOffset < last.baseOffset)
-    .map(({ baseOffset, appendedBytes }) => ({ baseOffset, bytes: appendedBytes }))
+    .filter(({ baseOffset }) => baseOffset < last.baseOffset)
+    .map(({ baseOffset, appendedBytes }) => ({
+      baseOffset,
+      bytes: baseOffset < checkpoint.listedFrom ? Math.min(appendedBytes, UNKNOWN_SIZE) : appendedBytes,
+    }))
 }
 
 function keptEndOf({ tail, drainedOffset }: PartitionLog): number {

@@ -1,13 +1,11 @@
 // Opens the segments that a checkpoint row has moved past, and compares their files with the row's list. It reads none
 // of them: the scrubber does that.
-import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
+import { wasMerged } from '../../cleaner/segment-swap.ts'
+import { type PartitionCheckpoint, UNKNOWN_SIZE } from '../../journal/checkpoint-row.ts'
 import type { Disk } from '../../lib/env.ts'
 import type { Damage } from '../../log/damage.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
-
-/** Any size but 0 makes the scan of a missing file find damage. */
-const UNKNOWN_SIZE = 1
 
 export interface SealedSegmentsOptions {
   readonly disk: Disk
@@ -31,7 +29,6 @@ export async function openSealedSegments(
 ): Promise<Segment[]> {
   const { disk, identity, damage } = options
   const listedSizes = listedSizesOf(options, checkpointRow)
-  // A row does not list a segment whose repair is about to replace it, and the file may be missing until then.
   const known = new Set([...bases, ...listedSizes.keys(), ...damage.segments])
   const all = [...known].filter((base) => base < endOffset).sort((a, b) => a - b)
 
@@ -39,7 +36,10 @@ export async function openSealedSegments(
   for (const [i, base] of all.entries()) {
     const size = await disk.sizeOf(segmentPath(identity.directory, base, 'log'))
     if (size < 0 && (all[i + 1] ?? endOffset) <= options.logStartOffset) continue
-    const listedSize = listedSizes.get(base) ?? (size < 0 ? UNKNOWN_SIZE : size)
+    const listed = listedSizes.get(base) ?? UNKNOWN_SIZE
+    if (size < 0 && listed === UNKNOWN_SIZE && (await wasMerged(disk, identity.directory, base))) continue
+    // Any size but 0 makes the scan of a missing file find damage.
+    const listedSize = listed === UNKNOWN_SIZE && size >= 0 ? size : listed
     if (size !== listedSize) damage.segments.add(base)
     segments.push(new Segment(identity, base, Math.max(size, listedSize)))
   }
