@@ -164,3 +164,15 @@ test.each([0, 1, 2])(
     expect(world.log.leaderEpochs.latest()).toBe(world.log.partition.leaderEpoch)
   },
 )
+
+test('a node starts on a short segment whose records are all deleted', async () => {
+  const world = await worldWith()
+  await world.restart()
+  const remains = world.node.disk.bytesOf(SEGMENT).slice(0, 100)
+  await world.node.settle(world.node.deleteBefore(0, 't', 0, 3))
+  const disk = world.node.disk.afterProcessKill()
+  await (await disk.open(SEGMENT, 'write')).write(remains, 0)
+  await world.start(disk, DAMAGED)
+  expect(await world.sent('next', -1)).toBe(3)
+  await world.until(() => world.log.damage === null)
+})

@@ -253,13 +253,14 @@ async function recoverFromRow(
   }
 }
 
-/** Whether the segment in which the row ends is missing or short, although its records are not deleted. */
+/** Whether the segment in which the row ends is short, or is missing although its records are not deleted. */
 async function lacksRowBytes(
   options: RecoveryOptions,
   { segmentBaseOffset, segmentBytes, drainedOffset }: PartitionCheckpoint,
 ): Promise<boolean> {
-  if (segmentBytes === 0 || options.logStartOffset >= drainedOffset) return false
-  return (await sizeOfSegment(options, segmentBaseOffset)) < segmentBytes
+  if (segmentBytes === 0) return false
+  const size = await sizeOfSegment(options, segmentBaseOffset)
+  return size < 0 ? options.logStartOffset < drainedOffset : size < segmentBytes
 }
 
 /** Recovers the segment that contains `checkpointRow.drainedOffset`, as it was at the checkpoint. */
