@@ -96,6 +96,14 @@ export class LeaderEpochs {
     if (nextEpoch < this.latest()) this.truncateFrom(endOffset)
   }
 
+  /** Corrects the start of a known epoch, as long as the epoch before it keeps a record. */
+  beginEarlier(epoch: number, startOffset: number): void {
+    const index = this.#epochs.indexOf(epoch)
+    if (index <= 0 || startOffset <= this.#startOffsets[index - 1]! || startOffset >= this.#startOffsets[index]!) return
+    this.#startOffsets[index] = startOffset
+    this.storedCount = 0
+  }
+
   /** Removes the epochs that ended at or before a new log start. The epoch that contains `offset` begins there from now on. */
   truncateBefore(offset: number): void {
     let first = 0

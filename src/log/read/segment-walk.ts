@@ -66,6 +66,8 @@ export interface WalkOptions {
   isRestJournaled?: boolean
   /** The partition's leader epoch in metadata that is as new as the segments. Absent if that is unknown. */
   leaderEpochMax?: number
+  /** Another replica can give a batch again. */
+  isReplicated?: boolean
   evictFile: EvictFile
   /** Called before bytes are truncated that may have been acknowledged. */
   onDiscarded?: (path: string, position: number, bytes: number) => Promise<void>
@@ -372,9 +374,12 @@ function takeEpoch(walked: Walked, epoch: number, baseOffset: number): void {
 }
 
 /** The log's last batch has no later neighbour, but it cannot be of an epoch that has not begun. */
-function forgetFutureEpoch({ leaderEpochMax }: WalkOptions, { leaderEpochs, loneEpochOffset }: Walked): void {
-  if (loneEpochOffset === undefined || leaderEpochMax === undefined) return
-  if (leaderEpochs.latest() > leaderEpochMax) leaderEpochs.truncateFrom(loneEpochOffset)
+function forgetFutureEpoch(options: WalkOptions, { leaderEpochs, loneEpochOffset }: Walked): void {
+  const { leaderEpochMax = Number.POSITIVE_INFINITY, isReplicated, damage } = options
+  if (loneEpochOffset === undefined || leaderEpochs.latest() <= leaderEpochMax) return
+  leaderEpochs.truncateFrom(loneEpochOffset)
+  // The batch may have been the first of its true epoch, so the cache cannot correct it.
+  if (isReplicated) damage?.refetchFrom(loneEpochOffset)
 }
 
 /** Applies a batch to the producer state, so that a retry of it is still recognised. */

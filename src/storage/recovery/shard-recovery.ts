@@ -253,6 +253,9 @@ function takeLastEpoch(
   for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, journalEntries.leaderEpoch]) {
     if (last?.[1] === endOffset && last[0] > leaderEpochs.latest()) leaderEpochs.assign(last[0], endOffset)
   }
+  // If an epoch's first batch is damaged, the later ones make it begin too late, and a follower would truncate too little.
+  if (log.damage !== null && journalEntries.leaderEpoch !== null)
+    leaderEpochs.beginEarlier(...journalEntries.leaderEpoch)
 }
 
 /** Keys the offsets by `topic partition`. */
@@ -329,6 +332,7 @@ async function openLogs(
     const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${topic} ${partition}`) ?? 0)
     const config = manager.configOf(topic)
     const cleanOffset = cleanOffsets.get(`${topic} ${partition}`) ?? 0
+    const { leaderEpoch, replicas } = route.topic.image.partitions[partition]!
     const state = await recoverLog({
       ...known,
       disk,
@@ -336,7 +340,8 @@ async function openLogs(
       config,
       mayHaveGaps: isForeign && (config.cleanupPolicy.compact || cleanOffset > 0),
       leaderEpoch: 0,
-      leaderEpochMax: route.topic.image.partitions[partition]!.leaderEpoch,
+      leaderEpochMax: leaderEpoch,
+      isReplicated: replicas.length > 1,
       hasNoDirectory: !hasDirectory,
       syncedOffset: Math.max(syncedOffset, recoveryPoint),
       evictFile: native.evictFile,
