@@ -102,7 +102,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   /** The connection has closed: the call ends as soon as no read is in flight. */
   #isCancelled = false
   /** Another broker repairs its replica from this one, which need not be the leader. */
-  #readsUncommitted = false
+  #readsToLogEnd = false
   /** The follower's broker id; -1 for a consumer. */
   replicaId = -1
   deadlineMs = 0
@@ -125,7 +125,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   }
 
   get isolation(): FetchIsolation {
-    if (this.replicaId >= 0 || this.#readsUncommitted) return LOG_END
+    if (this.replicaId >= 0 || this.#readsToLogEnd) return LOG_END
     return this.request.isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
   }
 
@@ -157,7 +157,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     this.replicaId = Math.max(replicaId, replicaState.replicaId)
     const isExempt = this.replicaId >= 0 && this.#mayRead('')
     this.isExempt = isExempt
-    this.#readsUncommitted = replicaId === LOG_END_READER && this.#isFromBroker()
+    this.#readsToLogEnd = replicaId === LOG_END_READER && this.#isFromBroker()
     this.#begin(context)
     return isExempt
   }

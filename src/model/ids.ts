@@ -30,7 +30,7 @@ export const SHARE_STATE_TOPIC = '__share_group_state'
 export const ELR_FEATURE = 'eligible.leader.replicas.version'
 
 /**
- * A fetch with this replica id reads any replica up to its log end, and counts as no follower's. Apache Kafka reads so for
- * a move between log directories.
+ * A fetch with this replica id reads any replica up to its log end, and counts as no follower's. Apache Kafka calls it
+ * FUTURE_LOCAL_REPLICA_ID, and uses it for a move between log directories.
  */
 export const LOG_END_READER = -3
