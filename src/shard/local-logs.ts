@@ -120,7 +120,8 @@ export class LocalLogs {
     })
     const wallMs = () => this.rolls.wallMs
     const { commits } = this.storage
-    const followerAppends = new FollowerAppends({ ...core, commits, drainer, directWrites, batches, wallMs })
+    const onEpoch = (log: PartitionLog) => this.storage.noteEpoch(log)
+    const followerAppends = new FollowerAppends({ ...core, commits, drainer, directWrites, batches, wallMs, onEpoch })
     const truncations = new Truncations({
       ...core,
       wallMs,

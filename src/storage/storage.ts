@@ -443,13 +443,16 @@ export class Storage {
 
   /** Makes durable that this new leader's epoch begins at the log end. */
   beginEpoch(log: PartitionLog): void {
-    const { endOffset } = log
-    const { leaderEpoch } = log.partition
-    const isNew = log.beginEpoch()
+    if (log.beginEpoch()) this.noteEpoch(log)
+  }
+
+  /** Journals where the log's latest epoch began. No batch says that of an epoch without records, or whose first is damaged. */
+  noteEpoch(log: PartitionLog): void {
+    const { leaderEpochs } = log
     // Before there is a journal, the first checkpoint has the epoch.
-    if (!isNew || endOffset === 0 || this.#journal === null || this.#isLost) return
+    if (leaderEpochs.latestStartOffset === 0 || this.#journal === null || this.#isLost) return
     this.entries
-      .write(log, ENTRY_LEADER_EPOCH, endOffset, () => undefined, leaderEpoch)
+      .write(log, ENTRY_LEADER_EPOCH, leaderEpochs.latestStartOffset, () => undefined, leaderEpochs.latest())
       .catch((error) => this.onFailure(error))
   }
 

@@ -250,12 +250,12 @@ function takeLastEpoch(
     checkpointRow !== undefined &&
     journalEntries.fullTruncationOffset === null &&
     endOffset <= journalEntries.truncationOffset
-  for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, journalEntries.leaderEpoch]) {
+  for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, journalEntries.leaderEpochs.at(-1)]) {
     if (last?.[1] === endOffset && last[0] > leaderEpochs.latest()) leaderEpochs.assign(last[0], endOffset)
   }
+  if (log.damage === null) return
   // If an epoch's first batch is damaged, the later ones make it begin too late, and a follower would truncate too little.
-  if (log.damage !== null && journalEntries.leaderEpoch !== null)
-    leaderEpochs.beginEarlier(...journalEntries.leaderEpoch)
+  for (const [epoch, startOffset] of journalEntries.leaderEpochs) leaderEpochs.beginEarlier(epoch, startOffset)
 }
 
 /** Keys the offsets by `topic partition`. */

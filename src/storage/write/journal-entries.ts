@@ -27,8 +27,8 @@ export interface JournalEntries {
   truncations: number[]
   /** The lowest truncation offset that is newer than the log's row; Infinity if there is none. */
   truncationOffset: number
-  /** The last leader epoch that began before it had a batch, and where it began; null if there is none. */
-  leaderEpoch: readonly [epoch: number, startOffset: number] | null
+  /** The leader epochs that have entries of their own, in order, and where each began. */
+  leaderEpochs: (readonly [epoch: number, startOffset: number])[]
   /** The start offset after a full truncation that is newer than the log's row, which voids its files; else null. */
   fullTruncationOffset: number | null
   /** The log has evicted segments to its tier. */
@@ -43,7 +43,7 @@ export const NO_ENTRIES: JournalEntries = {
   intendedOffset: 0,
   truncations: [],
   truncationOffset: Number.POSITIVE_INFINITY,
-  leaderEpoch: null,
+  leaderEpochs: [],
   fullTruncationOffset: null,
   isTiered: false,
   hasFirstBatch: false,
@@ -87,15 +87,15 @@ export class EntryCollector {
       entries.logStartOffset = baseOffset
       entries.syncedOffset = 0
       entries.intendedOffset = 0
-      entries.leaderEpoch = null
+      entries.leaderEpochs = []
       entries.truncations.push(0)
       if (!isInRows) entries.fullTruncationOffset = baseOffset
     } else if (kind === ENTRY_REFERENCE || kind === ENTRY_SYNCED) {
       entries.syncedOffset = Math.max(entries.syncedOffset, baseOffset)
     } else if (kind === ENTRY_INTENT) entries.intendedOffset = Math.max(entries.intendedOffset, baseOffset)
-    else if (kind === ENTRY_LEADER_EPOCH) entries.leaderEpoch = [leaderEpoch, baseOffset]
+    else if (kind === ENTRY_LEADER_EPOCH) entries.leaderEpochs.push([leaderEpoch, baseOffset])
     else {
-      if (entries.leaderEpoch !== null && entries.leaderEpoch[1] >= baseOffset) entries.leaderEpoch = null
+      entries.leaderEpochs = entries.leaderEpochs.filter(([, startOffset]) => startOffset < baseOffset)
       entries.syncedOffset = Math.min(entries.syncedOffset, baseOffset)
       entries.intendedOffset = Math.min(entries.intendedOffset, baseOffset)
       entries.truncations.push(baseOffset)
@@ -106,7 +106,7 @@ export class EntryCollector {
   #of(topicId: Uuid, partition: number): JournalEntries {
     let entries = this.#byPartition.get(topicId, partition)
     if (entries === undefined) {
-      entries = { ...NO_ENTRIES, truncations: [] }
+      entries = { ...NO_ENTRIES, truncations: [], leaderEpochs: [] }
       this.#byPartition.set(topicId, partition, entries)
     }
     return entries

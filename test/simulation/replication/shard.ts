@@ -173,7 +173,7 @@ export class Shard {
       verifications: { isIdle: true },
     } as unknown as AppendsOptions)
     const logs: FollowedLogs = {
-      followerAppends: new FollowerAppends({ ...common, wallMs: () => 0 }),
+      followerAppends: new FollowerAppends({ ...common, wallMs: () => 0, onEpoch: () => undefined }),
       truncations: this.storage,
       starts: { advance: ([start]) => this.storage.advanceStart(start!.log, start!.offset) },
       isDiskFull: () => false,

@@ -223,6 +223,7 @@ export class Node {
       ...core,
       ...storage,
       commits: { add: nothing },
+      onEpoch: nothing,
       wallMs: () => clock.wallMs(),
     } as unknown as FollowerAppendsOptions)
     this.#context = {
