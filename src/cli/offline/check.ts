@@ -242,7 +242,7 @@ class DirectoryCheck {
 
   async #checkLog(topic: TopicImage, partition: number, evidence: Evidence): Promise<string | null> {
     const { name, topicId } = topic
-    const { leaderEpoch } = topic.partitions[partition]!
+    const { leaderEpoch, replicas } = topic.partitions[partition]!
     const config = topicSettings(this.#image.configs.ofTopic(name), () => undefined)
     const identity: LogIdentity = {
       topic: name,
@@ -263,6 +263,7 @@ class DirectoryCheck {
       mayHaveGaps: known.isForeign && hasGaps,
       leaderEpoch,
       leaderEpochMax: leaderEpoch,
+      isReplicated: replicas.length > 1,
       syncedOffset: Math.max(syncedOffset, this.#recoveryPoints.get(`${name} ${partition}`) ?? 0),
       isRestJournaled: checkpointRow === undefined && !known.isForeign && config.durable && !known.mayLackEntries,
       isUntorn: this.#untornTopics.includes(topicId) && !config.durable && !known.isForeign,
