@@ -43,8 +43,6 @@ export class Scrubber {
   /** The logs that the sweep has yet to visit; null between sweeps. The iterator survives across ticks. */
   #remaining: IterableIterator<PartitionLog> | null = null
   #due: { log: PartitionLog; segment: Segment }[] = []
-  /** These segments were read before they were final, so they are read once more for their checksums. */
-  readonly #withoutChecksums = new WeakSet<Segment>()
   #step: Promise<void> | null = null
   /** The time from which the next piece may be read. `#resume` wakes the read that waits for it. */
   #pieceMs = 0
@@ -115,7 +113,7 @@ export class Scrubber {
     let count = 0
     for (const log of this.#remaining) {
       for (const segment of log.segments) {
-        const isDue = segment.checkedMs <= beforeMs || (this.#withoutChecksums.has(segment) && isFinal(log, segment))
+        const isDue = segment.checkedMs <= beforeMs || (segment.awaitsChecksums && isFinal(log, segment))
         if (isDue && (segment.drainedBytes > 0 || isFinal(log, segment))) this.#due.push({ log, segment })
       }
       if (++count === LOGS_PER_TICK || this.#due.length >= LOGS_PER_TICK) return
@@ -125,7 +123,7 @@ export class Scrubber {
 
   async #scrub(log: PartitionLog, segment: Segment): Promise<void> {
     const { disk, inspector, wallMs } = this.#options
-    this.#withoutChecksums.delete(segment)
+    segment.awaitsChecksums = false
     if (segment.isGone) return
     await this.#throttle(SIDECAR_BYTES)
     // Compaction may still be swapping it in.
@@ -159,7 +157,7 @@ export class Scrubber {
     if (findings.fault !== null || findings.indexFault !== null) return false
 
     segment.checkedMs = wallMs()
-    if (!wasFinal) this.#withoutChecksums.add(segment)
+    segment.awaitsChecksums = !wasFinal
     // Once the segment is gone, its directory may belong to another topic.
     if (wasFinal) await fileChanges.run(log, () => this.#writeChecksums(segment, modifiedMs, findings.blocks))
     return true

@@ -11,6 +11,7 @@ import { SmallNode } from '../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 16 << 20
 const INTERVAL_MS = 3_600_000
+const SWEEP_MS = 60_000
 const COUNT = 12
 const BATCH = batchOf(['v'.repeat(7000)])
 /** The first nine batches fill a segment. */
@@ -98,6 +99,28 @@ test('a segment that is sealed but not fsynced is scrubbed too', async () => {
   flip(node, ACTIVE, FIELD.record)
   await scrub(node)
   expect(holesOf(node)).toEqual([{ from: 9, to: 10 }])
+})
+
+test('a new segment is read once when it is sealed, or when it has been active for the interval', async () => {
+  const node = await nodeOn(new FakeDisk(), 1)
+  const append = async (count: number) => {
+    for (let i = 0; i < count; i++) await node.settle(node.append(0, 't', 0, Buffer.from(BATCH)))
+    const log = node.logOf('t', 0)
+    await node.settle(node.shards[0]!.logs.storage.drainer.drainTo(log, log.endOffset))
+  }
+  const scrubbedAfter = async (ms: number) => {
+    await node.pass(ms)
+    for (let i = 0; i < TICKS; i++) await node.pass(10)
+    return counted(node, COUNTER.scrubbedBytes) / BATCH.length
+  }
+
+  await append(5)
+  expect(await scrubbedAfter(SWEEP_MS)).toBe(0)
+  await append(COUNT - 5)
+  await node.settle(node.shards[0]!.checkpoint())
+  expect(await scrubbedAfter(SWEEP_MS)).toBe(9)
+  expect(await scrubbedAfter(SWEEP_MS)).toBe(9)
+  expect(await scrubbedAfter(INTERVAL_MS)).toBe(9 + COUNT)
 })
 
 test('a wrong leader epoch is corrected, and costs nothing', async () => {

@@ -120,5 +120,9 @@ export class SegmentList {
   #open(active: Segment): void {
     active.openedAtMs = this.#rolls.wallMs
     active.rollChance = this.#rolls.chance()
+    if (active.appendedBytes > 0) return
+    // An empty segment is intact. Otherwise the scrubber would read a busy partition's batches twice.
+    active.checkedMs = this.#rolls.wallMs
+    active.awaitsChecksums = true
   }
 }

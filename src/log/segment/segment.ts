@@ -67,6 +67,8 @@ export class Segment {
   isDatedByHeaders = false
   /** The time at which the file was last read and found intact; 0 if unknown. See upkeep/scrubber.ts. */
   checkedMs = 0
+  /** It was not final at `checkedMs`, so the scrubber reads it again as soon as it is, to store its block checksums. */
+  awaitsChecksums = false
   /** Whether the file's name survives a power cut: the directory was fsynced after the file was created. */
   isNameDurable: boolean
   /** For a segment that replaces others, this resolves when its file has its final name. Null after that, and for all others. */
