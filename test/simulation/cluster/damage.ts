@@ -1,9 +1,9 @@
 // Damages the files of one broker of the simulated cluster, again and again. Two replicas have every committed record, so
 // the world's usual invariants must hold all the same.
-import { dirname } from 'node:path'
 import type { DamagedReplica } from '../../../src/model/damage.ts'
 import type { FakeDisk } from '../../raft/fake-disk.ts'
 import type { SimulatedBroker } from './broker.ts'
+import { isUnnoticeable } from './unnoticeable-damage.ts'
 import type { World } from './world.ts'
 
 const SECTOR_BYTES = 512
@@ -69,15 +69,16 @@ export class Damages {
   #harmWhileDown(): void {
     const world = this.#world
     const killed = world.chance() < 0.3 ? world.brokers : [this.victim]
+    const isSealed = this.victim.node!.shards.every(({ logs }) => logs.storage.isSealed)
     for (const broker of killed) {
       broker.end('kill')
       world.agenda.after(world.chance() * 600, () => broker.start())
     }
     this.#mendedByRun = this.victim.run + 1
-    this.#harm(this.victim.disk, world.oneOf([JOURNAL, JOURNAL, SEGMENT, METADATA, ANY]))
+    this.#harm(this.victim.disk, world.oneOf([JOURNAL, JOURNAL, SEGMENT, METADATA, ANY]), isSealed)
   }
 
-  #harm(disk: FakeDisk, kind: RegExp): void {
+  #harm(disk: FakeDisk, kind: RegExp, isSealed = false): void {
     const world = this.#world
     const isWritten = (path: string) => disk.bytesOf(path).some((byte) => byte !== 0)
     // The simulated start reads neither the directory's identity nor its first records.
@@ -90,9 +91,7 @@ export class Damages {
     const position = world.random() % (bytes.findLastIndex((byte) => byte !== 0) + 1)
     const sector = position - (position % (world.chance() < 0.5 ? SECTOR_BYTES : 8 * SECTOR_BYTES))
     const harm = world.oneOf(['flipped', 'flipped', 'zeroed', 'truncated', 'removed'])
-    // Nothing but its segments says where an `os` log ends, so that it loses its newest unnoticed: see docs/operating.md.
-    const isNewest = !paths.some((other) => other > path && dirname(other) === dirname(path) && SEGMENT.test(other))
-    if (/-os-\d+\/\d+\.log$/.test(path) && isNewest && (harm === 'truncated' || harm === 'removed')) return
+    if (isUnnoticeable(disk, { path, position, harm }, isSealed)) return
     if (harm === 'flipped') bytes[position]! ^= 1 << (world.random() % 8)
     if (harm === 'zeroed') bytes.fill(0, sector, sector + SECTOR_BYTES)
     if (harm === 'removed') disk.drop(path)
