@@ -36,9 +36,16 @@ test.each([
   ['a middle write zeroed', zeroed(1), [1, 2], 3],
   ['its last write zeroed', zeroed(2), [2, 2 + SKIPPED_OFFSETS], 2 + SKIPPED_OFFSETS],
   ['its file cut after the first write', cut(JOURNAL, WRITE_BYTES), [1, 1 + SKIPPED_OFFSETS], 1 + SKIPPED_OFFSETS],
+  [
+    'its file cut and its manifest damaged',
+    (disk: FakeDisk) => [cut(JOURNAL, WRITE_BYTES)(disk), cut('data/millrace-shard-0.manifest', 10)(disk)],
+    [1, 1 + SKIPPED_OFFSETS],
+    1 + SKIPPED_OFFSETS,
+  ],
   ['its file removed', (disk: FakeDisk) => disk.drop(JOURNAL), [0, SKIPPED_OFFSETS], SKIPPED_OFFSETS],
 ])('a journal with %s loses only that, and no offset is used again', async (_name, damage, [from, to], nextOffset) => {
   const world = await worldWith()
+  await world.until(() => world.node.disk.names.has('data/millrace-shard-0.journal-3'))
   await world.restart(damage, DAMAGED)
   expect(world.log.damage!.holes).toEqual([{ from, to }])
   expect(await world.sent('next', -1)).toBe(nextOffset)

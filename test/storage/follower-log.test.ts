@@ -5,6 +5,7 @@ import { gunzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
+import { FIELD } from '../kit/damage.ts'
 import { leaderBatch } from '../log/leader-batches.ts'
 import { transactionalBatches } from '../log/transactional-batches.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
@@ -33,12 +34,13 @@ async function nodeOn(
   run: number,
   configs: Record<string, string> = {},
   leader = 2,
+  replicas = [1],
 ): Promise<SmallNode> {
   const starts = await LogStartCheckpoint.open(disk, 'data', () => uuid(1))
   const records = [
     topicRecord('t', 1),
     ...Object.entries(configs).map(([key, value]) => configRecord('t', key, value)),
-    ...[0, 1, 2].map((partition) => partitionRecord(1, partition, { leader, leaderEpoch: LEADER_EPOCH })),
+    ...[0, 1, 2].map((partition) => partitionRecord(1, partition, { leader, leaderEpoch: LEADER_EPOCH, replicas })),
   ]
   return new SmallNode(disk, 1, run, 4 * 16 * 1024, { offset: 10, epoch: 1, records }, starts)
 }
@@ -351,4 +353,35 @@ test('a log whose first batch came after a large gap keeps its start offset, eve
   const next = await startOn(disk.afterProcessKill(), 3)
   expect(next.logOf('t', 0).segments[0]!.baseOffset).toBe(FAR)
   expect(next.logOf('t', 0).logStartOffset).toBe(0)
+})
+
+describe('a follower of an os topic, killed and then damaged', () => {
+  const OS = { 'millrace.durability': 'os' }
+  /** The second leader epoch begins at offset 2. */
+  const batches = [1, 1, 3, 3].map((leaderEpoch, offset) => batchAt(offset, 1, [0], leaderEpoch))
+
+  async function restartedWithFlip(offset: number, field: number, mask: number) {
+    const follower = await startOn(new FakeDisk(), 1, OS)
+    for (const batch of batches) await follow(follower, batch)
+    for (let i = 0; i < 100; i++) await follower.tick()
+    const disk = follower.disk.afterProcessKill()
+    const bytes = disk.bytesOf(SEGMENT).slice()
+    bytes[offset * batches[0]!.length + field]! ^= mask
+    disk.setBytes(SEGMENT, bytes)
+
+    const node = await nodeOn(disk, 2, OS, 2, [1, 2])
+    node.untornTopics.push(uuid(1))
+    await node.start({ mayBeDamaged: true })
+    return node.logOf('t', 0)
+  }
+
+  test('knows where a leader epoch began although its first batch is lost', async () => {
+    const { leaderEpochs } = await restartedWithFlip(2, FIELD.crc, 1)
+    expect([leaderEpochs.latest(), leaderEpochs.latestStartOffset]).toEqual([3, 2])
+  })
+
+  test('fetches its last batch again if that names an epoch which has not begun', async () => {
+    const log = await restartedWithFlip(3, FIELD.leaderEpoch, 0x40)
+    expect([log.leaderEpochs.latest(), log.damage?.refetchOffset]).toEqual([3, 3])
+  })
 })
