@@ -370,6 +370,11 @@ export class FakeFile implements DiskFile {
   }
 
   /** As the kernel sends a part of it. */
+  /** Whether the last truncation has cut off the byte before this position. */
+  wasCutBefore(position: number): boolean {
+    return position <= this.inode.lengthBeforeCut
+  }
+
   readNow(position: number, length: number): Uint8Array {
     return this.inode.live.subarray(position, position + length)
   }

@@ -10,6 +10,8 @@ const SECTOR = 512
 export class Inode {
   live: Uint8Array<ArrayBuffer>
   durable: Uint8Array<ArrayBuffer>
+  /** The file's length before its last truncation. */
+  lengthBeforeCut = 0
   #writers: Writers | null = null
   /** The positions of the sectors that a failed fsync has not written. The page cache keeps them, marked as clean. */
   #lost: Set<number> | null = null
@@ -47,6 +49,7 @@ export class Inode {
 
   truncate(size: number): void {
     if (size === this.live.length) return
+    this.lengthBeforeCut = this.live.length
     const cut = new Uint8Array(size)
     cut.set(this.live.subarray(0, size))
     this.live = cut

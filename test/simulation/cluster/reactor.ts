@@ -216,9 +216,12 @@ export class SimulatedReactor implements Reactor {
         break
       case SEND_FILE: {
         const position = length * 2 ** 32 + offset
-        const bytes = disk.files[sends[at + 2]!]!.readNow(position, sends[at + 5]!)
+        const file = disk.files[sends[at + 2]!]!
+        const bytes = file.readNow(position, sends[at + 5]!)
         const isShort = bytes.length < sends[at + 5]!
-        if (isShort && !disk.wasTamperedWith) throw new Error('the other end was promised more than the file has')
+        // A repair may read records that are not committed, and their replica may truncate them before they are sent.
+        const isExcused = disk.wasTamperedWith || file.wasCutBefore(position + sends[at + 5]!)
+        if (isShort && !isExcused) throw new Error('the other end was promised more than the file has')
         if (isShort) this.#shut(connection, CLOSED_BY_ERROR, constants.errno.EIO)
         else connection.output.push(Buffer.from(bytes))
         this.#giveBack(connection, sends[at + 7]!)
