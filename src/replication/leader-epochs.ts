@@ -96,12 +96,20 @@ export class LeaderEpochs {
     if (nextEpoch < this.latest()) this.truncateFrom(endOffset)
   }
 
-  /** Corrects the start of a known epoch, as long as the epoch before it keeps a record. */
-  beginEarlier(epoch: number, startOffset: number): void {
+  /**
+   * Corrects the start of a known epoch, as long as it and the epoch before it keep their order. Returns the first offset
+   * whose epoch has changed, or -1.
+   */
+  correctStart(epoch: number, startOffset: number): number {
+    const starts = this.#startOffsets
     const index = this.#epochs.indexOf(epoch)
-    if (index <= 0 || startOffset <= this.#startOffsets[index - 1]! || startOffset >= this.#startOffsets[index]!) return
-    this.#startOffsets[index] = startOffset
+    const isBetween =
+      index > 0 && startOffset > starts[index - 1]! && startOffset < (starts[index + 1] ?? startOffset + 1)
+    if (!isBetween || startOffset === starts[index]) return -1
+    const changedOffset = Math.min(startOffset, starts[index]!)
+    starts[index] = startOffset
     this.storedCount = 0
+    return changedOffset
   }
 
   /** Removes the epochs that ended at or before a new log start. The epoch that contains `offset` begins there from now on. */

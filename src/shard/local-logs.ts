@@ -56,6 +56,7 @@ export class LocalLogs {
   readonly followed: FollowedLogs
   readonly rolls: RollSource
   readonly #options: LocalLogsOptions
+  readonly #counters: ShardCore['counters']
   readonly #routes: ShardCore['routes']
   /** The checkpoint that recovery read. */
   #lastCheckpoint: LastCheckpoint | null = null
@@ -63,6 +64,7 @@ export class LocalLogs {
   constructor(core: ShardCore, options: LocalLogsOptions) {
     this.#options = options
     this.#routes = core.routes
+    this.#counters = core.counters
     const { shard } = options
     const { shared, directories: all } = shard
     const { nodeId, settings, image, clock, random, disk, wakeAgain: wake } = core
@@ -233,6 +235,7 @@ export class LocalLogs {
       nowMs: env.clock.wallMs(),
       untornTopics: new Set(this.#options.shard.untornTopics),
       notices: new RecoveryNotices({
+        counters: this.#counters,
         disk: env.disk,
         directory,
         wallMs: env.clock.wallMs(),

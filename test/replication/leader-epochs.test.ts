@@ -22,14 +22,12 @@ test.each([
 
 test.each([
   [1, 40, ['0 0', '1 40', '4 80']],
-  [1, 60, ['0 0', '1 50', '4 80']],
+  [1, 60, ['0 0', '1 60', '4 80']],
+  [1, 80, ['0 0', '1 50', '4 80']],
   [4, 50, ['0 0', '1 50', '4 80']],
   [3, 70, ['0 0', '1 50', '4 80']],
-])(
-  'epoch %i begins at %i only if it is known, and that is earlier but within the epoch before',
-  (epoch, offset, lines) => {
-    const epochs = LeaderEpochs.decode('0\n3\n0 0\n1 50\n4 80\n')
-    epochs.beginEarlier(epoch, offset)
-    expect(linesOf(epochs)).toEqual(lines)
-  },
-)
+])('epoch %i begins at %i only if it is known, and stays between its neighbours', (epoch, offset, lines) => {
+  const epochs = LeaderEpochs.decode('0\n3\n0 0\n1 50\n4 80\n')
+  epochs.correctStart(epoch, offset)
+  expect(linesOf(epochs)).toEqual(lines)
+})

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { COUNTER } from '../../src/observe/counters.ts'
 import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
 import { FIELD } from '../kit/damage.ts'
 import { leaderBatch } from '../log/leader-batches.ts'
@@ -372,16 +373,29 @@ describe('a follower of an os topic, killed and then damaged', () => {
     const node = await nodeOn(disk, 2, OS, 2, [1, 2])
     node.untornTopics.push(uuid(1))
     await node.start({ mayBeDamaged: true })
-    return node.logOf('t', 0)
+    return node
   }
 
   test('knows where a leader epoch began although its first batch is lost', async () => {
-    const { leaderEpochs } = await restartedWithFlip(2, FIELD.crc, 1)
+    const { leaderEpochs } = (await restartedWithFlip(2, FIELD.crc, 1)).logOf('t', 0)
     expect([leaderEpochs.latest(), leaderEpochs.latestStartOffset]).toEqual([3, 2])
   })
 
+  test.each([
+    ['the first batch of an epoch names the epoch before', 2, 2],
+    ['the first batch of an epoch names a far one', 2, 0x40],
+    ['the last batch of an epoch names the next', 1, 2],
+  ])('corrects its cache and its segment if %s', async (_, offset, mask) => {
+    const node = await restartedWithFlip(offset, FIELD.leaderEpoch, mask)
+    const log = node.logOf('t', 0)
+    expect([log.leaderEpochs.at(1), log.leaderEpochs.at(2)]).toEqual([1, 3])
+    expect(node.shards[0]!.counters.get(COUNTER.damagedSegments)).toBe(1)
+    for (let i = 0; i < 1000 && log.damage !== null; i++) await node.tick()
+    expect(Buffer.concat(batches).equals(node.disk.bytesOf(SEGMENT))).toBe(true)
+  })
+
   test('fetches its last batch again if that names an epoch which has not begun', async () => {
-    const log = await restartedWithFlip(3, FIELD.leaderEpoch, 0x40)
+    const log = (await restartedWithFlip(3, FIELD.leaderEpoch, 0x40)).logOf('t', 0)
     expect([log.leaderEpochs.latest(), log.damage?.refetchOffset]).toEqual([3, 3])
   })
 })

@@ -127,7 +127,11 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
     'Bytes that retention or compaction deleted before the groups of a retention hold had read them, because the hold reached its limit.',
   ],
   ['scrubbedBytes', 'scrubbed_bytes_total', 'Bytes of segments that the scrubber read to verify their checksums.'],
-  ['damagedSegments', 'damaged_segments_total', 'Corrupt segments found.'],
+  [
+    'damagedSegments',
+    'damaged_segments_total',
+    'Corrupt segments found. A replica that starts damaged counts as one at least.',
+  ],
   ['repairedSegments', 'repaired_segments_total', 'Corrupt segments that were repaired, and lack no records.'],
   ['cleanedLogs', 'cleaner_passes_total', 'Compaction passes of the log cleaner, each over one partition.'],
   ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes read by the log cleaner.'],

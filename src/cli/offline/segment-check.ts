@@ -6,6 +6,7 @@ import { BatchOrder } from '../../log/batch-order.ts'
 import { type Damage, NO_OFFSET } from '../../log/damage.ts'
 import { type BatchVisitor, forEachBatch } from '../../log/read/batch-iteration.ts'
 import type { RecoveredLog } from '../../log/recovered-log.ts'
+import { EpochCheck } from '../../log/segment/epoch-check.ts'
 import { checkerOfIndexFiles, IndexCheck } from '../../log/segment/index-check.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import { BlockSums, differences, readChecksums } from '../../log/segment/segment-checksums.ts'
@@ -15,6 +16,7 @@ import {
   batchBaseOffset,
   batchBytes,
   batchLastOffset,
+  batchLeaderEpoch,
   batchMaxTimestamp,
   isBatchIntact,
 } from '../../wire/record-batch.ts'
@@ -33,7 +35,7 @@ export interface SegmentCheckOptions {
 /** Resolves to the faults of each file. There are none if the log is intact. */
 export async function checkSegments(options: SegmentCheckOptions, log: RecoveredLog): Promise<string[]> {
   const faults: string[] = []
-  const batches = new Batches(options, log.segments[0]!.baseOffset)
+  const batches = new Batches(options, log)
   for (const [i, segment] of log.segments.entries()) {
     if (segment.drainedBytes === 0) continue
     const name = segment.path.slice(segment.identity.directory.length + 1)
@@ -65,11 +67,13 @@ export function faultsOf({ holes, missingCount, segments, refetchOffset, isShort
 /** Checks the batches of one log, across segment boundaries. */
 class Batches {
   readonly #options: SegmentCheckOptions
+  readonly #log: RecoveredLog
   readonly #order: BatchOrder
 
-  constructor(options: SegmentCheckOptions, firstOffset: number) {
+  constructor(options: SegmentCheckOptions, log: RecoveredLog) {
     this.#options = options
-    this.#order = new BatchOrder(firstOffset, options.leaderEpochMax, options.hasGaps)
+    this.#log = log
+    this.#order = new BatchOrder(log.segments[0]!.baseOffset, options.leaderEpochMax, options.hasGaps)
   }
 
   get nextOffset(): number {
@@ -84,8 +88,12 @@ class Batches {
     const sums = new BlockSums(drainedBytes, native.crc32c)
     let fault = 'no batch begins there'
     let position = 0
+    const epochs = new EpochCheck(this.#log.leaderEpochs)
     const visitor: BatchVisitor = {
       mayFollow: (view, at) => {
+        // A repair does not bring back batches whose records are deleted.
+        const baseOffset = batchBaseOffset(view, at)
+        if (baseOffset > this.nextOffset && baseOffset <= this.#log.logStartOffset) this.#order.nextOffset = baseOffset
         const isTooLong = batchBytes(view, at) > LONGEST_BATCH_BYTES
         const error = isTooLong ? 'a batch is longer than any valid one' : this.#order.validate(view, at)
         if (error !== null) fault = error
@@ -105,6 +113,7 @@ class Batches {
         if (indexes instanceof IndexCheck) {
           indexes.onBatch(position, batchLastOffset(view, at), batchMaxTimestamp(view, at))
         }
+        epochs.onBatch(position, baseOffset, batchLeaderEpoch(view, at))
         this.#order.take(view, at)
         position += bytes.length
         return true
@@ -117,6 +126,8 @@ class Batches {
     }
     const end = await forEachBatch({ read }, 0, drainedBytes, visitor)
     if (end < drainedBytes) return `corrupt at byte ${end} of ${drainedBytes}: ${fault}`
+    const [wrongAt] = epochs.end()
+    if (wrongAt !== undefined) return `corrupt at byte ${wrongAt} of ${drainedBytes}: a batch has a wrong leader epoch`
     if (indexes instanceof IndexCheck) indexes.end(drainedBytes)
     const damage = checksums === null ? undefined : differences(checksums, sums.blocks)[0]
     return damage === undefined ? null : `corrupt between byte ${damage.from} and ${damage.to}: its checksum differs`

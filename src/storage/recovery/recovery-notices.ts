@@ -5,6 +5,7 @@ import type { JournalReader } from '../../journal/journal-reader.ts'
 import { manifestPath } from '../../journal/manifest.ts'
 import type { Disk } from '../../lib/env.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
+import { COUNTER, type Counters } from '../../observe/counters.ts'
 import { warnOfDamagedFile } from '../../observe/damaged-file.ts'
 import type { Log } from '../../observe/log.ts'
 import { SET_ASIDE_BYTES_MAX, setRangeAside } from '../disk/set-aside.ts'
@@ -14,6 +15,7 @@ export interface RecoveryNoticesOptions {
   readonly directory: string
   readonly wallMs: number
   readonly log: Log
+  readonly counters: Counters
   /** Has the log repaired. */
   readonly onDamaged: (log: PartitionLog) => void
 }
@@ -48,7 +50,8 @@ export class RecoveryNotices {
     }
     if (damage === null) return
     if (!damage.hasLoss) {
-      log.warn(`a journal is torn or damaged where it has no acknowledged records: ${damage.fault}`)
+      const where = isManifestDamaged ? 'is not known to have' : 'has no'
+      log.warn(`a journal is torn or damaged where it ${where} acknowledged records: ${damage.fault}`)
       return
     }
     const setAsidePaths: (string | null)[] = []
@@ -56,10 +59,14 @@ export class RecoveryNotices {
     log.error({ setAsidePaths }, `a journal is damaged, and only its intact records are recovered: ${damage.fault}`)
   }
 
-  onDamagedLog(damaged: PartitionLog): void {
-    const { log, onDamaged } = this.#options
+  /** `isNew` says that the last run did not know of any damage to this log. */
+  onDamagedLog(damaged: PartitionLog, isNew: boolean): void {
+    const { log, counters, onDamaged } = this.#options
+    const { isEmpty, segments } = damaged.damage!
     const { topic, partition } = damaged.identity
-    if (!damaged.damage!.isEmpty) log.warn({ topic, partition }, 'a replica starts damaged, and may lack records')
+    // A repair may be over before the next scrape, so only the counter can raise an alert.
+    if (isNew && !isEmpty) counters.add(COUNTER.damagedSegments, Math.max(1, segments.size))
+    if (!isEmpty) log.warn({ topic, partition }, 'a replica starts damaged, and may lack records')
     onDamaged(damaged)
   }
 

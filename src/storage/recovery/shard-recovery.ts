@@ -140,8 +140,9 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
     const entries = journalEntries.get(topicId, partition) ?? NO_ENTRIES
     if (starts.size > 0 || entries.logStartOffset > 0) await restoreLogStart(options, log, evidence)
     takeLastEpoch(log, rows.get(topicId, partition), entries)
+    correctEpochStarts(log, entries)
   }
-  const shortReplicas = await settleDamage(options)
+  const shortReplicas = await settleDamage(options, rows)
   manager.beginEpochs()
   const local = checkpoints.find(({ shard }) => shard === options.shardIndex)
   return {
@@ -159,15 +160,18 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
 }
 
 /** Lets the damaged logs go on that have no other replica. Resolves to those of the others that must not lead. */
-async function settleDamage({ manager, drainer, notices }: ShardRecoveryOptions): Promise<DamageMark[]> {
+async function settleDamage(
+  { manager, drainer, notices }: ShardRecoveryOptions,
+  rows: Evidence['rows'],
+): Promise<DamageMark[]> {
   const shortReplicas: DamageMark[] = []
   for (const log of manager.logs) {
     if (log.damage === null) continue
     // A log that was kept in memory before its damage showed is drained too, because a row cannot end with a hole there.
     await drainer.drainTo(log, log.endOffset)
     settleEnd(log, manager.isOnlyReplica(log))
-    notices.onDamagedLog(log)
     const { topicId, partition } = log.identity
+    notices.onDamagedLog(log, rows.get(topicId, partition)?.damage === undefined)
     if (log.damage.isShort) shortReplicas.push({ topicId, partition, isDamaged: true })
   }
   return shortReplicas
@@ -253,9 +257,20 @@ function takeLastEpoch(
   for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, journalEntries.leaderEpochs.at(-1)]) {
     if (last?.[1] === endOffset && last[0] > leaderEpochs.latest()) leaderEpochs.assign(last[0], endOffset)
   }
-  if (log.damage === null) return
-  // If an epoch's first batch is damaged, the later ones make it begin too late, and a follower would truncate too little.
-  for (const [epoch, startOffset] of journalEntries.leaderEpochs) leaderEpochs.beginEarlier(epoch, startOffset)
+}
+
+/**
+ * No checksum covers a batch's leader epoch. If one at the border of two epochs is damaged, the segments say that an epoch began
+ * elsewhere, and a follower of this replica would truncate too little. The journal knows better.
+ */
+function correctEpochStarts(log: PartitionLog, { leaderEpochs }: JournalEntries): void {
+  for (const [epoch, startOffset] of leaderEpochs) {
+    const offset = startOffset > log.endOffset ? -1 : log.leaderEpochs.correctStart(epoch, startOffset)
+    // In a log with gaps or holes there may be no batch at that offset. The scrubber finds one that there is.
+    if (offset < log.localStartOffset || log.hasGaps || log.damage?.isShort) continue
+    // The repair corrects the batch, before a follower can copy it.
+    log.changeDamage().segments.add(log.segmentOf(offset).baseOffset)
+  }
 }
 
 /** Keys the offsets by `topic partition`. */

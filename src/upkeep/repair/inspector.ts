@@ -8,6 +8,7 @@ import { Limited } from '../../lib/limited.ts'
 import { readAround } from '../../lib/read-around.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { scanSegment } from '../../log/read/segment-scan.ts'
+import { contradictsEpochs } from '../../log/segment/epoch-check.ts'
 import { indexTurns } from '../../log/segment/index-turns.ts'
 import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import type { Segment } from '../../log/segment/segment.ts'
@@ -16,15 +17,7 @@ import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { Log } from '../../observe/log.ts'
 import type { FileChanges } from '../../storage/disk/file-changes.ts'
 import { BATCH_HEADER_BYTES, batchBaseOffset, batchLeaderEpoch } from '../../wire/record-batch.ts'
-import {
-  contradictsEpochs,
-  type Findings,
-  inspectSegment,
-  isFinal,
-  MISSING_FILE,
-  openIfThere,
-  scanRulesOf,
-} from './segment-inspection.ts'
+import { type Findings, inspectSegment, isFinal, MISSING_FILE, openIfThere, scanRulesOf } from './segment-inspection.ts'
 
 const READS_AT_ONCE = 4
 const INSPECTIONS_AT_ONCE = 2
@@ -126,7 +119,7 @@ export class Inspector {
           onBatch: (_batch, view, at) => {
             const baseOffset = batchBaseOffset(view, at)
             if (baseOffset > offset) batchesAfter++
-            if (contradictsEpochs(log, baseOffset, batchLeaderEpoch(view, at))) isIntact = false
+            if (contradictsEpochs(log.leaderEpochs, baseOffset, batchLeaderEpoch(view, at))) isIntact = false
           },
           onDamage: () => {
             isIntact = false

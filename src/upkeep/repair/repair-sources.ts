@@ -8,6 +8,7 @@
 import type { Crc32c } from '../../lib/crc32c.ts'
 import { NO_OFFSET } from '../../log/damage.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
+import { contradictsEpochs } from '../../log/segment/epoch-check.ts'
 import type { OffsetRange } from '../../model/damage.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -17,7 +18,6 @@ import {
   batchLeaderEpoch,
   isBatchIntactAt,
 } from '../../wire/record-batch.ts'
-import { contradictsEpochs } from './segment-inspection.ts'
 
 export interface Peer {
   readonly brokerId: number
@@ -180,7 +180,7 @@ export class RepairSources {
     const refetchOffset = this.#log.damage?.refetchOffset ?? NO_OFFSET
     const isKnown =
       this.#log.leaderEpochs.at(baseOffset) >= 0 && (refetchOffset === NO_OFFSET || baseOffset < refetchOffset)
-    if (isKnown) return !contradictsEpochs(this.#log, baseOffset, epoch)
+    if (isKnown) return !contradictsEpochs(this.#log.leaderEpochs, baseOffset, epoch)
     return peer.isInSync && reach === 'committed'
   }
 

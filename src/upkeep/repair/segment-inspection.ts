@@ -6,6 +6,7 @@ import { type Disk, DiskError, type DiskFile } from '../../lib/env.ts'
 import { isBadBlock, type Readable, readAround } from '../../lib/read-around.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { type ScanRules, scanSegment } from '../../log/read/segment-scan.ts'
+import { EpochCheck } from '../../log/segment/epoch-check.ts'
 import { checkerOfIndexFiles, IndexCheck } from '../../log/segment/index-check.ts'
 import type { CorruptRange, Segment } from '../../log/segment/segment.ts'
 import { BlockSums, differences, readChecksums, type SegmentChecksums } from '../../log/segment/segment-checksums.ts'
@@ -93,7 +94,7 @@ export async function inspectSegment(
   const { checksums, indexes } = isFinal(log, segment) ? await sidecarsOf(disk, segment, file, crc32c) : NO_SIDECARS
   const rules = scanRulesOf(log, segment, crc32c)
   const sums = new BlockSums(rules.size, crc32c)
-  const epochs = new EpochCheck(log)
+  const epochs = new EpochCheck(log.leaderEpochs)
   const indexCheck = indexes instanceof IndexCheck ? indexes : null
   let fault: string | null = null
   let hasOldFormat = false
@@ -161,35 +162,4 @@ async function isOldMessageAt(file: Readable, { from, to }: CorruptRange): Promi
   const message = new Uint8Array(length)
   await readAround(file, message, from)
   return crc32(message.subarray(OLD_CRC_FROM)) === view.getUint32(BATCH_OVERHEAD_BYTES)
-}
-
-/**
- * Finds the batches whose leader epoch contradicts the epoch cache. Several in a row that agree with each other are
- * believed, because the cache of a log from Apache Kafka may lack epochs.
- */
-class EpochCheck {
-  readonly #log: PartitionLog
-  readonly #wrong = new Set<number>()
-  #lastEpoch: number | null = null
-  #lastPosition = -1
-
-  constructor(log: PartitionLog) {
-    this.#log = log
-  }
-
-  onBatch(position: number, baseOffset: number, epoch: number): void {
-    if (epoch === this.#lastEpoch) this.#wrong.delete(this.#lastPosition)
-    else if (contradictsEpochs(this.#log, baseOffset, epoch)) this.#wrong.add(position)
-    this.#lastEpoch = epoch
-    this.#lastPosition = position
-  }
-
-  end(): ReadonlySet<number> {
-    return this.#wrong
-  }
-}
-
-export function contradictsEpochs({ leaderEpochs }: PartitionLog, baseOffset: number, epoch: number): boolean {
-  const expected = leaderEpochs.at(baseOffset)
-  return expected >= 0 && epoch !== expected
 }
