@@ -16,6 +16,7 @@ import { getInt64Little, setInt64Little } from '../lib/int64.ts'
 import { readAround } from '../lib/read-around.ts'
 import { journalPath, SHARD_FILE } from './checkpoint.ts'
 import { CorruptJournalError } from './corrupt-journal-error.ts'
+import { WRITE_ALIGNMENT } from './write-format.ts'
 
 const MANIFEST_BYTES = 24
 const CHECKSUM_AT = 20
@@ -117,9 +118,12 @@ export async function requireFiles(place: JournalPlace, { files, fileBytes }: Ex
   }
 }
 
-/** All files of a journal are equally long, so this stands in for the length in a manifest that is damaged. */
+/**
+ * All files of a journal are equally long, so this stands in for the length in a manifest that is damaged. No file is shorter than
+ * a write.
+ */
 export async function longestFileBytes(place: JournalPlace): Promise<number> {
-  let bytes = 0
+  let bytes = WRITE_ALIGNMENT
   for (const number of await journalNumbers(place)) {
     bytes = Math.max(bytes, await place.disk.sizeOf(journalPath(place.directory, place.shard, number)))
   }

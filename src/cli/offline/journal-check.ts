@@ -60,12 +60,11 @@ export class JournalCheck {
     for (const { place, isManifestDamaged, damage } of journals) {
       if (isManifestDamaged) {
         const detail = 'its checksum is wrong, so the next start cannot tell whether the journal is complete'
-        this.#reportFile(manifestPath(place), 'torn', detail)
+        this.#reportFile(manifestPath(place), 'damaged', detail)
       }
       if (damage === null) continue
-      const outcome = damage.hasLoss
-        ? 'the next start recovers only its intact records'
-        : 'no acknowledged record is missing'
+      const noLoss = `no acknowledged record is ${isManifestDamaged ? 'known to be ' : ''}missing`
+      const outcome = damage.hasLoss ? 'the next start recovers only its intact records' : noLoss
       const verdict = damage.hasLoss ? 'damaged' : 'torn'
       this.#options.report({ log: 'journal', verdict, detail: `${damage.fault}; ${outcome}` })
     }
