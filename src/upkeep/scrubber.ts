@@ -17,6 +17,8 @@ import { inspectSegment, isFinal, openIfThere, type SegmentFile } from './repair
 const LOGS_PER_TICK = 2048
 /** The longest interval between two searches for segments that are due. */
 const SWEEP_MS_MAX = 60_000
+/** An interval has at least this many searches, so that no segment is read much later than it is due. */
+const SWEEPS_MIN = 4
 const PIECE_BYTES = 256 << 10
 /** The throttle charges this much for reading a checksum file. */
 const SIDECAR_BYTES = 16 << 10
@@ -99,7 +101,7 @@ export class Scrubber {
   }
 
   get #sweepMs(): number {
-    return Math.min(SWEEP_MS_MAX, this.#options.intervalMs)
+    return Math.min(SWEEP_MS_MAX, this.#options.intervalMs / SWEEPS_MIN)
   }
 
   /** Searches some more logs for segments that are due. */
