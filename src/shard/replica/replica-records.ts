@@ -89,6 +89,8 @@ export class ReplicaRecords implements PeerRequests {
 
   async leaderEndOffset(brokerId: number, log: PartitionLog): Promise<number | null> {
     const found = await this.#listOffset(brokerId, log, LATEST, log.partition.leaderEpoch)
+    if (found?.errorCode === ErrorCode.TopicAuthorizationFailed) this.#denied.add(log)
+    else if (found?.errorCode === ErrorCode.None) this.#denied.delete(log)
     return found?.errorCode === ErrorCode.None ? found.offset : null
   }
 
