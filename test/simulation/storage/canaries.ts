@@ -129,7 +129,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-trusted-across-a-checkpoint': {
     breaks: LOSES_SYNCED,
-    seed: 90,
+    seed: 94,
     install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
   },
   'written-once-before-its-row': {
@@ -144,7 +144,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'torn-journal-write-replayed': {
     breaks: TAKES_GARBAGE,
-    seed: 7,
+    seed: 11,
     install: () => replaceMethod(BatchCheck.prototype, 'isIntact', () => () => true),
   },
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
@@ -166,12 +166,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
-    seed: 11,
+    seed: 25,
     install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
-    seed: 61,
+    seed: 124,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
@@ -225,7 +225,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'batches-left-for-readers-taken-for-new': {
     breaks: /is found damaged|ends at \d+, but was synced to/,
-    seed: 77,
+    seed: 81,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -346,7 +346,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: TAKES_GARBAGE,
-    seed: 58,
+    seed: 69,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
@@ -369,7 +369,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-forgets-producers': {
     breaks: FORGETS_PRODUCER,
-    seed: 3,
+    seed: 4,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -428,7 +428,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'snapshots-outlive-a-truncation': {
     breaks: FORGETS_PRODUCER,
-    seed: 29,
+    seed: 51,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -454,7 +454,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     breaks: /index: another task is writing this file/,
-    seed: 63,
+    seed: 69,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')
