@@ -369,12 +369,12 @@ export class FakeFile implements DiskFile {
     return part.length
   }
 
-  /** As the kernel sends a part of it. */
   /** Whether the last truncation has cut off the byte before this position. */
   wasCutBefore(position: number): boolean {
     return position <= this.inode.lengthBeforeCut
   }
 
+  /** As the kernel sends a part of it. */
   readNow(position: number, length: number): Uint8Array {
     return this.inode.live.subarray(position, position + length)
   }
