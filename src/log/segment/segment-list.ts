@@ -121,7 +121,7 @@ export class SegmentList {
     active.openedAtMs = this.#rolls.wallMs
     active.rollChance = this.#rolls.chance()
     if (active.appendedBytes > 0) return
-    // An empty segment is intact. Otherwise the scrubber would read a busy partition's batches twice.
+    // An empty segment counts as checked, so that the scrubber does not read its batches both now and when it is sealed.
     active.checkedMs = this.#rolls.wallMs
     active.awaitsChecksums = true
   }

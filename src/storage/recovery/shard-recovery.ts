@@ -260,7 +260,7 @@ function takeLastEpoch(
 }
 
 /**
- * No checksum covers a batch's leader epoch. If one at the border of two epochs is damaged, the segments say that an epoch began
+ * No checksum covers a batch's leader epoch. If one at the boundary of two epochs is damaged, the segments say that an epoch began
  * elsewhere, and a follower of this replica would truncate too little. The journal knows better.
  */
 function correctEpochStarts(log: PartitionLog, { leaderEpochs }: JournalEntries): void {
