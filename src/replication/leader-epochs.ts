@@ -16,6 +16,8 @@ export class LeaderEpochs {
   #latest = -1
   /** The number of entries that are in the file. */
   storedCount = 0
+  /** An earlier run left the file correct for a log whose segments end at this offset. It is -1 if that is not known. */
+  inheritedEndOffset = -1
 
   /** Builds the cache from (epoch, start offset) pairs. */
   static of(pairs: readonly (readonly [number, number])[]): LeaderEpochs {

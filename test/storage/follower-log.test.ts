@@ -182,6 +182,17 @@ test('journal, checkpoints and segments of the first release open with every rec
   expect(node.logOf('t', 2).logStartOffset).toBe(1)
 })
 
+test("Kafka's file has a leader epoch that began after a restart, in a segment of the run before", async () => {
+  const first = await startOn(new FakeDisk(), 1)
+  await follow(first, batchAt(0, 3, [0, 1, 2], 2))
+  await first.close()
+  const second = await startOn(first.disk, 2)
+  await follow(second, batchAt(3, 1, [0], 4))
+  await second.close()
+  const stored = second.disk.bytesOf('data/t-0/leader-epoch-checkpoint')
+  expect(new TextDecoder().decode(stored)).toBe('0\n2\n2 0\n4 3\n')
+})
+
 describe('a leader epoch of this node that has no record', () => {
   const epochsOf = (node: SmallNode) => node.logOf('t', 0).leaderEpochs.pairs()
 

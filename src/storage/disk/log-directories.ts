@@ -27,6 +27,15 @@ export async function clearOtherTopic(
   return true
 }
 
+function hasOtherRecordsThanInherited({
+  isClosed,
+  localStartOffset,
+  drainedOffset,
+  leaderEpochs,
+}: PartitionLog): boolean {
+  return !isClosed && drainedOffset > localStartOffset && drainedOffset !== leaderEpochs.inheritedEndOffset
+}
+
 /** A partition's use of its path, from `ensure` or `leave` on. */
 interface Tenant {
   topicId: string
@@ -64,12 +73,16 @@ export class LogDirectories {
   }
 
   /**
-   * Writes Kafka's `leader-epoch-checkpoint`, if the epochs have changed and the directory exists or is being created.
+   * Writes Kafka's `leader-epoch-checkpoint`, if the epochs have changed and this run uses the directory. A partition that
+   * was only elected since the start keeps its file, so that a restart costs no write for each idle partition.
    */
-  async storeLeaderEpochs({ identity, leaderEpochs }: PartitionLog): Promise<void> {
+  async storeLeaderEpochs(log: PartitionLog): Promise<void> {
+    const { identity, leaderEpochs } = log
+    if (leaderEpochs.storedCount === leaderEpochs.count) return
+    // A log that goes on in the segment of an earlier run has had no other reason to ask for its directory.
+    if (!this.#tenants.has(identity.directory) && hasOtherRecordsThanInherited(log)) await this.ensure(identity)
     const tenant = this.#tenants.get(identity.directory)
-    if (leaderEpochs.storedCount === leaderEpochs.count || tenant?.topicId !== identity.topicId) return
-    if (tenant.made === null || tenant.left !== null) return
+    if (tenant?.topicId !== identity.topicId || tenant.made === null || tenant.left !== null) return
     // Left to the next checkpoint. The previous tenant may be waiting for this checkpoint, so waiting for it would
     // deadlock.
     if (tenant.before !== null) return

@@ -247,7 +247,7 @@ async function recoverFromRow(
     logStartOffset: checkpointRow.logStartOffset,
     endOffset: checkpointRow.drainedOffset,
     segments,
-    leaderEpochs: LeaderEpochs.of(checkpointRow.leaderEpochs),
+    leaderEpochs: epochsOf(checkpointRow),
     producers: await producersOf(options, bases, checkpointRow),
     transactions: null,
   }
@@ -327,7 +327,7 @@ async function recoverOnward(
   const { segmentBaseOffset, segmentBytes, drainedOffset } = checkpointRow
   const isThere = bases.includes(segmentBaseOffset)
   const producers = (await producersOf(options, bases, checkpointRow)) ?? new ProducerState()
-  const leaderEpochs = LeaderEpochs.of(checkpointRow.leaderEpochs)
+  const leaderEpochs = epochsOf(checkpointRow)
   const walked: Walked = { endOffset: drainedOffset, segments: [], leaderEpochs, producers, transactions: null }
   let from = segmentBaseOffset
   if (logStartOffset >= drainedOffset) {
@@ -469,4 +469,11 @@ function restoreProducers(checkpointRow: PartitionCheckpoint): ProducerState | n
     }
   }
   return producers
+}
+
+/** A checkpoint stores Kafka's file of leader epochs before it writes the row. */
+function epochsOf({ leaderEpochs, drainedOffset }: PartitionCheckpoint): LeaderEpochs {
+  const epochs = LeaderEpochs.of(leaderEpochs)
+  epochs.inheritedEndOffset = drainedOffset
+  return epochs
 }
