@@ -37,7 +37,8 @@ export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) =
       minVersionLevel: level,
     })),
   })
-  return { ...response, conditionalAppend: request.clientSoftwareName === 'millrace' }
+  const isOwnClient = request.clientSoftwareName === 'millrace'
+  return { ...response, conditionalAppend: isOwnClient, unattemptedRelease: isOwnClient }
 })
 
 /** Another node may have taken over the address in a client's metadata. As in Kafka, a controller listener does not check that. */
@@ -94,5 +95,6 @@ export function emptyResponse(errorCode: ErrorCode): Unthrottled<ApiVersionsResp
     finalizedFeatures: [],
     zkMigrationReady: false,
     conditionalAppend: false,
+    unattemptedRelease: false,
   }
 }

@@ -7,7 +7,6 @@ import { formatAddress } from '../config/listeners.ts'
 import { checkOptions, type OptionKind } from '../config/options.ts'
 import { loadSettings, requireLoneNode } from '../config/settings.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
-import { requireLinux } from '../lib/platform.ts'
 import { notePlatform } from '../native/load.ts'
 import { createLog } from '../observe/log.ts'
 import { startLoneBroker } from './broker.ts'
@@ -93,7 +92,6 @@ export class Broker {
     checkOptions('Broker.start', options, OPTIONS)
     const { memory = false, shards = memory ? 0 : undefined, topics = [] } = options
     checkTopics('Broker.start', topics)
-    if (!memory) requireLinux('A broker on disk')
     notePlatform()
     const directory = memory ? await ScratchDirectory.make(true) : null
     const removeDirectory = async () => directory?.remove()

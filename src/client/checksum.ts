@@ -1,6 +1,7 @@
 // The client's CRC-32C. It uses the processor's instruction where a prebuilt library exists, and tables elsewhere.
-import { createRequire } from 'node:module'
+
 import type { Crc32c } from '../lib/crc32c.ts'
+import { optionalLibrary } from '../lib/libraries.ts'
 import { crc32c as byTables } from '../native/stand-in/crc32c.ts'
 
 /** Below this length the call costs more than it saves. */
@@ -15,10 +16,7 @@ export const crc32c: Crc32c = (bytes, offset, length, seed) => {
 }
 
 function load(): Crc32c {
-  try {
-    const library: typeof import('@node-rs/crc32') = createRequire(import.meta.url)('@node-rs/crc32')
-    return (bytes, offset, length, seed) => library.crc32c(bytes.subarray(offset, offset + length), seed)
-  } catch {
-    return byTables
-  }
+  const library = optionalLibrary<typeof import('@node-rs/crc32')>('@node-rs/crc32')
+  if (library === null) return byTables
+  return (bytes, offset, length, seed) => library.crc32c(bytes.subarray(offset, offset + length), seed)
 }

@@ -106,6 +106,8 @@ export class Client {
   readonly address: Address
   /** @internal */
   readonly servesConditionalAppend: boolean
+  /** @internal */
+  readonly servesUnattemptedRelease: boolean
   readonly #connection: Connection
   readonly #security: ClientSecurity
   /** It is null without SASL. */
@@ -141,10 +143,11 @@ export class Client {
     address: Address,
     connection: Connection,
     security: ClientSecurity,
-    { apiKeys, supportedFeatures, conditionalAppend }: ApiVersionsResponse,
+    { apiKeys, supportedFeatures, conditionalAppend, unattemptedRelease }: ApiVersionsResponse,
   ) {
     this.address = address
     this.servesConditionalAppend = conditionalAppend
+    this.servesUnattemptedRelease = unattemptedRelease
     this.#connection = connection
     this.#security = security
     this.#session = security.login && new Session(security.login, formatAddress(address))

@@ -58,6 +58,8 @@ interface InFlight {
   readonly reject: (error: Error) => void
 }
 
+/** Load balancers and NAT gateways forget a silent connection after one minute at the earliest. */
+const KEEP_ALIVE_MS = 30_000
 const READ_BYTES = 256 << 10
 /** All plaintext sockets of a thread read into this, because Node would allocate for every 64 KiB. */
 let readBuffer: Buffer | undefined
@@ -113,25 +115,26 @@ export class Connection {
       const failed = `cannot connect to ${host}:${port}`
       let stream = socket
       const fail = (error: ConnectionError) => {
-        clearTimeout(timer)
+        cancelTimeout()
         stream.destroy()
         reject(error)
       }
-      const timer = setTimeout(() => {
-        fail(
-          new ConnectionError(`${failed}: no ${stream === socket ? 'response' : 'TLS handshake'} in ${timeoutMs} ms`),
-        )
-      }, timeoutMs)
+      const giveUp = () => {
+        const step = stream === socket ? 'response' : 'TLS handshake'
+        fail(new ConnectionError(`${failed}: no ${step} in ${timeoutMs} ms`))
+      }
+      const cancelTimeout = startTimeout(timeoutMs, () => undefined, giveUp)
       const onError = (error: Error) => {
         if (stream !== socket) return fail(handshakeFailure(failed, error))
         fail(new ConnectionError(`${failed}: ${reasonOf(error)}`, isConnectionRefused(error)))
       }
       const onReady = () => {
-        clearTimeout(timer)
+        cancelTimeout()
         stream.off('error', onError)
         resolve(new Connection(stream, clientId, timeoutMs, security))
       }
       socket.on('error', onError).once('connect', () => {
+        socket.setKeepAlive(true, KEEP_ALIVE_MS)
         if (security.tls === null) return onReady()
         try {
           stream = startTls(socket, host, security.tls).on('error', onError).once('secureConnect', onReady)

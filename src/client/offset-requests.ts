@@ -63,7 +63,7 @@ export async function stableOffsetsOf(coordinator: Client, groupId: string, want
   return found
 }
 
-/** Without a member, the coordinator takes the offsets only while the group is empty. */
+/** The coordinator takes these offsets only while the group is empty. */
 export async function commitOffsets(
   coordinator: Client,
   groupId: string,
@@ -72,11 +72,17 @@ export async function commitOffsets(
     readonly epoch?: number
     readonly metadata?: string
   })[],
-  member = { memberId: '', generationIdOrMemberEpoch: -1 },
 ) {
   const topics = topicRows(offsets, ({ newOffset, epoch = -1, metadata = '' }) => {
     return { committedOffset: newOffset, committedLeaderEpoch: epoch, committedMetadata: metadata }
   }).map((topic) => ({ ...topic, topicId: ZERO_UUID }))
-  const request = { groupId, ...member, groupInstanceId: null, retentionTimeMs: -1, topics }
+  const request = {
+    groupId,
+    memberId: '',
+    generationIdOrMemberEpoch: -1,
+    groupInstanceId: null,
+    retentionTimeMs: -1,
+    topics,
+  }
   return (await coordinator.request(offsetCommit, request)).topics
 }

@@ -1,6 +1,7 @@
 // Sends a request to a schema registry, with the TLS settings and the login that the client has for the brokers.
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
+import type { RequestOptions } from 'node:https'
 import { isLoopback } from '../config/listeners.ts'
 import { boundedBytes } from '../lib/bounded-bytes.ts'
 import { contextOptionsOf } from '../native/node-tls-options.ts'
@@ -25,11 +26,14 @@ export async function callRegistry(
 ) {
   const { request } =
     url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')
+  // That name is the brokers'.
+  const { servername: _, ...forRegistry } = tls?.forNode ?? {}
   const sent = request(url, {
     ...{ method, path: url.pathname.replace(/\/$/, '') + path, signal: AbortSignal.timeout(TIMEOUT_MS) },
     headers: { 'content-type': 'application/vnd.schemaregistry.v1+json', ...(await authorizationOf(url, login)) },
     ...(tls && contextOptionsOf(tls)),
     ...(tls?.checksHostName === false && { checkServerIdentity: () => undefined }),
+    ...(forRegistry as RequestOptions),
   })
   // An error after the response has begun ends its stream too.
   sent.on('error', () => undefined).end(body && JSON.stringify(body))

@@ -1,6 +1,7 @@
 // Builds ShareFetch and ShareAcknowledge requests (KIP-932), and turns their responses into plain objects.
 import { groupBy } from '../lib/group-by.ts'
 import type { Uuid } from '../model/uuid.ts'
+import type { AcknowledgementBatch } from '../share/contract.ts'
 import {
   readShareFetchResponse,
   ShareFetchRequest,
@@ -30,7 +31,7 @@ export interface SharePartitionRequest {
   readonly topicId: Uuid
   readonly partition: number
   /** The ranges ascend. Each has one type, or one for each offset: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. */
-  readonly acknowledgements?: readonly (OffsetRange & { readonly acknowledgeTypes: readonly number[] })[]
+  readonly acknowledgements?: readonly AcknowledgementBatch[]
 }
 
 export interface ShareRequest {

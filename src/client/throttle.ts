@@ -4,6 +4,12 @@
 import { realClock } from '../lib/real-env.ts'
 import { TIMER_MS_MAX } from '../lib/timers.ts'
 
+/** A timer that is this late has waited for synchronous code, and not merely for the processor. */
+const BLOCKED_MS = 200
+/** This is several round trips between continents. A login with TLS and SCRAM takes seven turns of the event loop. */
+const GRACE_MS = 500
+const GRACES_MAX = 10
+
 export class Throttle {
   /** The end of the last pause, by the monotonic clock. */
   untilMs = Number.NEGATIVE_INFINITY
@@ -35,17 +41,30 @@ export class Throttle {
   }
 }
 
-/** Returns the function that cancels the timeout. `throttle` returns nothing while the connection is being opened. */
+/**
+ * Returns the function that cancels the timeout. `throttle` returns nothing while the connection is being opened.
+ *
+ * Timers run before sockets are read. So after the event loop was blocked, the response gets some more time to be noticed.
+ */
 export function startTimeout(
   timeoutMs: number,
   throttle: () => Throttle | undefined,
   onTimeout: () => void,
 ): () => void {
+  let timer: NodeJS.Timeout
+  let dueMs = 0
+  let graceCount = 0
+  const wait = (ms: number) => {
+    dueMs = realClock.nowMs() + ms
+    timer = setTimeout(onDue, Math.min(ms, TIMER_MS_MAX))
+  }
   const onDue = () => {
-    const leftMs = (throttle()?.excusedUntilMs ?? Number.NEGATIVE_INFINITY) + timeoutMs - realClock.nowMs()
-    if (leftMs > 0) timer = setTimeout(onDue, Math.min(leftMs, TIMER_MS_MAX))
+    const nowMs = realClock.nowMs()
+    const leftMs = (throttle()?.excusedUntilMs ?? Number.NEGATIVE_INFINITY) + timeoutMs - nowMs
+    if (leftMs > 0) wait(leftMs)
+    else if (nowMs - dueMs > BLOCKED_MS && graceCount++ < GRACES_MAX) wait(GRACE_MS)
     else onTimeout()
   }
-  let timer = setTimeout(onDue, timeoutMs)
+  wait(timeoutMs)
   return () => clearTimeout(timer)
 }

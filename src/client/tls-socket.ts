@@ -45,6 +45,7 @@ export function startTls(socket: Socket, host: string, tls: NonNullable<ClientSe
     // Without this, NODE_TLS_REJECT_UNAUTHORIZED could switch the verification off.
     rejectUnauthorized: true,
     ...(!tls.checksHostName && { checkServerIdentity: () => undefined }),
+    ...tls.forNode,
   })
 }
 

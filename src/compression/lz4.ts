@@ -7,9 +7,11 @@
 // A frame that Kafka's Java client cannot read is rejected, as in native/records/unpack_lz4.cc: one with dependent blocks, a
 // dictionary, or a wrong checksum of its header or of a block. Bytes after its end are ignored, and so is the content
 // checksum.
-import { createRequire } from 'node:module'
+
 import { joinAndFree } from '../lib/free-now.ts'
+import { optionalLibrary } from '../lib/libraries.ts'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
+import { plainLz4 } from './plain/lz4.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const MAGIC = 0x184d2204
@@ -102,6 +104,6 @@ function corrupt(what: string, options?: ErrorOptions): CorruptCompressionError 
 }
 
 function load(): Lz4 {
-  library ??= createRequire(import.meta.url)('lz4-napi') as Lz4
+  library ??= optionalLibrary<Lz4>('lz4-napi') ?? plainLz4
   return library
 }

@@ -4,9 +4,11 @@
 //   xerial: 82 'SNAPPY' 00, version, oldest compatible version; then blocks, each after its length. All are int32.
 //
 // The two versions are ignored, because clients have written them in either byte order.
-import { createRequire } from 'node:module'
+
 import { joinAndFree } from '../lib/free-now.ts'
+import { optionalLibrary } from '../lib/libraries.ts'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
+import { plainSnappy } from './plain/snappy.ts'
 
 const MAGIC = Buffer.from([0x82, ...Buffer.from('SNAPPY'), 0])
 const MAGIC_START = MAGIC.readUInt32BE()
@@ -82,6 +84,6 @@ function declaredLength(block: Buffer): number {
 }
 
 function load(): Snappy {
-  library ??= createRequire(import.meta.url)('snappy') as Snappy
+  library ??= optionalLibrary<Snappy>('snappy') ?? plainSnappy
   return library
 }

@@ -2,8 +2,8 @@
 //
 // Thread: each has its own instance, whose memory grows to fit the largest batch and never shrinks.
 import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
+import { ownRequire, requireFrom } from '../lib/libraries.ts'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
 
 /** The functions return a length or a negative error code. This code means that the output buffer is too small. */
@@ -29,6 +29,7 @@ declare const WebAssembly: {
 }
 
 let loaded: Zstd | undefined
+let entryPath: string | null | undefined
 
 export function compressByWasm(bytes: Uint8Array, level: number): Uint8Array {
   const zstd = load()
@@ -71,10 +72,30 @@ function call(
   }
 }
 
+/** A program's bundle lacks the library's files. */
+export function hasWasm(): boolean {
+  return entryOf() !== null
+}
+
+function entryOf(): string | null {
+  if (entryPath !== undefined) return entryPath
+  try {
+    entryPath = ownRequire().resolve('@bokuweb/zstd-wasm')
+  } catch {
+    entryPath = null
+  }
+  return entryPath
+}
+
 function load(): Zstd {
   if (loaded !== undefined) return loaded
-  const entry = createRequire(import.meta.url).resolve('@bokuweb/zstd-wasm')
-  const { Module } = createRequire(entry)('./zstd.js') as { Module: Zstd }
+  const entry = entryOf()
+  if (entry === null) {
+    throw new Error(
+      "in a bundle, compressing with zstd needs Node 22.15 or later: choose another codec, or mark 'millrace' as external",
+    )
+  }
+  const { Module } = requireFrom(entry)('./zstd.js') as { Module: Zstd }
   // The module is shared by the thread. A bundled copy of this file may have initialized it already.
   if (Module.HEAPU8 === undefined) {
     const program = readFileSync(join(dirname(entry), 'zstd.wasm'))

@@ -4,8 +4,9 @@
 // and an input with several goes to WebAssembly.
 import * as zlib from 'node:zlib'
 import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
+import { decompressPlainZstd } from './plain/zstd.ts'
 import { measureZstd } from './zstd-frames.ts'
-import { compressByWasm, decompressByWasm } from './zstd-wasm.ts'
+import { compressByWasm, decompressByWasm, hasWasm } from './zstd-wasm.ts'
 
 const LEVEL = 3
 /** The size of an output chunk. */
@@ -27,7 +28,9 @@ export function compressZstd(bytes: Uint8Array, level = LEVEL): Uint8Array {
 
 export function decompressZstd(bytes: Uint8Array, bytesMax: number): Uint8Array {
   const { frames, outputMax } = measureZstd(bytes)
-  if (node === null || frames > 1) return decompressByWasm(bytes, bytesMax, outputMax)
+  if (node === null || frames > 1) {
+    return hasWasm() ? decompressByWasm(bytes, bytesMax, outputMax) : decompressPlainZstd(bytes, bytesMax)
+  }
   try {
     const chunkSize = Math.max(64, Math.min(CHUNK_BYTES, outputMax))
     const output = node.zstdDecompressSync(bytes, { maxOutputLength: Math.max(1, bytesMax), chunkSize })

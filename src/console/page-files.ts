@@ -1,5 +1,7 @@
 // Serves the built files of the page.
+
 import { readFileSync } from 'node:fs'
+import { ownUrl } from '../lib/package-folder.ts'
 
 const TYPES: Readonly<Record<string, string>> = {
   'index.html': 'text/html; charset=utf-8',
@@ -14,7 +16,7 @@ const read = new Map<string, string>()
 export function pageFile(name: string): { readonly type: string; readonly text: string } | null {
   const type = Object.hasOwn(TYPES, name) ? TYPES[name] : undefined
   if (type === undefined) return null
-  const text = read.get(name) ?? readFileSync(new URL(`./page/${name}`, import.meta.url), 'utf8')
+  const text = read.get(name) ?? readFileSync(new URL(`./page/${name}`, ownUrl), 'utf8')
   read.set(name, text)
   return { type, text }
 }

@@ -18,6 +18,7 @@ import {
   LogReadError,
   TopicNotFoundError,
 } from '../client/log/errors.ts'
+import { watchUntilClosed } from '../client/producer/exit-notice.ts'
 import { TopicTargets } from '../client/producer/topic-targets.ts'
 import { PLAINTEXT } from '../client/security.ts'
 import { formatAddress } from '../config/listeners.ts'
@@ -32,16 +33,19 @@ import { ErrorCode } from '../model/error-codes.ts'
 import { isInternalTopic } from '../model/internal-topics.ts'
 import { randomUuid } from '../model/uuid.ts'
 import type { Native } from '../native/contract.ts'
-import { loadNative } from '../native/load.ts'
+import { loadNative, notePlatform } from '../native/load.ts'
 import { type ConnectOptions, SEND_TIMEOUT_MS } from '../node-api/connect.ts'
-import type { Consumer, Handler } from '../node-api/consumer.ts'
-import type { BatchOptions, ConsumedBatch, ConsumedRecord, ConsumeOptions } from '../node-api/consuming.ts'
-import type { Log } from '../node-api/log.ts'
+import type { Consumer } from '../node-api/consumer.ts'
+import type { BatchOptions, ConsumedBatch, ConsumeOptions } from '../node-api/consuming.ts'
+import type { ConsumedRecord } from '../node-api/delivered.ts'
+import type { Job } from '../node-api/job.ts'
+import { type CloseOptions, closeTimeoutOf, type Log, type LogStats } from '../node-api/log.ts'
+import type { Handler } from '../node-api/member-options.ts'
 import { checkTopic, type RemoteLog } from '../node-api/remote-log.ts'
 import { Schemas } from '../node-api/schemas.ts'
 import type { TopicParts } from '../node-api/topic.ts'
 import type { Transaction, TransactionOptions } from '../node-api/transaction.ts'
-import type { Job, WorkOptions } from '../node-api/working.ts'
+import type { WorkOptions } from '../node-api/working.ts'
 import { createLog } from '../observe/log.ts'
 import { Routes, type TopicRoute } from '../storage/routes.ts'
 import { Appends } from './appends.ts'
@@ -110,6 +114,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   #caller!: CallerChannels
   #appends!: Appends
   #reads!: Reads
+  #unwatch!: () => void
   #schemas: Schemas
   /** It is made for the first group or transaction. */
   #client: RemoteLog | null = null
@@ -131,6 +136,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
    */
   static async open(options: EngineOptions): Promise<Engine> {
     const setup = setupOf(options)
+    notePlatform()
     const scratch = setup.memory ? await ScratchDirectory.make(true) : null
     try {
       const settings = settingsOf(options, setup, scratch?.path ?? options.dir!)
@@ -189,6 +195,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   }
 
   work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
+    this.#appends.accumulator.forgetClock()
     return this.#local.work(options, handler)
   }
 
@@ -202,7 +209,8 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
 
   /**
    * Copies a topic's records to a cluster, at least once, and resumes after outages and restarts. Given the options of
-   * `connect`, it also begins while the cluster is down. It ends with an error if the cluster refuses a record.
+   * `connect`, it also begins while the cluster is down. A record that the cluster can never take is passed, and
+   * counted as given up.
    */
   forward(topic: string, remote: Log | ConnectOptions, options: ForwardOptions = {}): Consumer {
     if (remote === this && (options?.to ?? topic) === topic)
@@ -252,6 +260,17 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     return lost.map(({ topic, partition, holes }) => ({ topic, partition, holes }))
   }
 
+  /** Returns the counters of the records that were appended or sent. */
+  stats(): LogStats {
+    const { acknowledgedCount, failedCount, pendingCount } = this.#appends.accumulator
+    const { acknowledged = 0, failed = 0, pending = 0 } = this.#client?.stats() ?? {}
+    return {
+      acknowledged: acknowledged + acknowledgedCount,
+      failed: failed + failedCount,
+      pending: pending + pendingCount,
+    }
+  }
+
   /** Resolves when there is room for records again, after `append` has returned false. */
   async ready(): Promise<void> {
     await this.#appends.accumulator.room()
@@ -261,10 +280,12 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   /**
    * Closes the consumers, writes and fsyncs all appended records, and then releases the directory. Later calls reject with an
    * `EngineClosedError`. It is safe to call this twice, and after a failure. Rejects with a `LogDirectoryError` if the
-   * directory fails meanwhile; the next opening then recovers all acknowledged records.
+   * directory fails meanwhile; the next opening then recovers all acknowledged records. It also rejects if an `append` has failed
+   * that no `flush` has reported. A time limit applies to consumers and transactions, and not to the writing.
    */
-  close(): Promise<void> {
-    this.#closed ??= this.#close()
+  close(options?: CloseOptions): Promise<void> {
+    closeTimeoutOf(options)
+    this.#closed ??= this.#close(options)
     return this.#closed
   }
 
@@ -313,6 +334,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     })
     const { crc32c } = this.#native
     this.#appends = new Appends({ ...this.#setup, caller: this.#caller, crc32c, metadataVersion })
+    this.#unwatch = watchUntilClosed(this.#appends.accumulator)
     this.#reads = new Reads(this.#caller, crc32c)
     if (registry.length === 0 && this.schemaRegistryUrl !== null)
       this.#schemas = new Schemas([this.schemaRegistryUrl], PLAINTEXT)
@@ -381,10 +403,10 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     }
   }
 
-  async #close(): Promise<void> {
+  async #close(options: CloseOptions | undefined): Promise<void> {
     try {
       // The last handlers may still append.
-      if (this.#client !== null) await this.#client.close()
+      if (this.#client !== null) await this.#client.close(options)
     } finally {
       await this.#shutDown().finally(() => this.#scratch?.remove())
     }
@@ -407,7 +429,11 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
       throw asDirectoryError(error as Error)
     } finally {
       this.#caller.close()
+      this.#unwatch()
     }
+    // The failure of the directory has been reported by every call since.
+    const { unreported } = appends.accumulator
+    if (unreported !== null && !this.#hasFailed) throw unreported
   }
 
   #check(): void {

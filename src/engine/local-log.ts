@@ -1,17 +1,15 @@
 // The client through which the engine has groups and transactions. Its connections are socket pairs, which need no port.
 import type { Duplex } from 'node:stream'
-import { Client, DEFAULT_OPTIONS, throwIfError } from '../client/client.ts'
+import { Client, DEFAULT_OPTIONS } from '../client/client.ts'
 import { Connection } from '../client/connection.ts'
-import { removeMember } from '../client/consumer/consumer-member.ts'
+import { describeMembers, removeMember } from '../client/consumer/consumer-member.ts'
 import { CoordinatorConnection } from '../client/routing/coordinator-connection.ts'
 import { onAbort } from '../client/routing/retries.ts'
 import type { Router } from '../client/routing/router.ts'
 import { realRandom } from '../lib/real-env.ts'
 import { ENGINE_LISTENER } from '../model/caller.ts'
-import { isRetriable } from '../model/error-codes.ts'
 import { randomUuid } from '../model/uuid.ts'
 import { RemoteLog, type RemoteSettings } from '../node-api/remote-log.ts'
-import { consumerGroupDescribeApi } from '../wire/generated/69-consumer-group-describe.ts'
 
 const CLIENT_PREFIX = 'millrace-engine-'
 
@@ -37,14 +35,7 @@ export function localLog(
 async function removeFormerMembers(router: Router, groupId: string, ownId: string): Promise<void> {
   const connection = new CoordinatorConnection(groupId, router)
   await connection.request(async (coordinator) => {
-    const request = {
-      groupIds: [groupId],
-      includeAuthorizedOperations: false,
-      onlyHistory: false,
-      onlyForecasts: false,
-    }
-    const { errorCode, members } = (await coordinator.request(consumerGroupDescribeApi, request)).groups[0]!
-    if (isRetriable(errorCode)) throwIfError(errorCode)
+    const { members } = await describeMembers(coordinator, groupId)
     for (const { clientId, memberId } of members)
       if (clientId.startsWith(CLIENT_PREFIX) && clientId !== ownId) await removeMember(coordinator, groupId, memberId)
   })

@@ -4,7 +4,6 @@ import { memorySettings, withDefaultTier } from '../broker/embedded-settings.ts'
 import { LIMITS } from '../config/limits.ts'
 import { checkOptions, checkWholeNumber, type OptionKind } from '../config/options.ts'
 import { loadSettings, requireLoneNode, type Settings } from '../config/settings.ts'
-import { requireLinux } from '../lib/platform.ts'
 import { type ConnectOptions, listIn } from '../node-api/connect.ts'
 import type { LogTopicOptions } from '../node-api/log.ts'
 import { TOPIC_OPTIONS, warn } from '../node-api/remote-log.ts'
@@ -95,7 +94,6 @@ export function setupOf(options: EngineOptions) {
 
 /** @internal */
 export function checkDir(dir: unknown): void {
-  requireLinux('The engine')
   if (typeof dir !== 'string' || dir === '') throw new TypeError('dir is the path of a directory')
 }
 

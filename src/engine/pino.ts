@@ -4,20 +4,22 @@
 // work. A line is stored as it is, without its newline.
 import { Writable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
-import { InvalidTopicError, RecordTooLargeError } from '../client/log/errors.ts'
+import { type EngineError, InvalidTopicError, RecordTooLargeError, unstoredInWords } from '../client/log/errors.ts'
+import { writeNotice } from '../client/producer/exit-notice.ts'
 import { checkOptions, type OptionKind } from '../config/options.ts'
-import { TIMER_MS_MAX } from '../lib/timers.ts'
+import { realClock } from '../lib/real-env.ts'
+import { clearTimeout, setTimeout, TIMER_MS_MAX } from '../lib/timers.ts'
 import type { ConnectOptions } from '../node-api/connect.ts'
-import type { Consumer } from '../node-api/consumer.ts'
 import type { Log } from '../node-api/log.ts'
 import { namedValues } from '../node-api/opening.ts'
-import { type RemoteLog, warn } from '../node-api/remote-log.ts'
+import type { RemoteLog } from '../node-api/remote-log.ts'
 import type { Topic } from '../node-api/topic.ts'
 import type { Engine } from './engine.ts'
-import { type ForwardOptions, forward } from './forward.ts'
+import type { ForwardOptions } from './forward.ts'
 import { localLog } from './local-log.ts'
 import { checkDir, type EngineOptions } from './options.ts'
 import { SharedDirectory } from './shared-directory.ts'
+import { SharedForwarding } from './shared-forwarding.ts'
 import type { Durability } from './topic-log.ts'
 
 /** This much of a line is kept if it is too long for a record. */
@@ -25,6 +27,12 @@ const SHOWN_CHARACTERS = 1000
 /** A batch with one line is at most this much longer than the line. */
 const BATCH_OVERHEAD_BYTES = 80
 const GUEST_MEMORY_BYTES = 64 << 20
+/** Pino waits ten seconds for a transport to end, and then gives it up without a word. */
+const END_MS = 8000
+/** This leaves a host time to close its engine within those ten seconds. */
+const LINGER_MS_MAX = 6000
+/** While lines come, the stream looks this often whether any have failed, as on a full disk. */
+const CHECK_MS = 10_000
 
 /** The `options` of the transport. */
 export interface PinoTransportOptions extends Pick<EngineOptions, 'settings' | 'listeners'> {
@@ -90,7 +98,12 @@ class LineStream extends Writable {
   #topic!: Topic
   /** The client of a process that has found the directory open. */
   #guest: RemoteLog | null = null
-  #forwarding: Consumer | null = null
+  #forwarding: SharedForwarding | null = null
+  /** The first failure that the program has only had a notice of. Its next flush gets it. */
+  #failure: Error | null = null
+  #checkMs = 0
+  /** The lines of the present chunk that wait for room. */
+  #waitingCount = 0
   #lineBytesMax = Number.POSITIVE_INFINITY
   /** The start of a line whose newline has not come yet. */
   #rest = ''
@@ -110,14 +123,21 @@ class LineStream extends Writable {
     this.#topic = await (engine === null ? this.#openAsGuest() : this.#openAsHost(engine))
     this.#log = engine ?? this.#guest!
     if (this.#options.forward === undefined) return
-    const { to, group, ...remote } = this.#options.forward
-    this.#forwarding = forward(this.#log, this.#topic.name, remote, { to, group }, warn)
-    // The lines are still stored here, and the next run tries again.
-    this.#forwarding.closed.catch((error) => warn(`forwarding ${this.#topic.name} has ended: ${error.message}`))
+    this.#forwarding = new SharedForwarding(this.#directory, this.#log, this.#topic.name, this.#options.forward)
+    await this.#forwarding.open()
+  }
+
+  /** Pino calls this for `logger.flush`. The callback comes when all earlier lines are as durable as the topic promises. */
+  flush(callback: (error?: Error | null) => void): void {
+    // The empty chunk waits behind those that the stream has buffered.
+    this.write('', (error) => {
+      if (error) callback(error)
+      else this.#store().then(() => callback(), callback)
+    })
   }
 
   async release(): Promise<void> {
-    await this.#forwarding?.close().catch(() => undefined)
+    await this.#forwarding?.close()
     try {
       await this.#guest?.close()
     } finally {
@@ -131,9 +151,7 @@ class LineStream extends Writable {
   }
 
   override _final(callback: (error?: Error | null) => void): void {
-    this.#append(`${this.#decoder.end()}\n`)
-      .then(() => this.#topic.flush())
-      .then(() => callback(), callback)
+    this.#end().then(() => callback(), callback)
   }
 
   override _destroy(reason: Error | null, callback: (error?: Error | null) => void): void {
@@ -141,6 +159,38 @@ class LineStream extends Writable {
       () => callback(reason),
       (error: Error) => callback(reason ?? error),
     )
+  }
+
+  async #end(): Promise<void> {
+    const deadlineMs = realClock.nowMs() + LINGER_MS_MAX
+    const overdue = setTimeout(() => {
+      const count = this.#topic.pendingCount + this.#waitingCount
+      writeNotice(`${this.#topic.name}: the transport is ending, and at least ${unstoredInWords(count)}`)
+    }, END_MS)
+    try {
+      await this.#append(`${this.#decoder.end()}\n`)
+      await this.#store()
+    } finally {
+      clearTimeout(overdue)
+      await Promise.all([this.#forwarding?.close(), this.#directory.linger(deadlineMs)])
+    }
+  }
+
+  /** Rejects if a line has failed since the last call. */
+  async #store(): Promise<void> {
+    await this.#check()
+    const failure = this.#failure
+    this.#failure = null
+    if (failure !== null) throw failure
+  }
+
+  /** A process that exits gets no error event any more, so each failure is written to standard error too. */
+  async #check(): Promise<void> {
+    this.#checkMs = realClock.nowMs() + CHECK_MS
+    await this.#topic.flush().catch((error: EngineError) => {
+      this.#failure ??= error
+      writeNotice(`lines are lost: ${error.message}`)
+    })
   }
 
   #openAsHost(engine: Engine): Promise<Topic> {
@@ -166,7 +216,12 @@ class LineStream extends Writable {
   async #append(text: string): Promise<void> {
     const lines = (this.#rest + text).split('\n')
     this.#rest = lines.pop()!
-    for (const line of lines) while (line !== '' && !this.#appendLine(line)) await this.#log.ready()
+    this.#waitingCount = lines.length
+    for (const line of lines) {
+      while (line !== '' && !this.#appendLine(line)) await this.#log.ready()
+      this.#waitingCount--
+    }
+    if (realClock.nowMs() >= this.#checkMs) void this.#check()
   }
 
   #appendLine(value: string): boolean {

@@ -4,36 +4,70 @@
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
+import { resolve } from 'node:path'
 import { type Duplex, pipeline } from 'node:stream'
 import { ConnectionError } from '../client/connection.ts'
 import { DirectoryInUseError } from '../client/log/errors.ts'
-import { retrying } from '../client/routing/retries.ts'
+import { pause, retrying } from '../client/routing/retries.ts'
 import { DirectoryInUseError as LockedError, lockDirectory } from '../lib/directory-lock.ts'
+import { listenLocally, localSocketPath } from '../lib/local-sockets.ts'
+import { isLinux } from '../lib/platform.ts'
+import { realClock } from '../lib/real-env.ts'
 import { loadNative } from '../native/load.ts'
 import { Engine } from './engine.ts'
 import type { EngineOptions } from './options.ts'
 
 /** A killed host gives up its two locks one after the other. */
 const RELEASE_MS = 1000
+/**
+ * A host that ends serves its guests until none has left for this long. Processes that are stopped together end within moments
+ * of each other, and each would otherwise have to open the whole engine for its last lines.
+ */
+const LINGER_MS = 1500
+const LINGER_POLL_MS = 10
 
 export class SharedDirectory {
   readonly #options: EngineOptions & { readonly dir: string }
   readonly #onFailure: (error: Error) => void
-  readonly #descriptor: number
-  /** It goes through the descriptor, because the path of a socket may have only 107 bytes. */
+  /** On Linux the socket's path goes through this descriptor of the directory, because it may have only 107 bytes. */
+  readonly #descriptor: number | null
   readonly #socketPath: string
   readonly #guests = new Set<Socket>()
   #hosting: Promise<Engine | null> | null = null
   #server: Server | null = null
-  #unlock: (() => void) | null = null
+  readonly #unlocks: (() => void)[] = []
+  #guestLeftMs = 0
   #isClosed = false
 
   constructor(options: EngineOptions & { readonly dir: string }, onFailure: (error: Error) => void) {
-    this.#options = options
+    // The process may change its working directory before it becomes the host.
+    const dir = resolve(options.dir)
+    this.#options = { ...options, dir }
     this.#onFailure = onFailure
-    mkdirSync(options.dir, { recursive: true })
-    this.#descriptor = openSync(options.dir, 'r')
-    this.#socketPath = `/proc/self/fd/${this.#descriptor}/.writers.sock`
+    mkdirSync(dir, { recursive: true })
+    this.#descriptor = isLinux ? openSync(dir, 'r') : null
+    this.#socketPath = isLinux ? `/proc/self/fd/${this.#descriptor}/.writers.sock` : localSocketPath(dir, '.socket')
+  }
+
+  /** Resolves to whether this process has got the lock of that name. It keeps it until it closes the directory, or ends. */
+  async tryToLock(purpose: string): Promise<boolean> {
+    try {
+      const unlock = await lockDirectory(this.#options.dir, loadNative().lockFile, purpose)
+      if (this.#isClosed) unlock()
+      else this.#unlocks.push(unlock)
+      return !this.#isClosed
+    } catch (error) {
+      if (error instanceof LockedError) return false
+      throw error
+    }
+  }
+
+  /** Resolves when no guest seems to be ending, or at `deadlineMs`. */
+  async linger(deadlineMs: number): Promise<void> {
+    this.#guestLeftMs = realClock.nowMs()
+    while (this.#guests.size > 0 && realClock.nowMs() < Math.min(deadlineMs, this.#guestLeftMs + LINGER_MS)) {
+      await pause(LINGER_POLL_MS)
+    }
   }
 
   /** Resolves to the engine if this process is the host, or can become it. */
@@ -68,25 +102,23 @@ export class SharedDirectory {
     try {
       await engine?.close()
     } finally {
-      this.#unlock?.()
-      closeSync(this.#descriptor)
+      for (const unlock of this.#unlocks) unlock()
+      if (this.#descriptor !== null) closeSync(this.#descriptor)
     }
   }
 
   async #tryToHost(): Promise<Engine | null> {
-    try {
-      this.#unlock = await lockDirectory(this.#options.dir, loadNative().lockFile, '.writers')
-    } catch (error) {
-      if (error instanceof LockedError) return null
-      throw error
-    }
+    if (!(await this.tryToLock('.writers'))) return null
     const policy = { timeoutMs: RELEASE_MS, mayRetry: (error: unknown) => error instanceof DirectoryInUseError }
     const engine = await retrying(policy, () => Engine.open(this.#options))
     engine.once('error', this.#onFailure)
-    rmSync(this.#socketPath, { force: true })
+    if (isLinux) rmSync(this.#socketPath, { force: true })
     this.#server = createServer((guest) => {
       try {
-        pipeline(guest, engine.openConnection(), guest, () => this.#guests.delete(guest.destroy()))
+        pipeline(guest, engine.openConnection(), guest, () => {
+          this.#guests.delete(guest.destroy())
+          this.#guestLeftMs = realClock.nowMs()
+        })
         this.#guests.add(guest)
       } catch {
         // The guest tries again.
@@ -94,7 +126,10 @@ export class SharedDirectory {
       }
     })
     // On a file system without sockets this process can still write, and the others report that they cannot.
-    this.#server.on('error', () => undefined).listen({ path: this.#socketPath, exclusive: true })
+    await listenLocally(
+      this.#server.on('error', () => undefined),
+      this.#socketPath,
+    ).catch(() => undefined)
     return engine
   }
 }

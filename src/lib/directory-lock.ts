@@ -1,14 +1,13 @@
 // Locks a data directory against other brokers and engines, also those in other containers, and against Apache Kafka.
 //
 // There are two locks. One is Kafka's, on the file `.lock`, which every process that mounts the directory sees. It
-// needs the add-on, and a file system with locks. The other is a listening socket in Linux's abstract namespace, named
-// for the directory's device and inode. It always works, but only within one network namespace. Both are released when
+// needs the add-on, and a file system with locks. The other is a listening socket, named for the directory's device and
+// inode. It always works, but only within one network namespace. Both are released when
 // the process ends, however it ends.
 import { closeSync, openSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { DiskError } from './env.ts'
-import { stat } from './node-files.ts'
-import { isLinux } from './platform.ts'
+import { listenLocally, localSocketPath } from './local-sockets.ts'
 
 export class DirectoryInUseError extends Error {
   override name = 'DirectoryInUseError'
@@ -25,8 +24,6 @@ const NOT_WRITABLE = ['EROFS', 'EACCES']
 
 /** Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. A `purpose` names an independent lock. */
 export async function lockDirectory(path: string, lockFile: LockFile, purpose = ''): Promise<() => void> {
-  // Elsewhere a broker has only directories that it has made for itself.
-  if (!isLinux) return () => undefined
   const server = await lockName(path, purpose)
   try {
     const descriptor = lockPath(path, lockFile, purpose)
@@ -41,18 +38,14 @@ export async function lockDirectory(path: string, lockFile: LockFile, purpose = 
 }
 
 async function lockName(path: string, purpose: string): Promise<Server> {
-  // As numbers, two inodes above 2^53 may look the same.
-  const { dev, ino } = await stat(path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
-    throw new DiskError('stat', path, error.code!, error)
-  })
   const server = createServer((socket) => socket.destroy())
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      reject(error.code === 'EADDRINUSE' ? inUse(path) : error)
-    })
-    // Without `exclusive`, the workers of a node:cluster would share the socket.
-    server.listen({ path: `\0millrace-directory-${dev}-${ino}${purpose}`, exclusive: true }, resolve)
-  })
+  try {
+    await listenLocally(server, localSocketPath(path, purpose))
+  } catch (error) {
+    const { code, syscall } = error as NodeJS.ErrnoException
+    if (syscall === 'stat') throw new DiskError('stat', path, code!, error)
+    throw code === 'EADDRINUSE' ? inUse(path) : error
+  }
   server.unref()
   return server
 }

@@ -2,7 +2,7 @@
 //
 // The pattern must still be bounded, and it may be longer than it looks: a count repeats what precedes it, and a
 // case-insensitive class is expanded character by character.
-import { createRequire } from 'node:module'
+import { requireLibrary } from './libraries.ts'
 
 export interface LinearPattern {
   /** Matches the whole text, not a part of it. */
@@ -67,7 +67,7 @@ function lengthWrittenOut(text: string): number {
 }
 
 function compile(text: string): LinearPattern | null {
-  library ??= (createRequire(import.meta.url)('re2js') as { RE2JS: Library }).RE2JS
+  library ??= requireLibrary<{ RE2JS: Library }>('re2js').RE2JS
   try {
     const pattern = library.compile(text)
     return {

@@ -4,7 +4,7 @@ import { constants } from 'node:fs'
 import type { DirectoryTurns } from './directory-turns.ts'
 import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
 import { close, fsync, mkdir, open, readdir, rename, rm, stat, statfs } from './node-files.ts'
-import { isLinux } from './platform.ts'
+import { isWindows } from './platform.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'
 
@@ -90,8 +90,8 @@ export const realDisk: Disk = {
     await attempt('remove', path, () => rm(path, { recursive: true, force: true }))
   },
   async syncDirectory(path) {
-    // Windows cannot do this, and only on Linux does a broker keep its data.
-    if (!isLinux) return
+    // Windows cannot open a directory for an fsync.
+    if (isWindows) return
     const directory = await attempt('open', path, () => open(path, 'r'))
     try {
       await attempt('fsync', path, () => fsync(directory))

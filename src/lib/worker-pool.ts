@@ -3,6 +3,7 @@
 //
 // The thread that made the pool is its only client.
 import type { Piscina } from 'piscina'
+import { ownUrl } from './package-folder.ts'
 import { threadFlags } from './thread-flags.ts'
 
 const IDLE_MS = 5000
@@ -44,8 +45,8 @@ export class WorkerPool {
     const { program, threadsMax, heapMegabytesMax, onDeath } = this.#options
     const { Piscina } = await import('piscina')
     const threads = new Piscina({
-      ...threadFlags,
-      filename: new URL(program, import.meta.url).href,
+      ...threadFlags(),
+      filename: new URL(program, ownUrl).href,
       minThreads: 0,
       maxThreads: threadsMax,
       idleTimeout: IDLE_MS,

@@ -1,7 +1,7 @@
 // Locates the add-on: built on this machine, or prebuilt in the package.
 import { closeSync, existsSync, openSync, readSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { installedPackage } from '../lib/package-folder.ts'
 
 const ELF_HEADER_BYTES = 64
 const SEGMENT_BYTES = 56
@@ -9,10 +9,7 @@ const SEGMENT_BYTES = 56
 const LOADER = 3
 const PATH_BYTES_MAX = 64
 
-/** `src/native` and `dist/native` are equally deep below the package. */
-const packageFolder = fileURLToPath(new URL('../../', import.meta.url))
-
-export function addonPath(environment: NodeJS.ProcessEnv = process.env, folder = packageFolder): string {
+export function addonPath(environment: NodeJS.ProcessEnv = process.env, folder = installedPackage().folder): string {
   if (environment.MILLRACE_ADDON) return environment.MILLRACE_ADDON
   const built = join(folder, 'build', 'Release', 'millrace.node')
   const prebuilt = prebuiltPath(folder)
@@ -20,7 +17,7 @@ export function addonPath(environment: NodeJS.ProcessEnv = process.env, folder =
 }
 
 /** The package has prebuilt add-ons for the usual platforms. One build works with all versions of Node. */
-export function prebuiltPath(folder = packageFolder): string {
+export function prebuiltPath(folder = installedPackage().folder): string {
   return join(folder, 'prebuilds', `linux-${process.arch}-${libraryOf(process.execPath)}`, 'millrace.node')
 }
 

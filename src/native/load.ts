@@ -4,9 +4,9 @@
 // add-on built from other sources than this JavaScript is detected by its constants.
 
 import { existsSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { Socket } from 'node:net'
 import { assert } from '../lib/assert.ts'
+import { requireLibrary } from '../lib/libraries.ts'
 import { isLinux } from '../lib/platform.ts'
 import { addonPath } from './addon-path.ts'
 import type {
@@ -83,7 +83,7 @@ export function notePlatform(): void {
   if (isPlatformNoted) return
   isPlatformNoted = true
   process.stderr.write(
-    `millrace: on ${process.platform} the broker runs in plain JavaScript, in a temporary directory: right for tests, but slow\n`,
+    `millrace: on ${process.platform} it runs in plain JavaScript: right for development and tests, but slow\n`,
   )
 }
 
@@ -96,7 +96,7 @@ export function loadAddon(path: string = addonPath()): Addon {
         'MILLRACE_NATIVE=off does without it, and is slow.',
     )
   }
-  const addon = createRequire(import.meta.url)(path) as Addon
+  const addon = requireLibrary<Addon>(path)
   checkConstants(addon.constants)
   return addon
 }

@@ -1,45 +1,42 @@
-// `consume`, `consumeBatches` and `work` share these options, this start and this end.
+// The object that `consume`, `consumeBatches` and `work` return: its start, its end, and the calls that watch and steer it.
+import { EventEmitter } from 'node:events'
 import type { FetchBudget } from '../client/consumer/fetcher.ts'
-import { EngineClosedError, FencedError, LogReadError } from '../client/log/errors.ts'
-import { isTransient, onAbort } from '../client/routing/retries.ts'
+import type { Start } from '../client/consumer/positions.ts'
+import { EngineClosedError, LogReadError, UnsupportedError } from '../client/log/errors.ts'
+import { nameOf } from '../client/partitions.ts'
+import { ignoreTransient, isTransient, onAbort, pause } from '../client/routing/retries.ts'
 import type { Router } from '../client/routing/router.ts'
-import type { TopicLeaders } from '../client/routing/topic-leaders.ts'
+import type { Topics } from '../client/routing/topic-leaders.ts'
 import { UnreadableError } from '../client/unreadable.ts'
-import { checkOptions, checkWholeNumber, type OptionKinds } from '../config/options.ts'
+import { checkChoice, checkWholeNumber } from '../config/options.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
-import { clearTimeout, setTimeout, TIMER_MS_MAX } from '../lib/timers.ts'
+import { clearTimeout, setTimeout } from '../lib/timers.ts'
+import { untilAborted } from '../lib/until-aborted.ts'
+import type { MemberSettings } from './member-options.ts'
 import { Opening } from './opening.ts'
+import { type ConsumerEvents, type PartitionName, Reports } from './reports.ts'
 import type { Schemas } from './schemas.ts'
+import { Subscription } from './subscription.ts'
+import { type ReadFrom, type Topic, timeOf } from './topic.ts'
 
-/** Handles a record, a batch or a job. The signal aborts when its result no longer counts. */
-export type Handler<Item> = (item: Item, signal: AbortSignal) => unknown
-
-/** Where a handler has failed. */
-export interface FailurePlace {
-  /** The topic's name. */
-  readonly topic: string
-  /** The partition's number. */
-  readonly partition: number
-  /** The record's offset, or that of a batch's first. It is null for a failure of `offsets.load`. */
-  readonly offset: number | null
+/** The counters of a consumer, since its start. */
+export interface ConsumerStats {
+  /** The records or jobs whose handlers have returned. */
+  readonly handled: number
+  /** The calls of handlers that have thrown. */
+  readonly failed: number
+  /** The records or jobs that no handler will get again, although none has finished them. */
+  readonly givenUp: number
+  /** The handlers that are running now. */
+  readonly running: number
 }
 
-/** The options of every kind of consumer. */
-export interface MemberOptions {
-  /** The group's id. */
-  readonly group: string
-  /** The names of its topics, which must exist. */
-  readonly topics: readonly string[]
-  /** The number of handlers that may run at once; 1 by default. */
-  readonly concurrency?: number
-  /** A handler that runs longer is aborted, its member leaves, and `closed` rejects. The default is five minutes. */
-  readonly handlerTimeoutMs?: number
-  /** `close` waits this long for running handlers, and then aborts them. The default is ten seconds. */
-  readonly closeTimeoutMs?: number
-  /** Decodes each value by the schema that it names. */
-  readonly schema?: boolean
-  /** Gets each error of a handler, which is a notice by default. If it throws, the consumer ends with that error. */
-  readonly onError?: (error: unknown, place: FailurePlace) => void
+/** How far a consumer is behind in one partition. */
+export interface PartitionLag extends PartitionName {
+  /** Everything before this offset is finished. It is null before the first fetch. */
+  readonly offset: number | null
+  /** The records that are not finished, with transaction markers and what compaction has removed. It is null without an offset. */
+  readonly lag: number | null
 }
 
 /** @internal */
@@ -49,64 +46,41 @@ export interface ConsumerContext {
   readonly schemas: Schemas
   readonly open: Set<Consumer>
   readonly beforeJoin: ((router: Router, group: string) => Promise<void>) | undefined
+  /** It also works while the log closes. */
+  topic(name: string): Promise<Topic>
 }
 
 /** @internal */
 export interface Driver {
+  readonly handledCount: number
+  readonly runningCount: number
   run(givingUp: AbortSignal): Promise<void>
   setPaused(isPaused: boolean): void
   stop(): void
   fail(error: unknown): void
   abandon(reason: unknown): void
+  /** Each of these two makes one attempt. */
+  isReady(): Promise<boolean>
+  lag(): Promise<PartitionLag[]>
+  /** Returns the error for an end that the brokers have not confirmed in time, or null if nothing depends on them. */
+  overdueError(): Error | null
+  setPartitionPaused?(name: string, isPaused: boolean): void
+  seek?(name: string, start: Start): void
 }
 
 /** @internal */
-export type MemberSettings = Required<MemberOptions>
-
-const MEMBER_OPTIONS: OptionKinds = {
-  ...{ group: null, topics: null, concurrency: null, handlerTimeoutMs: null, closeTimeoutMs: null },
-  ...{ schema: ['boolean'], onError: ['function'] },
+export interface Launch {
+  /** A share group has no partitions of its own. */
+  readonly isShared: boolean
+  start(topics: Topics, opening: Opening, reports: Reports): Promise<Driver>
 }
 
-/** @internal */
-export function memberSettings(
-  call: string,
-  { router, schemas }: ConsumerContext,
-  options: MemberOptions,
-  kinds: OptionKinds,
-  handler: unknown,
-): MemberSettings {
-  checkOptions(call, options, { ...MEMBER_OPTIONS, ...kinds })
-  const {
-    group,
-    topics,
-    concurrency = 1,
-    handlerTimeoutMs = 300_000,
-    closeTimeoutMs = 10_000,
-    schema = false,
-  } = options
-  if (typeof group !== 'string' || group === '') throw new TypeError(`${call}: group is the id of a group`)
-  if (!Array.isArray(topics) || topics.length === 0 || topics.some((name) => typeof name !== 'string'))
-    throw new TypeError(`${call}: topics is an array of names`)
-  if (typeof handler !== 'function') throw new TypeError(`${call} takes a function as its second argument`)
-  checkWholeNumber('concurrency', concurrency, 1, 10_000)
-  checkWholeNumber('handlerTimeoutMs', handlerTimeoutMs, 1, TIMER_MS_MAX)
-  checkWholeNumber('closeTimeoutMs', closeTimeoutMs, 0, TIMER_MS_MAX)
-  if (schema) schemas.requireRegistry()
-  const onError = (error: unknown, place: FailurePlace) => {
-    // No retry can succeed after this.
-    if (error instanceof FencedError) throw error
-    if (options.onError !== undefined) return options.onError(error, place)
-    const what = place.offset === null ? 'offsets.load' : `the handler of offset ${place.offset}`
-    router.notify(
-      `group ${group}: ${place.topic}-${place.partition}: ${what} has failed: ${(error as Error)?.stack ?? error}`,
-    )
-  }
-  return { group, topics: [...new Set(topics)], concurrency, handlerTimeoutMs, closeTimeoutMs, schema, onError }
-}
+/** After its handlers are aborted, a consumer has this long for its last commit. That is many round trips to a healthy broker. */
+const LAST_COMMIT_MS = 2000
+const READY_POLL_MS = 50
 
 /** A member of a consumer group or a share group. It outlasts any outage of the brokers. */
-export class Consumer {
+export class Consumer extends EventEmitter<ConsumerEvents> {
   /**
    * Resolves after `close`, and rejects with any error that ends the consumer. If nothing handles that rejection, Node ends
    * the process.
@@ -114,36 +88,75 @@ export class Consumer {
   readonly closed: Promise<void>
   /** @internal It is called before `closed` settles, and leaves its rejection unhandled. */
   onEnd: (() => void) | null = null
-  readonly #closeTimeoutMs: number
+  /** @internal */
+  readonly reports: Reports
+  readonly #settings: MemberSettings
+  readonly #router: Router
+  readonly #isShared: boolean
   readonly #closing = new AbortController()
   readonly #failing = new AbortController()
   readonly #givingUp = new AbortController()
+  readonly #overdue = new AbortController()
+  readonly #pausedNames = new Set<string>()
   #driver: Driver | null = null
   #isPaused = false
+  #hasEnded = false
   #timer: NodeJS.Timeout | undefined
 
   /** @internal */
-  constructor(
-    context: ConsumerContext,
-    settings: MemberSettings,
-    start: (topics: readonly TopicLeaders[], opening: Opening) => Promise<Driver>,
-  ) {
-    const opening = new Opening(context.router, this.#closing.signal, Number.POSITIVE_INFINITY)
-    const topics: TopicLeaders[] = []
+  constructor(context: ConsumerContext, settings: MemberSettings, launch: Launch) {
+    super()
+    const { router, open } = context
+    const opening = new Opening(router, this.#closing.signal, Number.POSITIVE_INFINITY)
+    const subscription = new Subscription(settings.topics, settings.deadLetterTopic, router, opening)
+    this.#settings = settings
+    this.#router = router
+    this.#isShared = launch.isShared
+    this.reports = new Reports(settings, this, router.notify)
+
     const begin = async () => {
-      for (const name of settings.topics)
-        topics.push(await opening.leadersOf(name, 'consumer', (error) => this.fail(error)))
-      return start(topics, opening)
+      await subscription.open((error) => this.fail(error))
+      return launch.start(subscription.topics, opening, this.reports)
     }
-    this.#closeTimeoutMs = settings.closeTimeoutMs
-    context.open.add(this)
-    this.closed = this.#run(begin).finally(() => {
+    open.add(this)
+    this.closed = Promise.race([this.#run(begin), this.#untilOverdue()]).finally(() => {
+      this.#hasEnded = true
       this.#closing.abort()
       clearTimeout(this.#timer)
-      for (const leaders of topics) leaders.close()
-      context.open.delete(this)
+      subscription.close()
+      open.delete(this)
       this.onEnd?.()
     })
+  }
+
+  /**
+   * Resolves when it has joined its group and knows where it begins, so that each later record is handled. It may have no
+   * partitions, if others have them all. Rejects if the consumer ends first.
+   */
+  async ready(): Promise<void> {
+    const { signal } = this.#closing
+    while (!signal.aborted) {
+      if (await this.#driver?.isReady().catch(ignoreTransient)) return
+      await pause(READY_POLL_MS, signal)
+    }
+    await this.closed
+    throw new EngineClosedError('the consumer is closed')
+  }
+
+  /** Returns the counters. */
+  stats(): ConsumerStats {
+    const { handledCount = 0, runningCount = 0 } = this.#driver ?? {}
+    const { failedCount, givenUpCount } = this.reports
+    return { handled: handledCount, failed: failedCount, givenUp: givenUpCount, running: runningCount }
+  }
+
+  /** Asks the brokers for the lag of a consumer's own partitions, or of all of a worker's group. Rejects after an outage of 30 s. */
+  async lag(): Promise<PartitionLag[]> {
+    const driver = this.#driver
+    if (driver === null || this.#hasEnded) return []
+    return new Opening(this.#router, this.#closing.signal).retry(`the lag of ${this.#settings.group}`, () =>
+      driver.lag(),
+    )
   }
 
   /** Begins no further handler until `resume`. The member stays in its group. */
@@ -152,15 +165,40 @@ export class Consumer {
     this.#driver?.setPaused(true)
   }
 
-  /** Ends a pause. */
+  /** Ends a pause. Partitions that are paused by themselves stay so. */
   resume(): void {
     this.#isPaused = false
     this.#driver?.setPaused(false)
   }
 
+  /** Begins no further handler of this partition until `resumePartition`, also if it is assigned only later. */
+  pausePartition(partition: PartitionName): void {
+    const name = this.#nameOf('pausePartition', partition)
+    this.#pausedNames.add(name)
+    this.#driver?.setPartitionPaused?.(name, true)
+  }
+
+  /** Ends the pause of a partition. */
+  resumePartition(partition: PartitionName): void {
+    const name = this.#nameOf('resumePartition', partition)
+    this.#pausedNames.delete(name)
+    this.#driver?.setPartitionPaused?.(name, false)
+  }
+
+  /**
+   * Has a partition go on at another place, once its running handlers have ended. The place is then committed. Throws unless the
+   * partition is assigned to this consumer.
+   */
+  seek(partition: PartitionName, to: ReadFrom | 'beginning' | 'end'): void {
+    const name = this.#nameOf('seek', partition)
+    const start = startOf(to)
+    if (this.#driver === null) throw notAssigned(name)
+    this.#driver.seek!(name, start)
+  }
+
   /** Waits for the running handlers, commits or acknowledges their records, and leaves the group. Returns `closed`. */
   close(): Promise<void> {
-    if (!this.#closing.signal.aborted) this.#timer = setTimeout(() => this.#givingUp.abort(), this.#closeTimeoutMs)
+    if (!this.#closing.signal.aborted) this.#timer = setTimeout(() => this.#giveUp(), this.#settings.closeTimeoutMs)
     this.#closing.abort()
     return this.closed
   }
@@ -176,14 +214,37 @@ export class Consumer {
     void this.close()
   }
 
+  /** @internal Ends a closing consumer now, whatever its handlers and its brokers do. */
+  cutOff(): void {
+    this.#givingUp.abort()
+    this.#overdue.abort()
+  }
+
+  #giveUp(): void {
+    this.#givingUp.abort()
+    this.#timer = setTimeout(() => this.#overdue.abort(), LAST_COMMIT_MS)
+  }
+
+  #nameOf(call: string, given: PartitionName): string {
+    if (this.#isShared) throw new UnsupportedError(`${call} needs a consumer group: workers share their partitions`)
+    if (typeof given?.topic !== 'string' || !Number.isInteger(given.partition)) {
+      throw new TypeError(`${call} takes an object with topic and partition`)
+    }
+    return nameOf(given)
+  }
+
   async #run(begin: () => Promise<Driver>): Promise<void> {
-    const [closing, failing, givingUp] = [this.#closing.signal, this.#failing.signal, this.#givingUp.signal]
+    const closing = this.#closing.signal
+    const failing = this.#failing.signal
+    const givingUp = this.#givingUp.signal
     const driver = await begin().catch((error) =>
       closing.aborted && isTransient(error) ? null : Promise.reject(error),
     )
     if (driver === null) return failing.throwIfAborted()
+
     this.#driver = driver
     driver.setPaused(this.#isPaused)
+    for (const name of this.#pausedNames) driver.setPartitionPaused?.(name, true)
     onAbort(failing, () => driver.fail(failing.reason))
     onAbort(closing, () => driver.stop())
     onAbort(givingUp, () => driver.abandon(new EngineClosedError('the consumer is closed')))
@@ -191,4 +252,29 @@ export class Consumer {
       throw cause instanceof UnreadableError ? new LogReadError(cause.message, { cause }) : cause
     })
   }
+
+  /** The requests that are still in flight end with their own timeouts, or with the log. */
+  async #untilOverdue(): Promise<void> {
+    await untilAborted(this.#overdue.signal)
+    this.#failing.signal.throwIfAborted()
+    const error = this.#driver?.overdueError()
+    if (error) throw error
+  }
+}
+
+/** @internal */
+export function notAssigned(name: string): Error {
+  return new RangeError(
+    `seek: ${name} is not assigned to this consumer: call it from the event assigned, or from a handler`,
+  )
+}
+
+function startOf(to: ReadFrom | 'beginning' | 'end'): Start {
+  if (typeof to === 'object') return { timestampMs: timeOf(to) }
+  if (typeof to !== 'number') {
+    checkChoice('the place', to, ['beginning', 'end'])
+    return to
+  }
+  checkWholeNumber('the offset', to, 0, Number.MAX_SAFE_INTEGER)
+  return { offset: to }
 }

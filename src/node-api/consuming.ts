@@ -1,31 +1,12 @@
-// `consume` and `consumeBatches`: a program's handler in a consumer group.
+// `consume` and `consumeBatches`: their options, and how each calls a program's handler.
 import type { AssignedPartition } from '../client/consumer/assigned-partition.ts'
-import { GroupReading } from '../client/consumer/group-reading.ts'
-import type { Mark } from '../client/consumer/partition-work.ts'
-import { Reading, type ReadingOptions } from '../client/consumer/reading.ts'
-import { forEachRecord } from '../client/log/log-batch.ts'
-import type { LogHeader, LogRecord } from '../client/log/records.ts'
-import { viewOf } from '../client/records.ts'
-import { checkChoice } from '../config/options.ts'
-import { TIMER_MS_MAX } from '../lib/timers.ts'
-import { batchLeaderEpoch } from '../wire/record-batch.ts'
-import {
-  Consumer,
-  type ConsumerContext,
-  type Handler,
-  type MemberOptions,
-  type MemberSettings,
-  memberSettings,
-} from './consumer.ts'
-import { type ReadFrom, timeOf } from './topic.ts'
-
-/** A record that a group has delivered. Its key and value share the memory of what was fetched with them. */
-export interface ConsumedRecord<Value = Buffer> extends LogRecord<Value> {
-  /** The topic's name. */
-  readonly topic: string
-  /** The partition's number. */
-  readonly partition: number
-}
+import type { Task } from '../client/consumer/partition-work.ts'
+import { checkChoice, checkWholeNumber } from '../config/options.ts'
+import type { Consumer, ConsumerContext } from './consumer.ts'
+import { type ConsumedRecord, Delivered } from './delivered.ts'
+import { GROUP_OPTIONS, type GroupOptions, type Handling, joinGroup, type StoredOffsets } from './group-member.ts'
+import { type Handler, memberSettings } from './member-options.ts'
+import { handleChannel, traceHandler } from './tracing.ts'
 
 /** The fetched records of one partition. */
 export interface ConsumedBatch<Value = Buffer> {
@@ -39,16 +20,8 @@ export interface ConsumedBatch<Value = Buffer> {
   readonly from: number
   /** The offset to resume at after this batch. */
   readonly next: number
-}
-
-/** The options of a member of a consumer group. */
-export interface GroupOptions extends MemberOptions {
-  /** Where a partition without a committed offset begins; `beginning` by default. */
-  readonly from?: 'beginning' | 'end' | Exclude<ReadFrom, number>
-  /** The default is `read_committed`. */
-  readonly isolation?: 'read_committed' | 'read_uncommitted'
-  /** By default `classic` is used only where the broker or the group refuses `consumer` (KIP-848). */
-  readonly protocol?: 'consumer' | 'classic'
+  /** Counts this record and all before it as finished, even if the handler throws later. They are committed while it runs. */
+  finish(record: ConsumedRecord<Value>): void
 }
 
 /** The options of `consume`. */
@@ -57,72 +30,13 @@ export interface ConsumeOptions extends GroupOptions {
   readonly order?: 'partition' | 'key'
 }
 
-/** Offsets that a program stores with its results. */
-export interface StoredOffsets {
-  /** Returns the offset to resume at, and 0 for a new partition. It is called at each assignment, and after a handler has failed. */
-  load(topic: string, partition: number): number | Promise<number>
-}
-
 /** The options of `consumeBatches`. */
 export interface BatchOptions extends GroupOptions {
   /** These take the place of the group's offsets, which then only show the lag. */
   readonly offsets?: StoredOffsets
+  /** The most records in one batch. By default a batch has all that is fetched of its partition. */
+  readonly maxRecords?: number
 }
-
-/** @internal The assignment that has delivered a record. */
-export interface Source {
-  readonly group: GroupReading<Delivered>
-  readonly of: AssignedPartition<Delivered>
-  readonly isOrdered: boolean
-  readonly epoch: number
-}
-
-/** @internal */
-export class Delivered implements ConsumedRecord {
-  declare readonly topic: string
-  declare readonly partition: number
-  declare readonly offset: number
-  declare readonly timestamp: number
-  declare readonly key: Buffer | null
-  declare readonly value: Buffer | null
-  declare readonly headers: readonly LogHeader[]
-  readonly #source: Source
-
-  constructor(
-    source: Source,
-    offset: number,
-    timestamp: number,
-    key: Buffer | null,
-    value: Buffer | null,
-    headers: readonly LogHeader[],
-  ) {
-    this.#source = source
-    this.topic = source.of.topic
-    this.partition = source.of.partition
-    this.offset = offset
-    this.timestamp = timestamp
-    this.key = key
-    this.value = value
-    this.headers = headers
-  }
-
-  static withValue(record: Delivered, value: unknown): Delivered {
-    return new Delivered(record.#source, record.offset, record.timestamp, record.key, value as Buffer, record.headers)
-  }
-
-  /** Returns the offset after a record or a batch that a handler was given, or null for anything else. */
-  static after(given: object): (Source & Mark) | null {
-    if (given instanceof Delivered) return { ...given.#source, offset: given.offset + 1 }
-    return batchEnds.get(given) ?? null
-  }
-}
-
-const batchEnds = new WeakMap<object, Source & Mark>()
-const GROUP_OPTIONS = { from: ['string', 'object'], isolation: null, protocol: null } as const
-/** After its last handler a member has this long to commit and to give up a partition. */
-const REVOCATION_MS = 15_000
-
-type Handling = Pick<ReadingOptions<Delivered>, 'order' | 'handle'>
 
 /** @internal */
 export function consume<Value>(
@@ -130,91 +44,99 @@ export function consume<Value>(
   options: ConsumeOptions,
   given: Handler<ConsumedRecord<Value>>,
 ): Consumer {
-  const settings = memberSettings('consume', context, options, { ...GROUP_OPTIONS, order: null }, given)
+  const settings = memberSettings('consume', context.schemas, options, { ...GROUP_OPTIONS, order: null }, given)
   const { order = 'partition' } = options
   checkChoice('order', order, ['partition', 'key'])
   const handler = given as Handler<ConsumedRecord<unknown>>
+  const traced = (record: Delivered, signal: AbortSignal) =>
+    traceHandler(settings.group, [record], () => handler(record, signal))
+  const call = (record: Delivered, signal: AbortSignal) =>
+    handleChannel.start.hasSubscribers ? traced(record, signal) : handler(record, signal)
   const handle: Handling['handle'] = settings.schema
-    ? async ({ records, index }, { signal }) => handler(await decoded(context, records[index]!), signal)
-    : ({ records, index }, { signal }) => handler(records[index]!, signal)
-  return join(context, settings, options, { order, handle })
+    ? async ({ records, index }, _, signal) => call(await decoded(context, records[index]!), signal)
+    : ({ records, index }, _, signal) => call(records[index]!, signal)
+  // A signal costs more than a record, so a handler that names only its record gets none of its own.
+  return joinGroup(context, settings, options, { order, handle, hasOwnSignals: handler.length !== 1 })
 }
 
 /** @internal */
 export function consumeBatches<Value>(
   context: ConsumerContext,
   options: BatchOptions,
-  handler: Handler<ConsumedBatch<Value>>,
+  given: Handler<ConsumedBatch<Value>>,
 ): Consumer {
-  const settings = memberSettings('consumeBatches', context, options, { ...GROUP_OPTIONS, offsets: null }, handler)
-  const { offsets, from } = options
-  if (offsets !== undefined && typeof offsets?.load !== 'function') throw new TypeError('offsets.load is a function')
-  if (offsets !== undefined && from !== undefined)
-    throw new TypeError('with offsets, load says where to begin, and from does not')
-  const handle: Handling['handle'] = async (task, of) => {
-    // The handler may change its array.
-    const records = task.records.slice()
-    if (settings.schema) for (const [i, record] of records.entries()) records[i] = await decoded(context, record)
-    const batch = {
-      topic: of.topic,
-      partition: of.partition,
+  const kinds = { ...GROUP_OPTIONS, offsets: null, maxRecords: null }
+  const settings = memberSettings('consumeBatches', context.schemas, options, kinds, given)
+  const { offsets, maxRecords = Number.MAX_SAFE_INTEGER } = options
+  if (offsets !== undefined) checkStoredOffsets(options)
+  checkWholeNumber('maxRecords', maxRecords, 1, Number.MAX_SAFE_INTEGER)
+  const handler = given as Handler<ConsumedBatch<unknown>>
+
+  const handle: Handling['handle'] = async (task, partition, signal, onFinished) => {
+    const first = task.index
+    task.end = first < task.aloneUntil ? first + 1 : Math.min(first + maxRecords, task.records.length)
+    const records = settings.schema ? await decodedPart(context, task) : task.records.slice(first, task.end)
+    const next = task.records[task.end]?.offset ?? task.next
+    let isRunning = true
+    const batch: ConsumedBatch<unknown> = {
+      topic: partition.topic,
+      partition: partition.partition,
       records,
-      from: of.stored ?? records[0]!.offset,
-      next: task.next,
-    }
-    batchEnds.set(batch, Delivered.after(records.at(-1)!)!)
-    await handler(batch as ConsumedBatch<unknown> as ConsumedBatch<Value>, of.signal)
-    if (of.stored !== null) of.stored = task.next
-    return task.records.length
-  }
-  return join(context, settings, options, { order: 'batch', handle })
-}
-
-function join(context: ConsumerContext, settings: MemberSettings, options: BatchOptions, handling: Handling): Consumer {
-  const { from = 'beginning', isolation = 'read_committed', protocol, offsets } = options
-  if (typeof from === 'string') checkChoice('from', from, ['beginning', 'end'])
-  checkChoice('isolation', isolation, ['read_committed', 'read_uncommitted'])
-  if (protocol !== undefined) checkChoice('protocol', protocol, ['consumer', 'classic'])
-  const start = typeof from === 'string' ? from : { timestampMs: timeOf(from) }
-  const { router, budget, beforeJoin } = context
-  const { group: groupId, concurrency, handlerTimeoutMs } = settings
-  return new Consumer(context, settings, async (topics, opening) => {
-    if (beforeJoin !== undefined) await opening.retry(`group ${groupId}`, () => beforeJoin(router, groupId))
-    const reading = new Reading<Delivered>({
-      ...{ ...handling, router, budget, start, isolation, concurrency, handlerTimeoutMs },
-      ...{ untilEnd: false, isBulk: handling.order === 'batch' },
-      onError: (error, { topic, partition }, offset) => settings.onError(error, { topic, partition, offset }),
-      decoderOf: (of) => (records, batch) => {
-        const source = { group, of, isOrdered: handling.order !== 'key', epoch: batchLeaderEpoch(viewOf(batch), 0) }
-        forEachRecord(batch, (offset, timestamp, key, value, headers) => {
-          records.push(new Delivered(source, offset, timestamp, key, value, headers))
-        })
+      from: partition.stored ?? records[0]!.offset,
+      next,
+      finish(record) {
+        if (isRunning) onFinished(finishUpTo(task, partition, record))
       },
-    })
-    const rebalanceTimeoutMs = Math.min(handlerTimeoutMs + REVOCATION_MS, TIMER_MS_MAX)
-    const load = offsets && loaderOf(offsets, reading)
-    const group: GroupReading<Delivered> = new GroupReading(reading, {
-      groupId,
-      topics,
-      protocol,
-      rebalanceTimeoutMs,
-      load,
-    })
-    return Object.assign(reading, { run: (givingUp: AbortSignal) => group.run(givingUp) })
-  })
+    }
+    Delivered.endBatchWith(batch, records.at(-1)!)
+    try {
+      const run = () => handler(batch, signal)
+      await (handleChannel.start.hasSubscribers ? traceHandler(settings.group, records, run) : run())
+    } finally {
+      isRunning = false
+    }
+    if (partition.stored !== null) partition.stored = next
+    return task.end - task.index
+  }
+  return joinGroup(context, settings, options, { order: 'batch', handle, hasOwnSignals: true, offsets })
 }
 
-function loaderOf(offsets: StoredOffsets, reading: Reading<Delivered>) {
-  return async (of: AssignedPartition<Delivered>): Promise<number> => {
-    const offset: unknown = await reading.withinTimeout(
-      `${of.name}: offsets.load`,
-      offsets.load(of.topic, of.partition),
+function checkStoredOffsets({ offsets, from, maxAttempts, deadLetterTopic }: BatchOptions): void {
+  if (typeof offsets?.load !== 'function') throw new TypeError('offsets.load is a function')
+  if (from !== undefined) throw new TypeError('with offsets, load says where to begin, and from does not')
+  if ((maxAttempts ?? deadLetterTopic) !== undefined) {
+    throw new TypeError(
+      'with offsets only the handler can pass a record, so maxAttempts and deadLetterTopic do not apply',
     )
-    // Database drivers return a 64-bit integer as a string or a bigint.
-    if (!/^\d{1,15}$/.test(`${offset}`))
-      reading.fail(new TypeError(`offsets.load has returned ${offset} for ${of.name}, not an offset`))
-    return Number(offset)
   }
+}
+
+/** Returns the number of records that are newly finished. */
+function finishUpTo(
+  task: Task<Delivered>,
+  partition: AssignedPartition<Delivered>,
+  { offset }: ConsumedRecord<unknown>,
+): number {
+  if (partition.stored !== null) throw new TypeError('with offsets, the stored offset says what is finished')
+  if (!Number.isInteger(offset)) throw new TypeError('finish takes a record of the batch')
+  const before = task.index
+  while (!partition.isLost && task.index < task.end && task.records[task.index]!.offset <= offset) {
+    task.index++
+    task.failureCount = 0
+  }
+  return task.index - before
+}
+
+/** The batch ends before a record that cannot be decoded. That one then fails in a call of its own. */
+async function decodedPart(context: ConsumerContext, task: Task<Delivered>): Promise<Delivered[]> {
+  const records: Delivered[] = []
+  try {
+    for (let index = task.index; index < task.end; index++) records.push(await decoded(context, task.records[index]!))
+  } catch (error) {
+    task.end = task.index + Math.max(1, records.length)
+    if (records.length === 0) throw error
+  }
+  return records
 }
 
 async function decoded({ schemas }: ConsumerContext, record: Delivered): Promise<Delivered> {

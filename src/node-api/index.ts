@@ -10,6 +10,8 @@ export {
   type RecordToProduce,
 } from '../client/records.ts'
 export type { ClientTlsOptions, PasswordLogin, TokenLogin } from '../client/security.ts'
+export type { Admin } from './admin/admin.ts'
+export type * from './admin/shapes.ts'
 export { type ConnectOptions, connect } from './connect.ts'
 export type { RemoteLog, RemoteTopicOptions } from './remote-log.ts'
 export * from './shared-exports.ts'

@@ -1,10 +1,40 @@
 // The calls that the engine and a connected cluster share.
-import type { Consumer, Handler } from './consumer.ts'
-import type { BatchOptions, ConsumedBatch, ConsumedRecord, ConsumeOptions } from './consuming.ts'
+import { checkOptions, checkWholeNumber } from '../config/options.ts'
+import { TIMER_MS_MAX } from '../lib/timers.ts'
+import type { Consumer } from './consumer.ts'
+import type { BatchOptions, ConsumedBatch, ConsumeOptions } from './consuming.ts'
+import type { ConsumedRecord } from './delivered.ts'
+import type { Job } from './job.ts'
+import type { Handler } from './member-options.ts'
 import type { SchemaChoice } from './schemas.ts'
 import type { Topic } from './topic.ts'
 import type { Transaction, TransactionOptions } from './transaction.ts'
-import type { Job, WorkOptions } from './working.ts'
+import type { WorkOptions } from './working.ts'
+
+/** The options of `Log.close`. */
+export interface CloseOptions {
+  /** After this time it waits no longer for handlers, transactions and brokers, and rejects if anything was left undone. */
+  readonly timeoutMs?: number
+}
+
+/** The counters of the records that a log has sent or appended, since it was opened. */
+export interface LogStats {
+  /** The records that are stored. */
+  readonly acknowledged: number
+  /** The records that were taken, and have failed afterwards. */
+  readonly failed: number
+  /** The records that have no result yet. */
+  readonly pending: number
+}
+
+/** @internal A listener such as `process.on('SIGTERM', close)` passes other arguments than options. */
+export function closeTimeoutOf(options: CloseOptions | undefined): number | undefined {
+  if (typeof options !== 'object' || options === null) return undefined
+  if (options.timeoutMs === undefined) return undefined
+  checkOptions('close', options, { timeoutMs: null })
+  checkWholeNumber('timeoutMs', options.timeoutMs, 0, TIMER_MS_MAX)
+  return options.timeoutMs
+}
 
 /** The options of `Log.topic`. */
 export interface LogTopicOptions {
@@ -35,5 +65,5 @@ export interface Log {
   /** Resolves when there is room for more records. */
   ready(): Promise<void>
   /** Closes the consumers, and waits for transactions and unacknowledged records. It is safe to call this twice. */
-  close(): Promise<void>
+  close(options?: CloseOptions): Promise<void>
 }

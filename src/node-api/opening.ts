@@ -4,10 +4,17 @@ import { createTopic, type NewTopic } from '../client/admin/topics.ts'
 import { type Client, hasCode, throwIfError } from '../client/client.ts'
 import { InvalidTopicError, TopicNotFoundError, UnsupportedError } from '../client/log/errors.ts'
 import { metadataOf, NO_LEADER } from '../client/routing/metadata.ts'
-import { Failures, ignoreTransient, isTransient, retrying } from '../client/routing/retries.ts'
+import {
+  Failures,
+  ignoreTransient,
+  isTransient,
+  mayPass,
+  RETRY_TIMEOUT_MS,
+  retrying,
+} from '../client/routing/retries.ts'
 import type { Router } from '../client/routing/router.ts'
 import { TopicLeaders } from '../client/routing/topic-leaders.ts'
-import { ErrorCode, isRetriable } from '../model/error-codes.ts'
+import { ErrorCode } from '../model/error-codes.ts'
 
 const PROPAGATION_MS = 5000
 
@@ -23,7 +30,7 @@ export class Opening {
   readonly #timeoutMs: number
   #turn = 0
 
-  constructor(router: Router, signal: AbortSignal, timeoutMs: number) {
+  constructor(router: Router, signal: AbortSignal, timeoutMs = RETRY_TIMEOUT_MS) {
     this.#router = router
     this.#signal = signal
     this.#timeoutMs = timeoutMs
@@ -51,13 +58,18 @@ export class Opening {
     return this.#atAny(topic, async (broker) => {
       if ((await metadataOf(broker, [topic])).topics[0]?.errorCode !== ErrorCode.UnknownTopicOrPartition) return
       const { errorCode = ErrorCode.None, errors } = await createTopic(broker, topic, options)
-      if (isRetriable(errorCode)) throwIfError(errorCode)
+      if (mayPass(errorCode)) throwIfError(errorCode)
       if (errors.length > 0 && errorCode !== ErrorCode.TopicAlreadyExists) throw new InvalidTopicError(errors.join())
+      this.#router.createdTopics.add(topic)
     })
   }
 
   topicConfigs(topic: string): Promise<Map<string, string | null>> {
     return this.#atAny(topic, (broker) => describe(broker, { topic }))
+  }
+
+  groupConfigs(group: string): Promise<Map<string, string | null>> {
+    return this.#atAny(`group ${group}`, (broker) => describe(broker, { group }))
   }
 
   /** Resolves when the topics' leaders have the configs, because a group's first fetch decides where it begins. */
@@ -70,11 +82,13 @@ export class Opening {
     await this.#atAny(`group ${group}`, async (broker) => {
       if (await hasAll(broker)) return
       const { errors, errorCode = ErrorCode.None } = await setConfigs(broker, { group }, wanted)
-      if (isRetriable(errorCode)) throwIfError(errorCode)
+      if (mayPass(errorCode)) throwIfError(errorCode)
       if (errors.length > 0) throw new UnsupportedError(`group ${errors.join()}`)
     })
     const leaderIds = new Set(
-      topics.flatMap((of) => Array.from({ length: of.partitionCount }, (_, i) => of.leadershipOf(i).leaderId)),
+      topics.flatMap((leaders) =>
+        Array.from({ length: leaders.partitionCount }, (_, i) => leaders.leadershipOf(i).leaderId),
+      ),
     )
     leaderIds.delete(NO_LEADER)
     const policy = {

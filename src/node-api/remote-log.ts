@@ -1,5 +1,14 @@
 // A `Log` behind Kafka's protocol: a cluster, or the engine's own shards for its groups and transactions.
-import { EngineClosedError, type EngineError, InvalidTopicError, TransactionError } from '../client/log/errors.ts'
+import {
+  EngineClosedError,
+  type EngineError,
+  InvalidTopicError,
+  inDoubt,
+  SendTimeoutError,
+  TransactionError,
+  withUnstored,
+} from '../client/log/errors.ts'
+import { watchUntilClosed } from '../client/producer/exit-notice.ts'
 import { IdempotentIdentity } from '../client/producer/identity.ts'
 import { accumulatorWithin, Sender, type SenderOptions } from '../client/producer/sender.ts'
 import type { SecuredAddress } from '../client/routing/connect.ts'
@@ -10,23 +19,22 @@ import type { TopicLeaders } from '../client/routing/topic-leaders.ts'
 import { PLAINTEXT } from '../client/security.ts'
 import { checkOptions, checkWholeNumber } from '../config/options.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
+import { clearTimeout, setTimeout } from '../lib/timers.ts'
+import { untilAborted } from '../lib/until-aborted.ts'
 import { Codec } from '../model/codec.ts'
-import type { Consumer, ConsumerContext, Handler } from './consumer.ts'
-import {
-  type BatchOptions,
-  type ConsumedBatch,
-  type ConsumedRecord,
-  type ConsumeOptions,
-  consume,
-  consumeBatches,
-} from './consuming.ts'
-import type { Log, LogTopicOptions } from './log.ts'
+import { Admin } from './admin/admin.ts'
+import type { Consumer, ConsumerContext } from './consumer.ts'
+import { type BatchOptions, type ConsumedBatch, type ConsumeOptions, consume, consumeBatches } from './consuming.ts'
+import type { ConsumedRecord } from './delivered.ts'
+import type { Job } from './job.ts'
+import { type CloseOptions, closeTimeoutOf, type Log, type LogStats, type LogTopicOptions } from './log.ts'
+import type { Handler } from './member-options.ts'
 import { namedValues, Opening } from './opening.ts'
 import { LeaderReads } from './partition-reads.ts'
 import { Schemas } from './schemas.ts'
 import { Topic, type TopicParts } from './topic.ts'
 import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
-import { type Job, type WorkOptions, work } from './working.ts'
+import { type WorkOptions, work } from './working.ts'
 
 /** The options of a topic in a cluster. With none of `partitions`, `replicas` and `config`, the brokers decide whether to create it. */
 export interface RemoteTopicOptions extends LogTopicOptions {
@@ -54,6 +62,8 @@ const CLOSED = 'the log is closed'
 
 /** A connection to a cluster of millrace or Apache Kafka; `connect` makes it. It keeps the process alive until it is closed. */
 export class RemoteLog implements Log {
+  /** Manages the cluster's topics, configs, groups and offsets. */
+  readonly admin: Admin
   /** @internal */
   readonly opening: Opening
   readonly #context: ConsumerContext
@@ -61,19 +71,33 @@ export class RemoteLog implements Log {
   readonly #sender: Sender
   readonly #leaders = new Map<string, Promise<TopicLeaders>>()
   readonly #producers = new Map<string, TransactionalProducer>()
+  readonly #unwatch: () => void
+  /** It is aborted when the time limit of `close` has passed. */
+  readonly #overdue = new AbortController()
   #closed: Promise<void> | null = null
 
   /** @internal */
   constructor(settings: RemoteSettings) {
     const { bootstrap, dial, clientId, memoryBytes, sendTimeoutMs, beforeJoin } = settings
-    const { codec = Codec.None, onNotice: notify = warn, schemas = new Schemas([], PLAINTEXT) } = settings
-    const router = new Router(bootstrap, { clientId, notify, dial, closedMessage: CLOSED, isService: true })
+    const { codec = Codec.None, onNotice = warn, schemas = new Schemas([], PLAINTEXT) } = settings
+    const notify = harmless(onNotice)
+    const router = new Router(bootstrap, {
+      clientId,
+      notify,
+      dial,
+      closedMessage: CLOSED,
+      isService: true,
+      checksCluster: true,
+    })
     // Fetched records have their own half, so that they cannot keep a handler from sending.
     const bytesMax = Math.floor(memoryBytes / 2)
-    this.#context = { router, schemas, beforeJoin, budget: { bytesMax, usedBytes: 0 }, open: new Set() }
+    const topic = async (name: string) => new Topic(await this.partsOf(name))
+    this.#context = { router, schemas, beforeJoin, topic, budget: { bytesMax, usedBytes: 0 }, open: new Set() }
     this.#sending = { router, codec, timeoutMs: sendTimeoutMs, accumulator: accumulatorWithin(bytesMax) }
     this.#sender = new Sender(this.#sending, new IdempotentIdentity(router))
     this.opening = new Opening(router, router.closed, sendTimeoutMs)
+    this.admin = new Admin(router, dial, { clientId, security: bootstrap[0]?.security })
+    this.#unwatch = watchUntilClosed(this.#sending.accumulator)
   }
 
   async topic<Value = Uint8Array | string>(name: string, options: RemoteTopicOptions = {}): Promise<Topic<Value>> {
@@ -106,6 +130,7 @@ export class RemoteLog implements Log {
   }
 
   work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
+    this.#sending.accumulator.forgetClock()
     return work(this.#joining, options, handler)
   }
 
@@ -127,12 +152,23 @@ export class RemoteLog implements Log {
     return this.#sending.accumulator.room()
   }
 
+  /** Returns the counters of the records that were sent. */
+  stats(): LogStats {
+    const { acknowledgedCount, failedCount, pendingCount } = this.#sending.accumulator
+    return { acknowledged: acknowledgedCount, failed: failedCount, pending: pendingCount }
+  }
+
   /**
    * Closes the consumers, and waits for transactions and unacknowledged records. Rejects if a consumer could not commit, or if
    * an `append` has failed that no `flush` has reported. It is safe to call this twice.
    */
-  close(): Promise<void> {
+  close(options?: CloseOptions): Promise<void> {
+    const timeoutMs = closeTimeoutOf(options)
     this.#closed ??= this.#close()
+    if (timeoutMs !== undefined && !this.#context.router.closed.aborted) {
+      const timer = setTimeout(() => this.#overdue.abort(), timeoutMs)
+      this.#context.router.closed.addEventListener('abort', () => clearTimeout(timer))
+    }
     return this.#closed
   }
 
@@ -153,6 +189,7 @@ export class RemoteLog implements Log {
     this.#sending.accumulator.refuse(reason)
     void this.#sender.close(reason)
     this.#context.router.close()
+    this.#unwatch()
   }
 
   /** @internal */
@@ -193,13 +230,39 @@ export class RemoteLog implements Log {
   async #close(): Promise<void> {
     const { accumulator } = this.#sending
     const closing = new EngineClosedError(CLOSED)
-    const ends = await Promise.allSettled(Array.from(this.#context.open, (consumer) => consumer.close()))
-    await Promise.all(Array.from(this.#producers.values(), (producer) => producer.close(closing)))
-    accumulator.refuse(closing)
-    await accumulator.settled()
+    const consumers = [...this.#context.open]
+    const ending = Promise.allSettled(consumers.map((consumer) => consumer.close()))
+    const finish = async () => {
+      await ending
+      await Promise.all(Array.from(this.#producers.values(), (producer) => producer.close(closing)))
+      accumulator.refuse(closing)
+      await accumulator.settled()
+    }
+    await Promise.race([finish(), untilAborted(this.#overdue.signal)])
+
+    const { unreported, pendingCount } = accumulator
+    const hasTransaction = [...this.#producers.values()].some(({ isBusy }) => isBusy)
+    for (const consumer of consumers) consumer.cutOff()
+    const ends = await ending
     this.abort(closing)
-    for (const { unreported } of this.#sender.topics.values()) if (unreported !== null) throw unreported
+    if (pendingCount > 0) {
+      const count = pendingCount + (unreported?.unstoredCount ?? 0)
+      throw withUnstored(inDoubt(new SendTimeoutError('the time limit of close has passed')), count)
+    }
+    if (unreported !== null) throw unreported
+    if (hasTransaction) throw inDoubt(new TransactionError('the time limit of close has passed during a transaction'))
     for (const end of ends) if (end.status === 'rejected') throw end.reason
+  }
+}
+
+/** A logger that fails must not take a consumer with it, and the notice must not be lost. */
+function harmless(onNotice: (message: string) => void): (message: string) => void {
+  return (message) => {
+    try {
+      onNotice(message)
+    } catch (error) {
+      warn(`${message} (onNotice has failed: ${(error as Error)?.message ?? error})`)
+    }
   }
 }
 

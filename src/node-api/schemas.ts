@@ -1,10 +1,9 @@
 // Encodes and decodes values by the schemas of a registry. The formats are loaded when the first is needed.
-import { SchemaError } from '../client/log/errors.ts'
+import { RegistryUnavailableError, SchemaError, UndecodableError } from '../client/log/errors.ts'
 import type { LogRecord } from '../client/log/records.ts'
 import { callRegistry, mayLogIn } from '../client/registry-http.ts'
 import type { ClientSecurity } from '../client/security.ts'
 import { checkOptions } from '../config/options.ts'
-import { losslessJson } from '../registry/format/libraries.ts'
 import type { GetSchema, RecordCodecs } from '../registry/record-codecs.ts'
 
 /** The schema that a topic's values are encoded by. */
@@ -52,11 +51,11 @@ export class Schemas {
     }
     const codecs = await this.#load()
     const encode = await codecs
-      .encoder(`/subjects/${encodeURIComponent(subject)}/versions/${version}`, message)
+      .valueEncoder(`/subjects/${encodeURIComponent(subject)}/versions/${version}`, message)
       .catch(fail)
     return (value) => {
       try {
-        return encode(losslessJson().stringify(value)!)
+        return encode(value)
       } catch (error) {
         return fail(error)
       }
@@ -65,38 +64,32 @@ export class Schemas {
 
   async decode(topic: string, record: LogRecord): Promise<unknown> {
     if (record.value === null) return null
-    const decoded = await (await this.#load()).decode(topic, record, 'value', false)
-    if (decoded !== null && 'json' in decoded) return parsed(decoded.json)
+    const decoded = await (await this.#load()).decodeValue(topic, record)
+    if (decoded !== null && 'value' in decoded) return decoded.value
     const why = decoded === null ? 'it names no schema' : `schema ${decoded.id}: ${decoded.problem}`
-    throw new SchemaError(`${topic}: the value at offset ${record.offset} cannot be decoded: ${why}`)
+    throw new UndecodableError(`${topic}: the value at offset ${record.offset} cannot be decoded: ${why}`)
   }
 
   #load(): Promise<RecordCodecs> {
     this.requireRegistry()
-    this.#codecs ??= import('../registry/record-codecs.ts').then(({ RecordCodecs }) => new RecordCodecs(this.#get))
+    this.#codecs ??= import('./schema-formats.ts').then(({ RecordCodecs }) => new RecordCodecs(this.#get))
     return this.#codecs
   }
 
   /** A refusal rejects too, so that it is not cached: the schema or the right to it may come later. */
   readonly #get: GetSchema = async (path) => {
     const failures: string[] = []
+    let isUnknown = false
     for (const url of this.#urls) {
       try {
         const { status, result } = await callRegistry(url, this.#security, 'GET', path)
         if (status === 200) return result
+        isUnknown ||= status === 404
         failures.push(`${url.origin}: ${result.message} (${result.error_code ?? status})`)
       } catch (error) {
         failures.push(`${url.origin}: ${(error as Error).message || (error as NodeJS.ErrnoException).code}`)
       }
     }
-    throw new SchemaError(failures.join('; '))
+    throw new (isUnknown ? SchemaError : RegistryUnavailableError)(failures.join('; '))
   }
-}
-
-/** An integer that a number cannot hold becomes a bigint. */
-function parsed(json: string): unknown {
-  if (!/\d{16}/.test(json)) return JSON.parse(json)
-  return losslessJson().parse(json, null, (text) =>
-    /^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text)) ? BigInt(text) : Number(text),
-  )
 }

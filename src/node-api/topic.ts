@@ -14,6 +14,7 @@ import { realClock } from '../lib/real-env.ts'
 import { DELIVER_AT_HEADER } from '../model/acknowledge-type.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { PartitionReads } from './partition-reads.ts'
+import { sendChannel, traceSend } from './tracing.ts'
 
 /** Where to begin to read: an offset, or the first record with this time or a later one. */
 export type ReadFrom =
@@ -104,6 +105,14 @@ export class Topic<Value = Uint8Array | string> {
    * loop share a request. A caller that does not await its sends awaits `ready()` between them, or gets a `BufferFullError`.
    */
   send(record: RecordInput<Value>, options?: SendOptions): Promise<SentRecord> {
+    return sendChannel.start.hasSubscribers ? this.#sendTraced(record, options) : this.#send(record, options)
+  }
+
+  #sendTraced(record: RecordInput<Value>, options: SendOptions | undefined): Promise<SentRecord> {
+    return traceSend(this.name, record, (traced) => this.#send(traced, options))
+  }
+
+  #send(record: RecordInput<Value>, options: SendOptions | undefined): Promise<SentRecord> {
     const accumulator = this.#accumulator
     try {
       if (!accumulator.isWithin(accumulator.options.bytesMax))
@@ -240,6 +249,11 @@ export class Topic<Value = Uint8Array | string> {
   /** Decodes the value of a record from `read` or `tail` by the schema that it names. */
   async decode(record: LogRecord): Promise<Value | null> {
     return (await this.#parts.decode(record)) as Value | null
+  }
+
+  /** @internal The records of the whole log that have no result yet. */
+  get pendingCount(): number {
+    return this.#accumulator.pendingCount
   }
 
   /** @internal */

@@ -5,12 +5,13 @@ import { type EngineError, FencedError, inDoubt, TransactionError } from '../cli
 import type { RecordInput, SentRecord } from '../client/log/records.ts'
 import { Sender, type SenderOptions } from '../client/producer/sender.ts'
 import { TransactionSession } from '../client/producer/transaction-session.ts'
-import { retrying } from '../client/routing/retries.ts'
+import { onAbort, retrying } from '../client/routing/retries.ts'
 import { groupBy } from '../lib/group-by.ts'
 import { Limited } from '../lib/limited.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
 import { ErrorCode } from '../model/error-codes.ts'
-import { type ConsumedBatch, type ConsumedRecord, Delivered, type Source } from './consuming.ts'
+import type { ConsumedBatch } from './consuming.ts'
+import { type ConsumedRecord, Delivered, type Source } from './delivered.ts'
 import type { SendOptions, Topic } from './topic.ts'
 
 /** The options of `transaction`. */
@@ -47,15 +48,22 @@ export class TransactionalProducer {
   readonly #session: TransactionSession
   readonly #turns = new Limited(1)
   #sender: Sender | null = null
+  #openCount = 0
 
   constructor(id: string, options: SenderOptions, openTopic: OpenTopic) {
     this.#options = options
     this.#openTopic = openTopic
     this.#session = new TransactionSession(options.router, id)
+    onAbort(options.router.closed, () => void this.#sender?.close(new TransactionError('the log is closed')))
   }
 
   run<Result>(body: (tx: Transaction) => Result | Promise<Result>, timeoutMs: number): Promise<Result> {
-    return this.#turns.run(() => this.#run(body, timeoutMs))
+    this.#openCount++
+    return this.#turns.run(() => this.#run(body, timeoutMs).finally(() => this.#openCount--))
+  }
+
+  get isBusy(): boolean {
+    return this.#openCount > 0
   }
 
   /** Resolves when the transactions that were begun have ended. */
@@ -100,7 +108,7 @@ export class TransactionalProducer {
       const identity = () => {
         const lost = all.find(({ of }) => of.isLost)
         if (lost !== undefined) throw new Error(`this member of group ${group.groupId} no longer has ${lost.of.name}`)
-        return { memberId: group.member.memberId, generationId: group.member.epoch }
+        return { memberId: group.member.memberId, generationId: group.member.epoch, groupInstanceId: group.instanceId }
       }
       const mayRetry = (error: unknown) => {
         group.heartbeatSoon()

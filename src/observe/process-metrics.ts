@@ -2,8 +2,9 @@
 // the build info.
 //
 // They are read from /proc at each scrape. A value that is not available is omitted.
-import { readFileSync } from 'node:fs'
+
 import { readdir, readFile } from '../lib/node-files.ts'
+import { installedPackage } from '../lib/package-folder.ts'
 import { counter, type Family, gauge } from './prometheus.ts'
 
 /** USER_HZ, the unit of the times in /proc. It is a constant of the kernel's interface. */
@@ -42,12 +43,8 @@ export async function processMetrics(): Promise<Family[]> {
   ]
 }
 
-export const { version } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {
-  version: string
-}
-
 export function buildInfo(): Family {
-  const labels = { version, node: process.version }
+  const labels = { version: installedPackage().version, node: process.version }
   return gauge('build_info', 'Always 1. The labels give the versions of millrace and Node.js.', [{ labels, value: 1 }])
 }
 

@@ -1,7 +1,8 @@
-// Decodes and encodes keys and values by their schemas, for the command and the console. It is a client of any registry.
+// Decodes and encodes keys and values by their schemas, for the command, the console and the Node API. It is a client of any registry.
 import { type RecordPart, type SchemaId, schemaIdOf, type WithHeaders, withSchemaId } from '../wire/schema-id.ts'
-import { invalid, SchemaError } from './format/schema.ts'
+import { invalid, type Schema, SchemaError } from './format/schema.ts'
 import { withinSteps } from './format/steps.ts'
+import { treeOf } from './format/values.ts'
 import { Imports, LEAST_WEIGHT, type Parsed } from './imports.ts'
 import { qualified } from './state/contexts.ts'
 import type { Version } from './state/records.ts'
@@ -9,7 +10,8 @@ import type { Version } from './state/records.ts'
 /** Resolves to the response to a GET, or to the reason why there is no such schema for this user. Rejects if the registry fails. */
 export type GetSchema = (path: string) => Promise<Partial<Version> | string>
 
-export type Decoded = { readonly id: SchemaId } & ({ readonly json: string } | { readonly problem: string })
+type Read<Result> = { readonly id: SchemaId } & (Result | { readonly problem: string })
+export type Decoded = Read<{ readonly json: string }>
 
 const KEPT_WEIGHT_MAX = 2_000_000
 /** A record may take this many more steps for each of its bytes. */
@@ -26,7 +28,41 @@ export class RecordCodecs {
   }
 
   /** Resolves to null if this part of the record has no schema id. The topic tells the registry in which context the id is. */
-  async decode(topic: string, record: WithHeaders, part: RecordPart, showsLogical = true): Promise<Decoded | null> {
+  decode(topic: string, record: WithHeaders, part: RecordPart, showsLogical = true): Promise<Decoded | null> {
+    return this.#read(topic, record, part, (schema, payload) => ({ json: schema.decode(payload, showsLogical) }))
+  }
+
+  /** Works like `decode`, and gives a program the record's value. */
+  decodeValue(topic: string, record: WithHeaders): Promise<Read<{ readonly value: unknown }> | null> {
+    return this.#read(topic, record, 'value', (schema, payload) => ({ value: schema.decodeValue(payload) }))
+  }
+
+  /** The encoder throws an error in words for JSON that does not match the schema. */
+  async encoder(path: string, message?: string): Promise<(json: string) => Buffer> {
+    const { id, schema } = await this.#writableAt(path)
+    return (json) =>
+      withSchemaId(
+        id,
+        withinSteps(() => schema.encode(json, message), STEPS_PER_BYTE * json.length),
+      )
+  }
+
+  /** Works like `encoder`, for a program's own values, whose size needs no limit. */
+  async valueEncoder(path: string, message?: string): Promise<(value: unknown) => Buffer> {
+    const { id, schema } = await this.#writableAt(path)
+    return (value) =>
+      withSchemaId(
+        id,
+        withinSteps(() => schema.encodeValue(treeOf(value), message), Number.POSITIVE_INFINITY),
+      )
+  }
+
+  async #read<Result>(
+    topic: string,
+    record: WithHeaders,
+    part: RecordPart,
+    read: (schema: Schema, payload: Buffer) => Result,
+  ): Promise<Read<Result> | null> {
     const found = schemaIdOf(record, part)
     if (found === null) return null
     const { id, payload } = found
@@ -36,28 +72,20 @@ export class RecordCodecs {
     )
     if (typeof parsed === 'string') return { id, problem: parsed }
     try {
-      return {
-        id,
-        json: withinSteps(() => parsed.schema.decode(payload, showsLogical), STEPS_PER_BYTE * payload.length),
-      }
+      return { id, ...withinSteps(() => read(parsed.schema, payload), STEPS_PER_BYTE * payload.length) }
     } catch (error) {
       return { id, problem: (error as Error).message }
     }
   }
 
-  /** The encoder throws an error in words for JSON that does not match the schema. */
-  async encoder(path: string, message?: string): Promise<(json: string) => Buffer> {
+  async #writableAt(path: string): Promise<{ readonly id: number; readonly schema: Schema }> {
     const source = await this.#get(path)
     if (typeof source === 'string') invalid(source)
     const rule = transformOf(source, 'domainRules') ?? transformOf(source, 'encodingRules')
     if (rule !== undefined)
       invalid(`its rule ${rule.name} (${rule.type}) changes each record, which only a serializer can do`)
     const { schema } = await this.#parse(source, 0)
-    return (json) =>
-      withSchemaId(
-        source.id!,
-        withinSteps(() => schema.encode(json, message), STEPS_PER_BYTE * json.length),
-      )
+    return { id: source.id!, schema }
   }
 
   async #schemaAt(path: string, depth: number): Promise<Parsed | string> {

@@ -33,6 +33,8 @@ export interface StateBatch extends AcquiredRecords {
 export interface AcknowledgementBatch extends OffsetRange {
   /** It has one type for the whole range, or one for each offset. */
   readonly acknowledgeTypes: readonly number[]
+  /** The member has not tried these records, so their release does not count as a delivery. */
+  readonly isUnattempted?: boolean
 }
 
 export interface StateWrite {

@@ -121,13 +121,16 @@ export class SharePartition {
       return
     }
     let hasChanged = false
-    for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
+    for (const { firstOffset, lastOffset, acknowledgeTypes: types, isUnattempted } of batches) {
       for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
         const slot = window.slotFrom(offset)
         const type = types[types.length === 1 ? 0 : offset - firstOffset]!
-        hasChanged ||= type !== AcknowledgeType.Renew
         if (type === AcknowledgeType.Renew) window.setTime(slot, nowMs + settings.lockMs)
-        else this.#change(slot, this.#outcomeOf(type, window.deliveryCounts[slot]!))
+        else if (type === AcknowledgeType.Release && isUnattempted) this.#undoDelivery(slot)
+        else {
+          hasChanged = true
+          this.#change(slot, this.#outcomeOf(type, window.deliveryCounts[slot]!))
+        }
       }
     }
     if (hasChanged) this.#writes.whenWritten(done)
@@ -225,6 +228,15 @@ export class SharePartition {
     const { window } = this.#records
     window.set(slot, STORED[outcome] === DeliveryState.Available ? State.Returning : State.Settling)
     this.#writes.add(window.offsets[slot]!, window.deliveryCounts[slot]!, outcome)
+  }
+
+  /** An acquisition is not stored, so this needs no write. */
+  #undoDelivery(slot: number): void {
+    const records = this.#records
+    const { window } = records
+    window.holders[slot] = NOBODY
+    if (--window.deliveryCounts[slot]! === 0) records.deliveredCount--
+    window.set(slot, State.Available)
   }
 
   #takeAway(slot: number): void {

@@ -1,7 +1,7 @@
 // One run of a node of a `Cluster`, from its start to its stop or its kill. The thread keeps the process alive only while a call waits for it.
 import { Worker } from 'node:worker_threads'
 import type { FormattingOptions } from '../broker/directories/formatting.ts'
-import { nodeWorker } from '../broker/thread-programs.ts'
+import { threadProgram } from '../lib/package-folder.ts'
 import { ThreadCalls } from '../lib/thread-calls.ts'
 import { threadFlags } from '../lib/thread-flags.ts'
 import type { FaultOrder } from './fault.ts'
@@ -26,7 +26,7 @@ export interface TestApi {
 }
 
 export class NodeThread {
-  readonly #worker = new Worker(nodeWorker, threadFlags)
+  readonly #worker = new Worker(threadProgram('testing/node-worker'), threadFlags())
   readonly #calls: ThreadCalls<NodeApi, TestApi>
   #callCount = 0
   #gate: Int32Array | null = null

@@ -1,6 +1,7 @@
 // Reads and writes ASN.1 with node-forge, which is loaded on first use. Bytes are binary strings there, and buffers here.
-import { createRequire } from 'node:module'
+
 import type * as Forge from 'node-forge'
+import { requireLibrary } from '../lib/libraries.ts'
 
 export type Asn1 = Forge.asn1.Asn1
 
@@ -24,16 +25,15 @@ export const Tag = {
 
 const [UNIVERSAL, CONTEXT] = [0, 0x80]
 
-const require = createRequire(import.meta.url)
 let library: typeof Forge.asn1 | undefined
 
 /** The whole library, which only PKCS#12 needs. */
 export function forge(): typeof Forge {
-  return require('node-forge')
+  return requireLibrary('node-forge')
 }
 
 function asn1(): typeof Forge.asn1 {
-  library ??= require('node-forge/lib/asn1.js') as typeof Forge.asn1
+  library ??= requireLibrary<typeof Forge.asn1>('node-forge/lib/asn1.js')
   return library
 }
 

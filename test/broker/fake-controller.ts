@@ -65,6 +65,7 @@ function serve(socket: Socket, frame: Buffer, respond: Respond): void {
       finalizedFeatures: [],
       zkMigrationReady: false,
       conditionalAppend: false,
+      unattemptedRelease: false,
     })
   } else if (respond(apiKey, reader, writer, apiVersion) === false) return
   writer.patchInt32(0, writer.mark - 4)

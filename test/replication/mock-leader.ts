@@ -157,6 +157,7 @@ export class MockLeader {
         ...features,
         zkMigrationReady: false,
         conditionalAppend: false,
+        unattemptedRelease: false,
       }
       send((writer) => writeApiVersionsResponse(writer, version, response))
     } else if (apiKey === listOffsetsApi.key) {

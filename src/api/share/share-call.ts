@@ -78,9 +78,9 @@ export abstract class ShareCall extends Call {
     this.isRenewAck = request.isRenewAck
     for (const { topicId, partitions } of listOf(request.topics)) {
       for (const { partitionIndex, acknowledgementBatches } of listOf(partitions)) {
-        this.rowOf({ topicId, partition: partitionIndex }).batches = listOf(acknowledgementBatches).map(
-          ({ firstOffset, lastOffset, acknowledgeTypes }) => ({ firstOffset, lastOffset, acknowledgeTypes }),
-        )
+        this.rowOf({ topicId, partition: partitionIndex }).batches = listOf(acknowledgementBatches).map((batch) => ({
+          ...batch,
+        }))
       }
     }
   }

@@ -4,8 +4,8 @@
 // flight fail, and the next request starts a new thread.
 
 import type { Console, ConsoleRequest, ConsoleResponse } from '../../http/operator-port.ts'
+import { threadProgram } from '../../lib/package-folder.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
-import { consoleWorker } from '../thread-programs.ts'
 import { ServiceThread } from '../threads/service-thread.ts'
 import type { ConsoleNode, ConsoleRoutes } from './console-node.ts'
 import type { RegistryThread } from './registry-thread.ts'
@@ -34,7 +34,7 @@ export class ConsoleThread implements Console {
     this.#routes = routes
     this.#thread = new ServiceThread<ConsoleApi>({
       name: 'the console',
-      program: consoleWorker,
+      program: threadProgram('console/console-worker'),
       workerData: (): ConsoleStart => ({ node, routes: routes() }),
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX, maxYoungGenerationSizeMb: YOUNG_MEGABYTES_MAX },
       host: { get: registry?.get },

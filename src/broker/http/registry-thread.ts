@@ -4,16 +4,15 @@
 import { formatAddress, isWildcard } from '../../config/listeners.ts'
 import { requiresLogins } from '../../config/security/exposure.ts'
 import { brokerListeners } from '../../config/settings.ts'
+import { installedPackage, threadProgram } from '../../lib/package-folder.ts'
 import { setTimeout } from '../../lib/timers.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { mirroredTopicOf, mirrorStateOf } from '../../metadata/mirrors.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../model/acl.ts'
-import { version } from '../../observe/process-metrics.ts'
 import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../registry/contract.ts'
 import { schemasTopic } from '../internal-topics.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import type { Service, ServingNode } from '../service.ts'
-import { registryWorker } from '../thread-programs.ts'
 import { ServiceThread } from '../threads/service-thread.ts'
 import { httpsOptions, needsCertificate, usersListener } from './http-users.ts'
 
@@ -39,7 +38,7 @@ export class RegistryThread implements Service {
     this.#port = security.options.settings['millrace.schema.registry.listener']!.port
     this.#thread = new ServiceThread({
       name: 'the schema registry',
-      program: registryWorker,
+      program: threadProgram('registry/registry-worker'),
       resourceLimits: RESOURCE_LIMITS,
       host: this.#host(),
       rejecting: ['authenticate'],
@@ -108,7 +107,7 @@ export class RegistryThread implements Service {
       ...this.#links(),
       nodeId: settings['node.id'],
       clusterId: this.#node!.directories.metadata.clusterId,
-      release: version,
+      release: installedPackage().version,
       listener: { host, port: this.#port },
       compatibility: settings['millrace.schema.registry.compatibility'],
       token: settings['millrace.http.token'],

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { clientSecurityOf } from '../../client/security.ts'
 import type { MirrorSource } from '../../config/mirror-sources.ts'
 import { Limited } from '../../lib/limited.ts'
+import { threadProgram } from '../../lib/package-folder.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { allMirrors, deletedTopics, isMirrorConfig } from '../../metadata/mirrors.ts'
 import type { MirrorThreadApi, MirrorThreadHost } from '../../mirror/contract.ts'
@@ -25,7 +26,6 @@ import { isInSiteRange } from '../../model/producer-ids.ts'
 import type { ChargeMirror } from '../../shard/mirror/mirror-leader.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import type { Service, ServingNode } from '../service.ts'
-import { mirrorWorker } from '../thread-programs.ts'
 import { ServiceThread } from '../threads/service-thread.ts'
 
 const RESTART_MS = 1000
@@ -59,7 +59,7 @@ export class NodeMirrors implements Service {
     this.#sources = options.settings.mirrorSources
     this.#thread = new ServiceThread<MirrorThreadApi, MirrorThreadHost>({
       name: 'the mirror',
-      program: mirrorWorker,
+      program: threadProgram('mirror/mirror-worker'),
       workerData: () => ({ ...options.settings, mirrorSources: this.#sources }),
       host: {
         route: () => this.#node?.ownRoute?.() ?? null,

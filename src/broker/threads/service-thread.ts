@@ -56,7 +56,7 @@ export class ServiceThread<Api, Host = object> {
 
   #start() {
     const { name, program, workerData, resourceLimits, host, onDeath } = this.#options
-    const worker = new Worker(program, { ...threadFlags, workerData: workerData?.(), resourceLimits })
+    const worker = new Worker(program, { ...threadFlags(), workerData: workerData?.(), resourceLimits })
     const calls = new ThreadCalls<Api, Host>(worker, host, this.#options)
     const onEnd = (error: Error) => {
       if (worker !== this.#thread?.worker) return

@@ -4,12 +4,12 @@
 
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import type { Settings } from '../../config/settings.ts'
+import { threadProgram } from '../../lib/package-folder.ts'
 import { ThreadCalls, type ThreadPort } from '../../lib/thread-calls.ts'
 import { threadFlags } from '../../lib/thread-flags.ts'
 import { type ThreadTime, threadTimeOf } from '../../lib/thread-time.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { MovedLog } from '../../storage/log-moves.ts'
-import { shardWorker } from '../thread-programs.ts'
 import type { MovingShard } from './partition-mover.ts'
 import type { BalancedShard } from './shard-balancer.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
@@ -29,7 +29,7 @@ export interface ShardThread {
 
 /** A worker, which is the usual place for a shard. It loads its program at once, while the control thread prepares the start. */
 export function workerThread(shardIndex: number): ShardThread {
-  const worker = new Worker(shardWorker, threadFlags)
+  const worker = new Worker(threadProgram('broker/shard-worker'), threadFlags())
   const ended = new Promise<Error>((resolve) => {
     worker.on('error', resolve)
     worker.on('exit', (code) => resolve(new Error(`shard ${shardIndex} ended with code ${code}`)))

@@ -2,6 +2,8 @@
 //
 // Thread: control. The first call starts the tier's thread. Shards send from its file descriptors, which end with it. So it ends
 // after them, and its death is fatal: another file could take the number of a descriptor that a response still refers to.
+
+import { threadProgram } from '../../lib/package-folder.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { tieredTopics } from '../../metadata/protections.ts'
 import { type RelayToTier, type TierReport, type TierTraffic, totalOf } from '../../tier/contract.ts'
@@ -10,7 +12,6 @@ import type { TierHost, TierStart, TierThreadApi } from '../../tier/tier-worker.
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import type { Service, ServingNode } from '../service.ts'
-import { tierWorker } from '../thread-programs.ts'
 import { ServiceThread } from '../threads/service-thread.ts'
 import { StoreDuties } from './store-duties.ts'
 import { TierDeletions, type TierDeletionsOptions } from './tier-deletions.ts'
@@ -35,7 +36,7 @@ export class NodeTier implements Service {
     const { env, settings, log, holds, onFatal } = this.#options
     this.#thread = new ServiceThread<TierThreadApi, TierHost>({
       name: 'the tier',
-      program: tierWorker,
+      program: threadProgram('tier/tier-worker'),
       workerData: (): TierStart => ({ settings, cacheDirectory: directory, holds }),
       host: { onError: (message) => log.error(message) },
       onDeath: (error) => {

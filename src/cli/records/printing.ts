@@ -4,7 +4,7 @@ import type { Range } from '../../client/consumer/positions.ts'
 import { Reading } from '../../client/consumer/reading.ts'
 import { addRecords, type FetchedRecord } from '../../client/records.ts'
 import { BACKOFF_MS, onAbort } from '../../client/routing/retries.ts'
-import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
+import { type TopicLeaders, topicsByName } from '../../client/routing/topic-leaders.ts'
 import { ShareReading, type ShareTaker } from '../../client/share/share-reading.ts'
 import type { Acquired } from '../../client/share/share-session.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
@@ -55,7 +55,12 @@ export async function printAlone(
 
 /** The classic protocol tells a member when its assignment is complete, which `--until-end` needs. */
 export function printInGroup({ topics }: Printing, reading: Reading<FetchedRecord>, groupId: string): Promise<void> {
-  const group = new GroupReading(reading, { groupId, topics, protocol: 'classic', rebalanceTimeoutMs: REBALANCE_MS })
+  const group = new GroupReading(reading, {
+    groupId,
+    topics: topicsByName(topics),
+    protocol: 'classic',
+    rebalanceTimeoutMs: REBALANCE_MS,
+  })
   return group.run(reading.options.router.closed)
 }
 
@@ -90,7 +95,7 @@ export function printShared(
     onUnacknowledged: ({ message }) =>
       router.notify(`group ${groupId}: printed records may be delivered again: ${message}`),
   }
-  const reading = new ShareReading(router, groupId, topics, taker, untilEnd)
+  const reading = new ShareReading(router, groupId, topicsByName(topics), taker, untilEnd)
   onAbort(stopped, reading.stop)
   return reading.run()
 }

@@ -8,6 +8,8 @@ import { type Decode, type Item, type Mark, type Order, PartitionWork } from './
 export class AssignedPartition<Each extends Item> implements TopicPartition {
   readonly leaders: TopicLeaders
   readonly topic: string
+  /** A topic that is created again has another id, and other partitions. */
+  readonly topicId: string
   readonly partition: number
   readonly name: string
   readonly work: PartitionWork<Each>
@@ -25,6 +27,7 @@ export class AssignedPartition<Each extends Item> implements TopicPartition {
   /** No further handler begins. */
   isStopping = false
   isLost = false
+  isPaused = false
   isQueued = false
   runningCount = 0
   /** Its part of the memory budget. */
@@ -38,6 +41,7 @@ export class AssignedPartition<Each extends Item> implements TopicPartition {
   ) {
     this.leaders = leaders
     this.topic = leaders.topic
+    this.topicId = leaders.topicId
     this.partition = partition
     this.name = nameOf(this)
     this.work = new PartitionWork(order, decoderOf(this))

@@ -8,11 +8,12 @@ import { type Client, throwIfError } from '../client.ts'
 import type { TopicPartition } from '../partitions.ts'
 import type { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import { partitionsOf } from '../routing/metadata.ts'
-import type { Member } from './member.ts'
+import type { Member, MemberOptions } from './member.ts'
 import { assignmentOf, assignRanges, subscriptionTo } from './range-assignor.ts'
 
 const PROTOCOL_TYPE = 'consumer'
-const PROTOCOL = 'range'
+/** kafkajs offers only the second name. The group's leader alone assigns, so it may do so by ranges under either. */
+const PROTOCOLS = ['range', 'RoundRobinAssigner']
 const SESSION_MS = 30_000
 const HEARTBEAT_MS = 1000
 /** A join that waits longer for other members is sent again. */
@@ -24,23 +25,20 @@ export class ClassicMember implements Member {
   target: readonly TopicPartition[] | null = null
   intervalMs = 0
   isJoining = false
-  readonly #group: string
-  readonly #topics: readonly string[]
+  readonly #options: MemberOptions
   readonly #coordinator: CoordinatorConnection
-  readonly #rebalanceTimeoutMs: number
+  /** The topics with which it has last joined. */
+  #topics: readonly string[] = []
   /** The subscribed topics and the number of assigned partitions, if this member is the group leader. */
   #assigned: { readonly topics: ReadonlySet<string>; readonly partitionCount: number } | null = null
 
-  constructor(
-    coordinator: CoordinatorConnection,
-    group: string,
-    topics: ReadonlyMap<string, unknown>,
-    rebalanceTimeoutMs: number,
-  ) {
-    this.#group = group
-    this.#topics = [...topics.keys()]
-    this.#coordinator = coordinator
-    this.#rebalanceTimeoutMs = rebalanceTimeoutMs
+  constructor(options: MemberOptions) {
+    this.#options = options
+    this.#coordinator = options.coordinator
+  }
+
+  async isSettled(): Promise<boolean> {
+    return this.target !== null
   }
 
   /** It joins once it has given up its partitions. Until then its heartbeats keep its session. */
@@ -54,7 +52,8 @@ export class ClassicMember implements Member {
 
   async #heartbeat(coordinator: Client): Promise<boolean> {
     const { errorCode } = await coordinator.request(heartbeat, { ...this.#self, generationId: this.epoch })
-    if (!isCurrent(errorCode) || (await this.#findsAddedPartitions(coordinator))) this.target = null
+    const hasOtherTopics = `${[...this.#options.topics.keys()]}` !== `${this.#topics}`
+    if (!isCurrent(errorCode) || hasOtherTopics || (await this.#findsAddedPartitions(coordinator))) this.target = null
     return errorCode === ErrorCode.None || errorCode === ErrorCode.RebalanceInProgress
   }
 
@@ -76,7 +75,7 @@ export class ClassicMember implements Member {
 
   async leave(): Promise<void> {
     const { groupId, memberId, groupInstanceId } = this.#self
-    if (memberId === '') return
+    if (memberId === '' || groupInstanceId !== null) return
     const request = { groupId, memberId, members: [{ memberId, groupInstanceId, reason: null }] }
     await this.#coordinator.request(async (coordinator) =>
       isCurrent((await coordinator.request(leaveGroup, request)).errorCode),
@@ -86,25 +85,27 @@ export class ClassicMember implements Member {
   /** Resolves to null if it has to join again. */
   async #joinOnce(coordinator: Client): Promise<readonly NamedPartitions[] | null> {
     this.#assigned = null
+    this.#topics = [...this.#options.topics.keys()]
     const joined = await coordinator.request(joinGroup, {
       ...this.#self,
       sessionTimeoutMs: SESSION_MS,
-      rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
+      rebalanceTimeoutMs: this.#options.rebalanceTimeoutMs,
       protocolType: PROTOCOL_TYPE,
-      protocols: [{ name: PROTOCOL, metadata: subscriptionTo(this.#topics) }],
+      protocols: PROTOCOLS.map((name) => ({ name, metadata: subscriptionTo(this.#topics) })),
       reason: null,
     })
     if (joined.errorCode === ErrorCode.UnknownMemberId) this.memberId = ''
     else this.memberId = joined.memberId || this.memberId
     if (!isCurrent(joined.errorCode)) return null
     this.epoch = joined.generationId
-    const isLeader = joined.leader === joined.memberId && !joined.skipAssignment
+    // A static leader that returns leaves the assignment as it is, and still watches for added partitions.
+    const assignments = joined.leader === joined.memberId ? await this.#assign(coordinator, joined.members) : []
     const synced = await coordinator.request(syncGroup, {
       ...this.#self,
       generationId: this.epoch,
       protocolType: PROTOCOL_TYPE,
-      protocolName: PROTOCOL,
-      assignments: isLeader ? await this.#assign(coordinator, joined.members) : [],
+      protocolName: joined.protocolName,
+      assignments: joined.skipAssignment ? [] : assignments,
     })
     if (!isCurrent(synced.errorCode)) return null
     return readAssignment(synced.assignment)?.assignedPartitions ?? []
@@ -126,7 +127,8 @@ export class ClassicMember implements Member {
   }
 
   get #self() {
-    return { groupId: this.#group, memberId: this.memberId, groupInstanceId: null }
+    const { groupId, instanceId } = this.#options
+    return { groupId, memberId: this.memberId, groupInstanceId: instanceId }
   }
 }
 

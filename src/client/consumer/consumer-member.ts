@@ -1,17 +1,20 @@
 // A member in the consumer protocol (KIP-848). The coordinator assigns, and a rebalance stops only the partitions that move.
+import { groupBy } from '../../lib/group-by.ts'
 import { realRandom } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { randomUuid } from '../../model/uuid.ts'
 import { consumerGroupHeartbeatApi } from '../../wire/generated/68-consumer-group-heartbeat.ts'
+import { consumerGroupDescribeApi } from '../../wire/generated/69-consumer-group-describe.ts'
 import { type Client, throwIfError } from '../client.ts'
-import { byTopic, type TopicPartition } from '../partitions.ts'
-import type { CoordinatorConnection } from '../routing/coordinator-connection.ts'
-import type { TopicLeaders } from '../routing/topic-leaders.ts'
-import type { Member } from './member.ts'
+import { ConnectionError } from '../connection.ts'
+import type { Member, MemberOptions, MemberPartition } from './member.ts'
 
 /** From version 1 on the member chooses its id, so a lost response leaves no second member behind (KIP-1082). */
 const HEARTBEAT = { ...consumerGroupHeartbeatApi, minVersion: 1 }
-const [JOINING, LEAVING] = [0, -1]
+const JOINING = 0
+const LEAVING = -1
+/** A static member leaves with this epoch, and the group keeps its partitions until its session would end. */
+const LEAVING_FOR_NOW = -2
 /** A new member waits for the others to give up partitions, so its first heartbeats come sooner. */
 const [EARLY_COUNT, EARLY_MS] = [30, 250]
 const UNCHANGED = {
@@ -23,42 +26,40 @@ export class ConsumerMember implements Member {
   readonly memberId = randomUuid(realRandom.bytes)
   readonly isJoining = false
   epoch = JOINING
-  target: readonly TopicPartition[] | null = null
+  target: readonly MemberPartition[] | null = null
   intervalMs = 0
-  readonly #coordinator: CoordinatorConnection
-  readonly #groupId: string
-  readonly #topics: ReadonlyMap<string, TopicLeaders>
-  readonly #rebalanceTimeoutMs: number
+  readonly #options: MemberOptions
   #heartbeatCount = 0
 
-  constructor(
-    coordinator: CoordinatorConnection,
-    groupId: string,
-    topics: ReadonlyMap<string, TopicLeaders>,
-    rebalanceTimeoutMs: number,
-  ) {
-    this.#coordinator = coordinator
-    this.#groupId = groupId
-    this.#topics = topics
-    this.#rebalanceTimeoutMs = rebalanceTimeoutMs
+  constructor(options: MemberOptions) {
+    this.#options = options
   }
 
   /** Every request is a full one, which always gets the assignment. */
-  heartbeat(owned: readonly TopicPartition[]): Promise<boolean> {
-    return this.#coordinator.request(async (coordinator) => {
+  heartbeat(owned: readonly Required<MemberPartition>[]): Promise<boolean> {
+    const { groupId, instanceId, topics, rebalanceTimeoutMs } = this.#options
+    return this.#options.coordinator.request(async (coordinator) => {
+      const ownedByTopic = groupBy(owned, ({ topicId }) => topicId)
       const { errorCode, errorMessage, memberEpoch, heartbeatIntervalMs, assignment } = await coordinator.request(
         HEARTBEAT,
         {
           ...UNCHANGED,
-          ...{ groupId: this.#groupId, memberId: this.memberId, memberEpoch: this.epoch },
-          rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
-          subscribedTopicNames: [...this.#topics.keys()],
-          topicPartitions: byTopic(owned).map(({ topic, partitions }) => ({
-            topicId: this.#topics.get(topic)!.topicId,
-            partitions,
+          groupId,
+          instanceId,
+          memberId: this.memberId,
+          memberEpoch: this.epoch,
+          rebalanceTimeoutMs,
+          subscribedTopicNames: [...topics.keys()],
+          topicPartitions: Array.from(ownedByTopic, ([topicId, all]) => ({
+            topicId,
+            partitions: all.map(({ partition }) => partition),
           })),
         },
       )
+      // After a crash the former process has the instance id until its session ends.
+      if (errorCode === ErrorCode.UnreleasedInstanceId) {
+        throw new ConnectionError(`another member still has the instance id ${instanceId}`)
+      }
       if (this.epoch !== JOINING && FENCED.has(errorCode)) {
         this.epoch = JOINING
         this.target = null
@@ -71,20 +72,51 @@ export class ConsumerMember implements Member {
         this.#heartbeatCount++ < EARLY_COUNT ? Math.min(EARLY_MS, heartbeatIntervalMs) : heartbeatIntervalMs
       if (assignment === null) return true
       const byId = new Map(assignment.topicPartitions.map(({ topicId, partitions }) => [topicId, partitions]))
-      this.target = [...this.#topics].flatMap(([topic, { topicId }]) =>
-        (byId.get(topicId) ?? []).map((partition) => ({ topic, partition })),
+      this.target = [...topics].flatMap(([topic, { topicId }]) =>
+        (byId.get(topicId) ?? []).map((partition) => ({ topic, topicId, partition })),
       )
       return true
     })
   }
 
+  /** The first assignments may lack partitions that other members still have, or that the coordinator has yet to assign. */
+  async isSettled(): Promise<boolean> {
+    const { coordinator, groupId } = this.#options
+    if (this.target === null) return false
+    const { groupEpoch, assignmentEpoch, members } = await coordinator.request((at) => describeMembers(at, groupId))
+    const own = members.find(({ memberId }) => memberId === this.memberId)
+    const count = own?.targetAssignment.topicPartitions.reduce((sum, { partitions }) => sum + partitions.length, 0)
+    return groupEpoch === assignmentEpoch && this.epoch === groupEpoch && this.target?.length === count
+  }
+
   async leave(): Promise<void> {
-    if (this.epoch !== JOINING) await this.#coordinator.request((at) => removeMember(at, this.#groupId, this.memberId))
+    const { coordinator, groupId, instanceId } = this.#options
+    if (this.epoch !== JOINING) await coordinator.request((at) => removeMember(at, groupId, this.memberId, instanceId))
   }
 }
 
-export async function removeMember(coordinator: Client, groupId: string, memberId: string): Promise<void> {
-  const { errorCode } = await coordinator.request(HEARTBEAT, { ...UNCHANGED, groupId, memberId, memberEpoch: LEAVING })
+/** A group that does not exist has no members. */
+export async function describeMembers(coordinator: Client, groupId: string) {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false, onlyHistory: false, onlyForecasts: false }
+  const group = (await coordinator.request(consumerGroupDescribeApi, request)).groups[0]!
+  if (group.errorCode !== ErrorCode.GroupIdNotFound) throwIfError(group.errorCode)
+  return group
+}
+
+export async function removeMember(
+  coordinator: Client,
+  groupId: string,
+  memberId: string,
+  instanceId: string | null = null,
+): Promise<void> {
+  const memberEpoch = instanceId === null ? LEAVING : LEAVING_FOR_NOW
+  const { errorCode } = await coordinator.request(HEARTBEAT, {
+    ...UNCHANGED,
+    groupId,
+    memberId,
+    instanceId,
+    memberEpoch,
+  })
   if (!FENCED.has(errorCode)) throwIfError(errorCode)
 }
 

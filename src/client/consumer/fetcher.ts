@@ -153,9 +153,12 @@ export class Fetcher<Each extends Item> {
   }
 
   async #locate(leaderId: number, all: readonly Source<Each>[]): Promise<void> {
-    for (const [leaders, sources] of groupBy(all, ({ of }) => of.leaders)) {
+    // A partition that the program has moved has its own start.
+    for (const sources of groupBy(all, ({ of }) => (of.position!.sought === undefined ? of.leaders : of)).values()) {
+      const { leaders, position } = sources[0]!.of
+      const range = { ...this.#options.range, ...(position!.sought && { start: position!.sought }) }
       const indexes = sources.map(({ of }) => of.partition)
-      const found = await this.#at(leaderId, (leader) => boundsOf(leader, leaders, indexes, this.#options.range))
+      const found = await this.#at(leaderId, (leader) => boundsOf(leader, leaders, indexes, range))
       for (const [i, bounds] of found.entries()) {
         if (bounds.errorCode !== ErrorCode.None) this.#backOff(sources[i]!, new RefusedError(bounds.errorCode, null))
         else if (!sources[i]!.of.isStopping) sources[i]!.of.position!.locate(bounds)

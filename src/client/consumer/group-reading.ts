@@ -6,17 +6,19 @@ import { realClock } from '../../lib/real-env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { hasCode, throwIfError } from '../client.ts'
 import { ConnectionError } from '../connection.ts'
-import { commitOffsets, stableOffsetsOf } from '../offset-requests.ts'
-import { nameOf } from '../partitions.ts'
+import { stableOffsetsOf } from '../offset-requests.ts'
+import { nameOf, type TopicPartition } from '../partitions.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import { BACKOFF_MS, Failures, ignoreTransient, pause } from '../routing/retries.ts'
-import type { TopicLeaders } from '../routing/topic-leaders.ts'
+import { recreatedError, type Topics } from '../routing/topic-leaders.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
 import type { Member } from './member.ts'
+import { commitAsMember } from './member-commits.ts'
 import type { Origin } from './partition-position.ts'
 import type { Item, Mark } from './partition-work.ts'
+import type { Start } from './positions.ts'
 import type { Reading } from './reading.ts'
 
 /** This bounds what is handled twice after a crash. */
@@ -28,28 +30,36 @@ const OUTDATED: ReadonlySet<number> = new Set([
   ErrorCode.RebalanceInProgress,
   ErrorCode.GroupIdNotFound,
 ])
+const TOPIC_GONE: ReadonlySet<number> = new Set([ErrorCode.UnknownTopicId, ErrorCode.UnknownTopicOrPartition])
 
 export interface GroupOptions<Each extends Item> {
   readonly groupId: string
-  readonly topics: readonly TopicLeaders[]
+  readonly instanceId?: string | undefined
+  readonly topics: Topics
   /** Without it, the classic protocol is used only where the broker or the group refuses the other. */
   readonly protocol?: 'consumer' | 'classic' | undefined
   readonly rebalanceTimeoutMs: number
   /** Resolves to the offset that the program has stored, which takes the place of the group's. */
   readonly load?: ((partition: AssignedPartition<Each>) => Promise<number>) | undefined
+  /** Partitions are revoked after their last commit, and assigned before their first handler. */
+  readonly onChange?: (change: 'assigned' | 'revoked', partitions: TopicPartition[]) => void
 }
 
 export class GroupReading<Each extends Item> {
   readonly groupId: string
+  readonly instanceId: string | null
   readonly coordinator: CoordinatorConnection
   member: Member
   readonly #reading: Reading<Each>
   readonly #options: GroupOptions<Each>
-  readonly #topics: ReadonlyMap<string, TopicLeaders>
-  /** By topic. Partitions from this number on were added since the reading began. */
+  /** By topic id. Partitions from this number on were added since the reading began, as are all of a topic that is not here. */
   readonly #firstAdded: ReadonlyMap<string, number>
+  /** By name, the partitions that the program knows as its own. One that begins again stays among them. */
+  readonly #announced = new Map<string, TopicPartition>()
+  /** By name, where the program wants a partition to go on. */
+  readonly #sought = new Map<string, Start>()
   /** By name, how far a former partition had come. It counts if the partition returns with the same committed offset. */
-  readonly #carried = new Map<string, { readonly committed: number; readonly mark: Mark }>()
+  readonly #carried = new Map<string, { readonly topicId: string; readonly committed: number; readonly mark: Mark }>()
   #committing: Promise<unknown> = Promise.resolve()
   #commitAtMs = 0
   #heartbeatAtMs = 0
@@ -59,8 +69,8 @@ export class GroupReading<Each extends Item> {
     this.#reading = reading
     this.#options = options
     this.groupId = groupId
-    this.#topics = new Map(topics.map((leaders) => [leaders.topic, leaders]))
-    this.#firstAdded = new Map(topics.map(({ topic, partitionCount }) => [topic, partitionCount]))
+    this.instanceId = options.instanceId ?? null
+    this.#firstAdded = new Map(Array.from(topics.values(), ({ topicId, partitionCount }) => [topicId, partitionCount]))
     this.coordinator = new CoordinatorConnection(groupId, reading.options.router)
     this.member = this.#memberOf(protocol === 'classic' ? ClassicMember : ConsumerMember)
   }
@@ -89,7 +99,36 @@ export class GroupReading<Each extends Item> {
     }
     await this.#commitAndLeave(givingUp).catch(reading.fail)
     this.coordinator.abandon()
+    this.#announce([])
     reading.end()
+  }
+
+  /** Resolves to whether the member has all that the group has in store for it, and knows where each partition begins. */
+  async isReady(): Promise<boolean> {
+    if (this.#options.topics.size === 0) return true
+    const isLocated = () =>
+      this.#owned.filter(({ position }) => position?.needsBounds === false).length === this.member.target?.length
+    return isLocated() && (await this.member.isSettled()) && isLocated()
+  }
+
+  /** The partition goes on at `start` once its running handlers have ended. Returns false if it is not this member's. */
+  seek(name: string, start: Start): boolean {
+    const partition = this.#reading.partitions.get(name)
+    if (partition === undefined) return false
+    this.#sought.set(name, start)
+    partition.isStopping ||= partition.position !== null
+    this.#reading.alarm.ring()
+    return true
+  }
+
+  /** The error for offsets that are finished and not committed; null if there are none. */
+  uncommittedError(reason: string): Error | null {
+    const isLeft = ({ uncommitted, stored, leaders }: AssignedPartition<Each>) =>
+      uncommitted !== null && stored === null && !leaders.isMissing
+    if (!this.#owned.some(isLeft)) return null
+    return new ConnectionError(
+      `group ${this.groupId}: the last offsets are not committed, so their records will be read again: ${reason}`,
+    )
   }
 
   /** Resolves when no commit is in flight. */
@@ -111,12 +150,27 @@ export class GroupReading<Each extends Item> {
   }
 
   async #step(): Promise<void> {
+    this.#dropFormerTopics()
     try {
       await this.#commitAndRelease()
     } finally {
       if (realClock.nowMs() >= this.#heartbeatAtMs) await this.#heartbeat()
     }
     await this.#locate()
+  }
+
+  /** The offsets of a deleted topic mean nothing any more, so its partitions go without a commit. */
+  #dropFormerTopics(): void {
+    const { topics, load } = this.#options
+    const former = this.#owned.filter(({ topic, topicId }) => topics.get(topic)?.topicId !== topicId)
+    for (const partition of former) this.#reading.remove(partition)
+    for (const topic of new Set(former.map(({ topic }) => topic))) {
+      this.#heartbeatAtMs = 0
+      if (!topics.has(topic)) continue
+      // Only the program can reset the offsets that it has stored.
+      if (load !== undefined) throw recreatedError(topic)
+      this.#reading.options.router.notify(`group ${this.groupId}: ${recreatedError(topic).message}: beginning it anew`)
+    }
   }
 
   async #commitAndRelease(): Promise<void> {
@@ -134,6 +188,11 @@ export class GroupReading<Each extends Item> {
   async #heartbeat(): Promise<void> {
     try {
       if (this.#reading.isOver) return
+      // A group takes no member without topics, and a pattern may match none yet.
+      if (this.#options.topics.size === 0 && this.member.epoch <= 0) {
+        this.#heartbeatAtMs = realClock.nowMs() + COMMIT_MS
+        return
+      }
       const isMember = await this.member.heartbeat(this.#owned)
       this.#heartbeatAtMs = realClock.nowMs() + this.member.intervalMs
       // While the reading stops, its partitions stay, so that its end reports what is not committed.
@@ -149,26 +208,51 @@ export class GroupReading<Each extends Item> {
   }
 
   #memberOf(Kind: typeof ClassicMember | typeof ConsumerMember): Member {
-    return new Kind(this.coordinator, this.groupId, this.#topics, this.#options.rebalanceTimeoutMs)
+    return new Kind({ ...this.#options, coordinator: this.coordinator, instanceId: this.instanceId })
   }
 
   #reconcile(): void {
     const reading = this.#reading
-    const target = new Map(this.member.target?.map((each) => [nameOf(each), each]))
+    const { topics, load } = this.#options
+    const present = this.member.target?.filter(({ topic, topicId }) => {
+      const leaders = topics.get(topic)
+      return leaders !== undefined && (topicId === undefined || topicId === leaders.topicId)
+    })
+    const target = new Map(present?.map((each) => [nameOf(each), each]))
     for (const partition of this.#owned) {
       if (target.delete(partition.name) || partition.isStopping) continue
       partition.isStopping = true
       reading.alarm.ring()
     }
-    for (const { topic, partition } of target.values()) {
-      const added = reading.add(this.#topics.get(topic)!, partition)
-      if (this.#options.load) void this.#load(added)
+    const added = Array.from(target.values(), ({ topic, partition }) => reading.add(topics.get(topic)!, partition))
+    this.#announce(this.#owned)
+    if (load !== undefined) for (const partition of added) void this.#load(partition)
+  }
+
+  #announce(owned: readonly AssignedPartition<Each>[]): void {
+    const names = new Set(owned.map(({ name }) => name))
+    const revoked = [...this.#announced].filter(([name]) => !names.has(name))
+    const assigned = owned.filter(({ name }) => !this.#announced.has(name))
+    for (const [name] of revoked) {
+      this.#announced.delete(name)
+      this.#sought.delete(name)
     }
+    for (const { name, topic, partition } of assigned) this.#announced.set(name, { topic, partition })
+    if (revoked.length > 0)
+      this.#options.onChange?.(
+        'revoked',
+        revoked.map(([, partition]) => partition),
+      )
+    if (assigned.length > 0)
+      this.#options.onChange?.(
+        'assigned',
+        assigned.map(({ topic, partition }) => ({ topic, partition })),
+      )
   }
 
   #release(partition: AssignedPartition<Each>): void {
-    const { name, committed, mark } = partition
-    if (mark !== null) this.#carried.set(name, { committed, mark })
+    const { name, topicId, committed, mark } = partition
+    if (mark !== null) this.#carried.set(name, { topicId, committed, mark })
     this.#reading.remove(partition)
   }
 
@@ -178,7 +262,7 @@ export class GroupReading<Each extends Item> {
         partition.stored = await this.#options.load!(partition)
         return this.#reading.begin(partition, { committed: partition.stored, storedFor: partition.name })
       } catch (error) {
-        await this.#reading.backOff(error, partition, null)
+        await this.#reading.backOff(error, partition)
       }
     }
   }
@@ -194,31 +278,43 @@ export class GroupReading<Each extends Item> {
   }
 
   #originOf(partition: AssignedPartition<Each>, committed: Mark): Origin {
-    const carried = this.#carried.get(partition.name)
-    this.#carried.delete(partition.name)
+    const { name, topicId } = partition
+    const carried = this.#carried.get(name)
+    const sought = this.#sought.get(name)
+    this.#carried.delete(name)
+    this.#sought.delete(name)
     partition.committed = committed.offset
-    const { offset, epoch } = carried?.committed === committed.offset ? carried.mark : committed
+    if (sought !== undefined) return { sought }
+    const { offset, epoch } =
+      carried?.committed === committed.offset && carried.topicId === topicId ? carried.mark : committed
     if (offset >= 0) return { committed: offset, epoch }
-    return partition.partition >= this.#firstAdded.get(partition.topic)! ? 'added' : 'from'
+    return partition.partition >= (this.#firstAdded.get(topicId) ?? 0) ? 'added' : 'from'
   }
 
   /** Resolves to false if the member's epoch is outdated. */
   async #commit(): Promise<boolean> {
-    const offsets = this.#owned.flatMap((of) => {
-      const { topic, partition, uncommitted } = of
-      return uncommitted === null
-        ? []
-        : { of, topic, partition, newOffset: uncommitted.offset, epoch: uncommitted.epoch }
+    const offsets = this.#owned.flatMap((owner) => {
+      const { topic, topicId, partition, uncommitted } = owner
+      return uncommitted === null ? [] : { owner, topic, topicId, partition, ...uncommitted }
     })
     if (offsets.length === 0) return true
     const committing = this.coordinator.request(async (coordinator) => {
-      const member = { memberId: this.member.memberId, generationIdOrMemberEpoch: this.member.epoch }
-      const topics = await commitOffsets(coordinator, this.groupId, offsets, member)
-      for (const { errorCode } of topics.flatMap(({ partitions }) => partitions)) {
-        if (OUTDATED.has(errorCode)) return false
-        throwIfError(errorCode)
+      const { memberId, epoch } = this.member
+      const member = {
+        groupId: this.groupId,
+        memberId,
+        groupInstanceId: this.instanceId,
+        generationIdOrMemberEpoch: epoch,
       }
-      for (const { of, newOffset } of offsets) of.committed = newOffset
+      const errorCodes = await commitAsMember(coordinator, member, offsets)
+      for (const [i, { owner, offset }] of offsets.entries()) {
+        const errorCode = errorCodes[i]!
+        if (OUTDATED.has(errorCode)) return false
+        // A deleted topic must not hold up the commits of the others.
+        if (TOPIC_GONE.has(errorCode)) owner.leaders.refreshSoon()
+        else throwIfError(errorCode)
+        if (errorCode === ErrorCode.None) owner.committed = offset
+      }
       return true
     })
     this.#committing = committing
@@ -227,7 +323,7 @@ export class GroupReading<Each extends Item> {
 
   async #commitAndLeave(givingUp: AbortSignal): Promise<void> {
     const subject = `group ${this.groupId}`
-    let reason = 'the group has rebalanced'
+    let reason = 'the group has rebalanced, or their topic is deleted'
     const commit = async () =>
       (await this.#commit()) ||
       (this.member.target !== null && (await this.member.heartbeat(this.#owned)) && this.#commit())
@@ -236,9 +332,7 @@ export class GroupReading<Each extends Item> {
     })
     // If leaving fails, the session timeout removes the member.
     await this.member.leave().catch(ignoreTransient)
-    if (this.#owned.every(({ uncommitted, stored }) => uncommitted === null || stored !== null)) return
-    throw new ConnectionError(
-      `${subject}: the last offsets are not committed, so their records will be read again: ${reason}`,
-    )
+    const error = this.uncommittedError(reason)
+    if (error !== null) throw error
   }
 }

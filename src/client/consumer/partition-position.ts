@@ -4,12 +4,16 @@
 import type { BatchesEnd } from '../fetched-batches.ts'
 import { OffsetOutOfRangeError } from '../log/errors.ts'
 import type { Notify } from '../routing/retries.ts'
-import type { Bounds } from './positions.ts'
+import type { Bounds, Start } from './positions.ts'
 
-/** The reader begins at the start of its range, at the start of a partition that was added since, or at a group's committed offset. */
+/**
+ * The reader begins at the start of its range, at the start of a partition that was added since, at a place that the program has
+ * sought, or at a group's committed offset.
+ */
 export type Origin =
   | 'from'
   | 'added'
+  | { readonly sought: Start }
   | {
       readonly committed: number
       readonly epoch?: number
@@ -20,7 +24,9 @@ export type Origin =
 const NO_EPOCH = -1
 
 export class PartitionPosition {
-  readonly #origin: Origin
+  /** It takes the place of the range's start. */
+  readonly sought: Start | undefined
+  readonly #origin: Exclude<Origin, { sought: Start }>
   readonly #untilEnd: boolean
   readonly #notify: Notify
   #first = 0
@@ -35,7 +41,9 @@ export class PartitionPosition {
   needsBounds = true
 
   constructor(origin: Origin, untilEnd: boolean, notify: Notify) {
-    this.#origin = origin
+    const isSought = typeof origin === 'object' && 'sought' in origin
+    this.sought = isSought ? origin.sought : undefined
+    this.#origin = isSought ? 'from' : origin
     this.#untilEnd = untilEnd
     this.#notify = notify
   }

@@ -46,7 +46,13 @@ export class Task<Each> {
   index = 0
   /** With the order `batch`, the offset after the task, and after the markers and aborted records that follow it. */
   next = 0
+  /** With the order `batch`, the present call of the handler has the records before this one. */
+  end = 0
+  /** With the order `batch`, each record before this one gets a call of its own, which shows the one that fails. */
+  aloneUntil = 0
   failureCount = 0
+  /** It aborts the present call of the handler, if that has a signal of its own. */
+  aborting: AbortController | null = null
   /** When its present handler was called. */
   beganMs = 0
   key: string | null = null

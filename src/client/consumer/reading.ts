@@ -3,6 +3,7 @@ import { Alarm } from '../../lib/alarm.ts'
 import { Queue } from '../../lib/queue.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '../../lib/timers.ts'
+import { Cooling } from '../cooling.ts'
 import { HandlerTimeoutError } from '../log/errors.ts'
 import { BACKOFF_MS, pause, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
@@ -11,12 +12,10 @@ import { TimeSlice } from '../time-slice.ts'
 import { unreadable } from '../unreadable.ts'
 import { AssignedPartition } from './assigned-partition.ts'
 import { type FetchBudget, Fetcher } from './fetcher.ts'
+import { type GivingUp, HandlerFailures, RESTART_MS } from './handler-failures.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
 import type { Decode, Item, Order, Task } from './partition-work.ts'
 import type { Range } from './positions.ts'
-
-const BACKOFF_MS_MAX = 10_000
-const RESTART_MS = 1000
 
 export interface ReadingOptions<Each extends Item> extends Range {
   readonly router: Router
@@ -28,8 +27,12 @@ export interface ReadingOptions<Each extends Item> extends Range {
   /** `handle` takes all of a task's records, and resolves to how many it has finished. */
   readonly isBulk: boolean
   decoderOf(partition: AssignedPartition<Each>): Decode<Each>
+  /** Each call of `handle` gets a signal of its own, which costs more than a short handler. Otherwise it gets its partition's. */
+  readonly hasOwnSignals?: boolean
+  /** Without it, a record that fails is retried for ever. */
+  readonly givingUp?: GivingUp<Each> | undefined
   /** Handles the task's record at its `index`. */
-  handle(task: Task<Each>, partition: AssignedPartition<Each>): unknown
+  handle(task: Task<Each>, partition: AssignedPartition<Each>, signal: AbortSignal): unknown
   /** The handler is retried, unless this throws. */
   onError(error: unknown, partition: AssignedPartition<Each>, offset: number | null): void
 }
@@ -46,7 +49,13 @@ export class Reading<Each extends Item> {
   readonly #fetcher: Fetcher<Each>
   readonly #runnable = new Queue<AssignedPartition<Each>>()
   readonly #running = new Map<Task<Each>, AssignedPartition<Each>>()
-  readonly #slice = new TimeSlice()
+  /** The number of records whose handlers have returned. */
+  handledCount = 0
+  readonly #slice: TimeSlice
+  readonly #cooling: Cooling
+  readonly #failures: HandlerFailures<Each>
+  /** The names of the partitions that the program has paused. A pause outlasts the assignment. */
+  readonly #pausedNames = new Set<string>()
   readonly #timer = setInterval(() => this.#tick(), BACKOFF_MS)
   #failure: { readonly error: unknown } | null = null
   #isPaused = false
@@ -55,6 +64,9 @@ export class Reading<Each extends Item> {
 
   constructor(options: ReadingOptions<Each>) {
     this.options = options
+    this.#slice = new TimeSlice(options.router)
+    this.#cooling = new Cooling(options.concurrency, () => this.#dispatch())
+    this.#failures = new HandlerFailures({ ...options, cooling: this.#cooling, report: this.#report })
     // A reader that follows a topic waits for an offline partition as long as it takes.
     this.outageMs = options.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY
     const onFetched = (partitions: readonly AssignedPartition<Each>[]) => {
@@ -81,6 +93,15 @@ export class Reading<Each extends Item> {
     return this.stopped.aborted && [...this.partitions.values()].every(({ isDrained }) => isDrained)
   }
 
+  /** The error that has stopped the reading, or null. */
+  get failure(): Error | null {
+    return (this.#failure?.error as Error) ?? null
+  }
+
+  get runningCount(): number {
+    return this.#running.size
+  }
+
   /** The total is null while the end of a partition is unknown. */
   get progress(): { done: number; total: number | null } {
     const all = [...this.partitions.values()].flatMap(({ position }) => position?.progress ?? [])
@@ -91,6 +112,7 @@ export class Reading<Each extends Item> {
   add(leaders: TopicLeaders, index: number): AssignedPartition<Each> {
     const partition = new AssignedPartition(leaders, index, this.options.order, this.options.decoderOf)
     partition.isStopping = this.stopped.aborted
+    partition.isPaused = this.#pausedNames.has(partition.name)
     this.partitions.set(partition.name, partition)
     return partition
   }
@@ -104,7 +126,7 @@ export class Reading<Each extends Item> {
   }
 
   remove(partition: AssignedPartition<Each>): void {
-    partition.lose()
+    this.#lose(partition)
     this.partitions.delete(partition.name)
     this.#fetcher.remove(partition)
   }
@@ -112,6 +134,15 @@ export class Reading<Each extends Item> {
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused
     this.#dispatch()
+  }
+
+  setPartitionPaused(name: string, isPaused: boolean): void {
+    if (isPaused) this.#pausedNames.add(name)
+    else this.#pausedNames.delete(name)
+    const partition = this.partitions.get(name)
+    if (partition === undefined) return
+    partition.isPaused = isPaused
+    this.#advance(partition)
   }
 
   /** Begins no further handler. */
@@ -123,7 +154,7 @@ export class Reading<Each extends Item> {
 
   /** Also aborts the running handlers, and no longer waits for them. */
   abandon(reason: unknown): void {
-    for (const partition of this.partitions.values()) partition.lose(reason)
+    for (const partition of this.partitions.values()) this.#lose(partition, reason)
     this.stop()
   }
 
@@ -141,20 +172,32 @@ export class Reading<Each extends Item> {
   }
 
   /** Reports a failure of the program's code, and resolves when it may be repeated. */
-  async backOff(error: unknown, partition: AssignedPartition<Each>, offset: number | null, ms = RESTART_MS) {
-    if (partition.isLost) return
-    try {
-      await this.options.onError(error, partition, offset)
-      await pause(ms, partition.signal)
-    } catch (fatal) {
-      this.fail(fatal)
-    }
+  async backOff(error: unknown, partition: AssignedPartition<Each>): Promise<void> {
+    await this.#report(error, partition, null)
+    await pause(RESTART_MS, partition.signal)
   }
 
   /** Gives other code of the program as long as a handler. */
   withinTimeout<Result>(what: string, running: Result | Promise<Result>): Promise<Result> {
     const timer = setTimeout(() => this.#timeOut(what), this.options.handlerTimeoutMs).unref()
     return Promise.resolve(running).finally(() => clearTimeout(timer))
+  }
+
+  /** Resolves to false if the reading ends for the error, or has lost the partition. */
+  readonly #report = async (error: unknown, partition: AssignedPartition<Each>, offset: number | null) => {
+    try {
+      if (!partition.isLost) await this.options.onError(error, partition, offset)
+      return !partition.isLost
+    } catch (fatal) {
+      this.fail(fatal)
+      return false
+    }
+  }
+
+  #lose(partition: AssignedPartition<Each>, reason?: unknown): void {
+    partition.lose(reason)
+    if (partition.runningCount === 0) return
+    for (const [task, owner] of this.#running) if (owner === partition) task.aborting?.abort(reason)
   }
 
   #offer(partition: AssignedPartition<Each>): void {
@@ -165,10 +208,11 @@ export class Reading<Each extends Item> {
   #dispatch(): void {
     if (this.#isDispatching) return
     this.#isDispatching = true
-    while (this.#running.size < this.options.concurrency && !this.#isPaused && this.#runnable.length > 0) {
+    const { concurrency } = this.options
+    while (this.#running.size + this.#cooling.count < concurrency && !this.#isPaused && this.#runnable.length > 0) {
       const partition = this.#runnable.shift()!
       partition.isQueued = false
-      const task = partition.isStopping ? undefined : this.#take(partition)
+      const task = partition.isStopping || partition.isPaused ? undefined : this.#take(partition)
       this.#onProgress(partition)
       if (task === undefined) continue
       this.#offer(partition)
@@ -185,42 +229,55 @@ export class Reading<Each extends Item> {
     }
   }
 
+  #mayRun({ isStopping, isPaused }: AssignedPartition<Each>): boolean {
+    return !isStopping && !isPaused && !this.#isPaused
+  }
+
   async #run(task: Task<Each>, partition: AssignedPartition<Each>): Promise<void> {
-    const { handle, isBulk } = this.options
+    const { handle, isBulk, hasOwnSignals } = this.options
     this.#running.set(task, partition)
     partition.runningCount++
     try {
-      while (task.index < task.records.length && !partition.isStopping && !this.#isPaused) {
+      while (task.index < task.records.length && this.#mayRun(partition)) {
         task.beganMs = realClock.nowMs()
         if (task.beganMs > this.#slice.endMs) {
+          // The wait for its turn is not the handler's time.
+          task.beganMs = Number.POSITIVE_INFINITY
           await this.#slice.next()
-          if (partition.isStopping || this.#isPaused) break
+          if (!this.#mayRun(partition)) break
+          task.beganMs = realClock.nowMs()
         }
-        let result = handle(task, partition)
+        if (hasOwnSignals) task.aborting = new AbortController()
+        let result = handle(task, partition, task.aborting?.signal ?? partition.signal)
         if (typeof result === 'object') result = await result
+        task.aborting = null
         // A handler may return early when it is aborted.
         if (partition.isLost) break
-        task.index += isBulk ? (result as number) : 1
+        const count = isBulk ? (result as number) : 1
+        task.index += count
+        this.handledCount += count
         task.failureCount = 0
+        this.#cooling.streak = 0
       }
-      if (task.index === task.records.length) partition.work.finish(task)
-      else partition.work.giveBack(task)
+      this.#settle(task, partition)
     } catch (error) {
-      void this.#retry(task, partition, error)
+      task.aborting = null
+      this.#recover(task, partition, error).catch(this.fail)
     }
     partition.runningCount--
     this.#running.delete(task)
     this.#advance(partition)
   }
 
-  async #retry(task: Task<Each>, partition: AssignedPartition<Each>, error: unknown): Promise<void> {
-    // The handler may have stored its offset before it failed, so such a partition begins again at what is stored.
-    const isRestart = partition.isTransactional || partition.stored !== null
-    const backoffMs = isRestart ? RESTART_MS : Math.min(BACKOFF_MS * 2 ** task.failureCount++, BACKOFF_MS_MAX)
-    await this.backOff(error, partition, task.records[task.index]!.offset, backoffMs)
-    partition.isStopping ||= isRestart
-    partition.work.giveBack(task)
+  async #recover(task: Task<Each>, partition: AssignedPartition<Each>, error: unknown): Promise<void> {
+    await this.#failures.handle(task, partition, error)
+    this.#settle(task, partition)
     this.#advance(partition)
+  }
+
+  #settle(task: Task<Each>, { work }: AssignedPartition<Each>): void {
+    if (task.index === task.records.length) work.finish(task)
+    else work.giveBack(task)
   }
 
   #advance(partition: AssignedPartition<Each>): void {
@@ -249,7 +306,8 @@ export class Reading<Each extends Item> {
     this.#fetcher.watch(nowMs)
     this.#fetcher.run()
     for (const [{ beganMs, records, index }, { name }] of this.#running) {
-      if (nowMs - beganMs > handlerTimeoutMs) this.#timeOut(`${name}: the handler of offset ${records[index]!.offset}`)
+      if (nowMs - beganMs > handlerTimeoutMs)
+        this.#timeOut(`${name}: the handler of offset ${(records[index] ?? records.at(-1)!).offset}`)
     }
   }
 

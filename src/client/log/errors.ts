@@ -10,6 +10,8 @@ export class EngineError extends Error {
   readonly code: string = 'ERR_ENGINE'
   /** Whether records of the failed call may be in the log. If not, repeating the call makes no duplicate. */
   readonly mayBeWritten: boolean = false
+  /** An error of `flush` or `close` says how many records were taken, and not acknowledged. */
+  declare readonly unstoredCount?: number
 }
 
 /** The engine or the connected log was closed, or is being closed. */
@@ -141,11 +143,31 @@ export class SchemaError extends EngineError {
   override readonly code = 'ERR_SCHEMA'
 }
 
+/** @internal The registry fails, or denies the schema. That says nothing about the value. */
+export class RegistryUnavailableError extends SchemaError {}
+
+/** @internal Another attempt would fail too. */
+export class UndecodableError extends SchemaError {}
+
 /** @internal Returns the error with `mayBeWritten`. It makes a copy, because other records may share the error. */
 export function inDoubt(error: EngineError): EngineError {
-  if (error.mayBeWritten) return error
-  const copy = Reflect.construct(Error, [error.message, { cause: error.cause }], error.constructor)
-  return Object.assign(copy, error, { mayBeWritten: true, stack: error.stack })
+  return error.mayBeWritten ? error : copyOf(error, error.message, { mayBeWritten: true })
+}
+
+/** @internal */
+export function withUnstored(error: EngineError, unstoredCount: number): EngineError {
+  return copyOf(error, `${error.message} (${unstoredInWords(unstoredCount)})`, { unstoredCount })
+}
+
+/** @internal */
+export function unstoredInWords(count: number): string {
+  return `${count} ${count === 1 ? 'record was' : 'records were'} not acknowledged`
+}
+
+function copyOf(error: EngineError, message: string, fields: Partial<EngineError>): EngineError {
+  const copy = Reflect.construct(Error, [message, { cause: error.cause }], error.constructor)
+  const stack = error.stack?.replace(error.message, () => message)
+  return Object.assign(copy, error, fields, { stack })
 }
 
 const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]))

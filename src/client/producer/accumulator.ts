@@ -5,7 +5,7 @@
 import { Pool } from '../../lib/pool.ts'
 import { realClock } from '../../lib/real-env.ts'
 import { clearTimeout, setImmediate, setTimeout } from '../../lib/timers.ts'
-import { type EngineError, RecordTooLargeError } from '../log/errors.ts'
+import { type EngineError, RecordTooLargeError, withUnstored } from '../log/errors.ts'
 import type { RecordInput } from '../log/records.ts'
 import { AwaitedRecords } from './awaited-records.ts'
 import { type AppendLog, type AppendTarget, Batch } from './batch.ts'
@@ -40,6 +40,13 @@ export class Accumulator {
   // by the old one, which keeps finished batches alive until the next full collection.
   readonly #open: Batch[] = []
   readonly #writers: Pool<BatchWriter>
+  /** The records that have got their result. */
+  acknowledgedCount = 0
+  failedCount = 0
+  /** The topics with failures that only a flush or the closing can report. */
+  readonly #failedLogs = new Set<AppendLog>()
+  /** The records of all batches that were ever closed. */
+  #closedRecordCount = 0
   #heldBytes = 0
   #unsettledCount = 0
   #wallMs = 0
@@ -59,6 +66,24 @@ export class Accumulator {
   /** Throws the error that has ended the appends. */
   check(): void {
     if (this.#failure !== null) throw this.#failure
+  }
+
+  /** The number of records that have no result yet. */
+  get pendingCount(): number {
+    const openCount = this.#open.reduce((sum, { recordCount }) => sum + recordCount, 0)
+    return openCount + this.#closedRecordCount - this.acknowledgedCount - this.failedCount
+  }
+
+  /** The error of the appends that have failed since their topics' last flushes, or null. */
+  get unreported(): EngineError | null {
+    const logs = [...this.#failedLogs].filter(({ unreported }) => unreported !== null)
+    const count = logs.reduce((sum, { unflushed }) => sum + unflushed.failedCount, 0)
+    return logs.length === 0 ? null : withUnstored(logs[0]!.unreported!, count)
+  }
+
+  /** The next record gets a timestamp that is no older than this call. */
+  forgetClock(): void {
+    this.#recordsUntilClock = 0
   }
 
   isWithin(bytesMax: number): boolean {
@@ -134,8 +159,10 @@ export class Accumulator {
   settle(batch: Batch, result: number | EngineError, first = 0, count = batch.recordCount): void {
     const { target, awaited, flush } = batch
     awaited?.settle(first, first + count, target.partition, result)
-    if (typeof result === 'number') target.acknowledgedOffset = Math.max(target.acknowledgedOffset, result + count)
-    else if (flush === target.log.unflushed && awaited?.count !== batch.recordCount) target.log.unreported ??= result
+    if (typeof result === 'number') {
+      target.acknowledgedOffset = Math.max(target.acknowledgedOffset, result + count)
+      this.acknowledgedCount += count
+    } else this.#onFailed(batch, result, count)
     batch.settledCount += count
     const isWhole = batch.settledCount === batch.recordCount
     flush.leave(Number(isWhole), result)
@@ -157,6 +184,14 @@ export class Accumulator {
   /** Resolves when every closed batch has its result. */
   async settled(): Promise<void> {
     if (this.#unsettledCount > 0) await new Promise<void>((resolve) => (this.#onSettled = resolve))
+  }
+
+  #onFailed({ target: { log }, awaited, flush, recordCount }: Batch, error: EngineError, count: number): void {
+    this.failedCount += count
+    flush.failedCount += count
+    if (flush !== log.unflushed || awaited?.count === recordCount) return
+    log.unreported ??= error
+    this.#failedLogs.add(log)
   }
 
   #begin(target: AppendTarget): Batch {
@@ -200,6 +235,7 @@ export class Accumulator {
     batch.flush.join()
     batch.target.closedCount++
     this.#unsettledCount++
+    this.#closedRecordCount += batch.recordCount
     batch.target.sink(batch, bytes)
   }
 

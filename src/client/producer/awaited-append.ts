@@ -1,9 +1,11 @@
 // Tracks records that are awaited together, and may span several batches.
 //
 // Owner: the calling thread.
-import { EngineError, inDoubt } from '../log/errors.ts'
+import { EngineError, inDoubt, withUnstored } from '../log/errors.ts'
 
 export class AwaitedAppend {
+  /** A flush counts its records that have failed. */
+  failedCount = 0
   #pending = 0
   #offset = -1
   #failure: EngineError | null = null
@@ -31,7 +33,8 @@ export class AwaitedAppend {
   /** Resolves to the offset of the last record. Nothing joins after this call. */
   async settled(): Promise<number> {
     if (this.#pending > 0) await new Promise<void>((resolve) => (this.#onDone = resolve))
-    if (this.#failure !== null) throw this.#mayBeWritten ? inDoubt(this.#failure) : this.#failure
-    return this.#offset
+    if (this.#failure === null) return this.#offset
+    const failure = this.#mayBeWritten ? inDoubt(this.#failure) : this.#failure
+    throw this.failedCount > 0 ? withUnstored(failure, this.failedCount) : failure
   }
 }

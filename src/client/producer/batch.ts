@@ -1,4 +1,5 @@
 // A batch from its first record to its response, and the partition that it goes to.
+import { realClock } from '../../lib/real-env.ts'
 import type { EngineError } from '../log/errors.ts'
 import type { AwaitedAppend } from './awaited-append.ts'
 import type { AwaitedRecords } from './awaited-records.ts'
@@ -36,6 +37,8 @@ export interface AppendTarget {
 export class Batch {
   readonly target: AppendTarget
   readonly flush: AwaitedAppend
+  /** A timeout counts from the first record, although the batch may wait behind others before it closes. */
+  readonly begunMs = realClock.nowMs()
   /** It is null once the batch is closed. */
   writer: BatchWriter | null
   awaited: AwaitedRecords | null = null

@@ -2,7 +2,8 @@
 //
 // Invariants: An acknowledged batch is stored once, and after all earlier ones that are stored.
 //             A batch that may be stored keeps its stamp. If that cannot go on, it fails, and a new epoch fences it.
-import { ErrorCode, isRetriable } from '../../model/error-codes.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { mayPass } from '../routing/retries.ts'
 
 /** A leader recognizes the retries of this many batches. */
 export const IN_FLIGHT_MAX = 5
@@ -136,7 +137,7 @@ export class PartitionQueue<Batch extends Queued> {
 
   #onError(batch: Batch, errorCode: number, endOffset: number, nowMs: number): void {
     this.#isRecovering = true
-    if (isRetriable(errorCode)) this.#retryAtMs = nowMs + BACKOFF_MS
+    if (mayPass(errorCode)) this.#retryAtMs = nowMs + BACKOFF_MS
     else if (STAMP_REJECTED.has(errorCode)) {
       this.#retryAtMs = nowMs + BACKOFF_MS
       this.#gap = batch.stamp

@@ -78,7 +78,7 @@ export class Sender implements LinkOwner {
       hasLeader: (partition) => leaders.leadershipOf(partition).leaderId !== NO_LEADER,
       sinkOf: (partition) => {
         const writer = new PartitionWriter(leaders, partition, this.#settle)
-        return (batch, bytes) => this.#queue(writer, new OutgoingBatch(batch, bytes, codec, realClock.nowMs()))
+        return (batch, bytes) => this.#queue(writer, new OutgoingBatch(batch, bytes, codec, batch.begunMs))
       },
     })
     this.topics.set(leaders.topic, targets)
@@ -191,13 +191,14 @@ export class Sender implements LinkOwner {
     const stalledMs = writer.stalledMs(nowMs)
     if (stalledMs > OVERDUE_MS || leaderId === NO_LEADER) writer.leaders.refreshForWrite()
     if (stalledMs < Math.min(NOTICE_MS, timeoutMs)) return
-    const why =
-      writer.lastError?.message ?? (leaderId === NO_LEADER ? 'it has no leader' : 'its leader does not respond')
+    // A failover to another cluster explains more than the connection failures that it causes.
+    const failure = writer.leaders.refusal ?? writer.lastError
+    const why = failure?.message ?? (leaderId === NO_LEADER ? 'it has no leader' : 'its leader does not respond')
     if (!writer.isNotified && stalledMs < timeoutMs) this.router.notify(`${nameOf(writer)}: still retrying: ${why}`)
     writer.isNotified = true
     while (writer.stalledMs(nowMs) >= timeoutMs) {
       const cause = new ConnectionError(`${nameOf(writer)}: gave up after ${timeoutMs / 1000} s: ${why}`)
-      cause.cause = writer.lastError
+      cause.cause = failure
       writer.giveUp(new SendTimeoutError(cause.message, { cause }))
     }
   }

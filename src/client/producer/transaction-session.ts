@@ -29,7 +29,7 @@ export interface OffsetOwner {
   readonly groupId: string
   readonly coordinator: CoordinatorConnection
   /** Throws if the member no longer has the partitions. */
-  identity(): { readonly memberId: string; readonly generationId: number }
+  identity(): { readonly memberId: string; readonly generationId: number; readonly groupInstanceId: string | null }
 }
 
 export class TransactionSession implements Identity {
@@ -104,7 +104,6 @@ export class TransactionSession implements Identity {
       const response = await at.request(COMMIT_OFFSETS, {
         ...request,
         ...owner.identity(),
-        groupInstanceId: null,
         topics: topics.map((topic) => ({ ...topic, topicId: ZERO_UUID })),
       })
       for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions)) throwIfError(errorCode)

@@ -22,7 +22,11 @@ export class CoordinatorConnection {
     this.#router = router
   }
 
-  async request<Response>(send: (coordinator: Client) => Promise<Response>, timeoutMs = REQUEST_MS): Promise<Response> {
+  request<Response>(send: (coordinator: Client) => Promise<Response>, timeoutMs = REQUEST_MS): Promise<Response> {
+    return this.#router.urgently(this.#request(send, timeoutMs))
+  }
+
+  async #request<Response>(send: (coordinator: Client) => Promise<Response>, timeoutMs: number): Promise<Response> {
     try {
       this.#address ??= await this.#find()
       return await this.#router.use(this.#lane, this.#address, send, timeoutMs)

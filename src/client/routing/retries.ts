@@ -1,7 +1,7 @@
 // Decides which errors are retriable, how long they are retried, and the wait between attempts.
 import { realClock } from '../../lib/real-env.ts'
 import { clearTimeout, setTimeout } from '../../lib/timers.ts'
-import { isRetriable } from '../../model/error-codes.ts'
+import { ErrorCode, isRetriable } from '../../model/error-codes.ts'
 import { RefusedError } from '../client.ts'
 import { AuthenticationError, ConnectionError } from '../connection.ts'
 
@@ -15,9 +15,14 @@ const BACKOFF_MS_MAX = 1000
 /** Takes a notice for the user. */
 export type Notify = (message: string) => void
 
+/** A broker responds with UNKNOWN_SERVER_ERROR for a fault of its own, which says nothing about the next attempt. */
+export function mayPass(errorCode: number): boolean {
+  return isRetriable(errorCode) || errorCode === ErrorCode.UnknownServerError
+}
+
 export function isTransient(error: unknown): error is Error {
   if (error instanceof AuthenticationError) return false
-  return error instanceof ConnectionError || (error instanceof RefusedError && isRetriable(error.code))
+  return error instanceof ConnectionError || (error instanceof RefusedError && mayPass(error.code))
 }
 
 export function ignoreTransient(error: unknown): void {

@@ -7,9 +7,9 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
-import type { SecuredAddress } from './connect.ts'
+import { connectTo, type SecuredAddress } from './connect.ts'
 import { Connections, type Dial, firstToRespond, joinedFailure } from './connections.ts'
-import { addressesIn } from './metadata.ts'
+import { addressesIn, metadataOf } from './metadata.ts'
 import { isTransient, type Notify } from './retries.ts'
 
 /** This leaves time for a second name server. */
@@ -27,11 +27,20 @@ export interface RouterOptions {
   readonly dial?: Dial
   /** A service outlasts any outage, and polls its topics less often than a command. */
   readonly isService?: boolean
+  /** Each new connection is asked for its cluster's id, so that no record goes to a stranger. */
+  readonly checksCluster?: boolean
 }
+
+/** An address has passed to a broker of another cluster, as happens with pods and cloud hosts. */
+class OtherClusterError extends ConnectionError {}
 
 export class Router {
   readonly notify: Notify
   readonly isService: boolean
+  /** The heartbeats, commits and acknowledgements in flight. Busy handlers make way for them. */
+  urgentCount = 0
+  /** The topics that this client has created, and that the brokers have not shown it yet. */
+  readonly createdTopics = new Set<string>()
   #laneCount = 0
   readonly #bootstrap: readonly Address[]
   readonly #connections: Connections
@@ -44,11 +53,15 @@ export class Router {
   #clusterId: string | null | undefined
 
   constructor(bootstrap: readonly SecuredAddress[], options: RouterOptions) {
-    const { clientId, notify, closedMessage, dial, isService = false } = options
+    const { clientId, notify, closedMessage, dial = connectTo, isService = false } = options
     this.isService = isService
     this.notify = notify
     this.#bootstrap = bootstrap
-    this.#connections = new Connections({ clientId, security: bootstrap[0]?.security }, dial)
+    const checkedDial: Dial = async (address, options) => this.#checked(await dial(address, options))
+    this.#connections = new Connections(
+      { clientId, security: bootstrap[0]?.security },
+      options.checksCluster ? checkedDial : dial,
+    )
     this.#closedMessage = closedMessage
     // Every topic waits for its next refresh at once.
     setMaxListeners(0, this.closed)
@@ -112,12 +125,42 @@ export class Router {
     const all = [...new Map(known.map((each) => [formatAddress(each), each])).values()]
     const first = turn % all.length
     const inTurn = [...all.slice(first), ...all.slice(0, first)]
-    const attempt = (address: Address) => this.use('any', address, (broker) => send(broker, address), ANY_BROKER_MS)
-    return firstToRespond(inTurn, STAGGER_MS, attempt, (error) => !isTransient(error))
+    let moved: OtherClusterError | null = null
+    const attempt = (address: Address) =>
+      this.use('any', address, (broker) => send(broker, address), ANY_BROKER_MS).catch((error) => {
+        if (error instanceof OtherClusterError && this.#isBootstrap(address)) moved = error
+        throw error
+      })
+    return firstToRespond(inTurn, STAGGER_MS, attempt, (error) => !isTransient(error)).catch((error) => {
+      // No broker of this cluster responds, and its bootstrap address leads elsewhere: that is a failover.
+      if (moved === null || !(error instanceof ConnectionError)) throw error
+      throw new RefusedError(ErrorCode.InconsistentClusterId, `${moved.message}: connect again to use that one`)
+    })
+  }
+
+  async urgently<Result>(request: Promise<Result>): Promise<Result> {
+    this.urgentCount++
+    return request.finally(() => this.urgentCount--)
   }
 
   close(): void {
     this.#closing.abort()
     this.#connections.close()
+  }
+
+  #isBootstrap(address: Address): boolean {
+    return this.#bootstrap.some((each) => formatAddress(each) === formatAddress(address))
+  }
+
+  async #checked(broker: Client): Promise<Client> {
+    if (this.#clusterId === undefined) return broker
+    try {
+      const { clusterId } = await metadataOf(broker, [])
+      if (clusterId === this.#clusterId) return broker
+      throw new OtherClusterError(`a broker of another cluster responds at ${formatAddress(broker.address)}`)
+    } catch (error) {
+      broker.close()
+      throw error
+    }
   }
 }

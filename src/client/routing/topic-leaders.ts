@@ -14,6 +14,8 @@ const SERVICE_REFRESH_MS = 10_000
 export const OVERDUE_MS = 1500
 /** A broker or shard reports a new topic as unknown until it has the metadata. */
 const CREATION_MS = 3000
+/** The topic is certain to come if this client has created it. Java's producer waits as long. */
+const OWN_CREATION_MS = 60_000
 
 export class TopicLeaders {
   readonly topic: string
@@ -23,6 +25,10 @@ export class TopicLeaders {
   readonly #leaderships: Leadership[] = []
   /** It is null before the first response that has the topic. */
   #topicId: string | null = null
+  /** The id before the topic was last created again. A broker that lags may still show it. */
+  #formerTopicId: string | null = null
+  /** The error of the last refresh, if another one would fail too. */
+  refusal: Error | null = null
   #turn = 0
   /** Only a writer's failure since the last refresh brings a deleted topic back, and no reader's or idle producer's. */
   #isWanted = true
@@ -42,8 +48,13 @@ export class TopicLeaders {
 
   /** Looks the topic up. From then until the router closes, `onLost` is called if the caller cannot continue. */
   async open(onLost: (error: unknown) => void, mayBeNew = this.#isProducer): Promise<void> {
-    const failures = new Failures(this.topic, this.router.notify)
-    const createdByMs = realClock.nowMs() + (mayBeNew ? CREATION_MS : 0)
+    const { notify, createdTopics } = this.router
+    const failures = new Failures(
+      this.topic,
+      notify,
+      createdTopics.has(this.topic) ? 2 * OWN_CREATION_MS : RETRY_TIMEOUT_MS,
+    )
+    const beganMs = realClock.nowMs()
     for (;;) {
       try {
         this.#isWanted = true
@@ -51,12 +62,14 @@ export class TopicLeaders {
         break
       } catch (error) {
         const code = error instanceof RefusedError ? error.code : ErrorCode.None
-        const mayBeCreated = code === ErrorCode.UnknownTopicOrPartition && realClock.nowMs() < createdByMs
+        const creationMs = createdTopics.has(this.topic) ? OWN_CREATION_MS : mayBeNew ? CREATION_MS : 0
+        const mayBeCreated = code === ErrorCode.UnknownTopicOrPartition && realClock.nowMs() - beganMs < creationMs
         if (!mayBeCreated && code !== ErrorCode.LeaderNotAvailable) throw error
         failures.add(error)
         await pause(BACKOFF_MS, this.router.closed)
       }
     }
+    createdTopics.delete(this.topic)
     this.#keepCurrent().catch((error) => this.#isClosed || onLost(error))
   }
 
@@ -153,13 +166,17 @@ export class TopicLeaders {
       })
       .catch((error) => {
         this.#isMissing = hasCode(error, ErrorCode.UnknownTopicOrPartition)
+        this.refusal = isTransient(error) ? null : error
         throw error
       })
     this.#isMissing = false
+    this.refusal = null
     const { topicId, partitions } = response.topics[0]!
+    if (topicId === this.#formerTopicId) return
     if (this.#topicId !== null && topicId !== this.#topicId) {
-      // A consumer's offsets mean nothing in the new topic.
-      if (!this.#isProducer) throw new UnreadableError(`${this.topic} was deleted and created again`)
+      // A command's offsets mean nothing in the new topic. The group of a service begins it anew.
+      if (!this.#isProducer && !this.router.isService) throw recreatedError(this.topic)
+      this.#formerTopicId = this.#topicId
       this.#leaderships.length = 0
     }
     this.#topicId = topicId
@@ -186,4 +203,15 @@ export class TopicLeaders {
     if (errorCode === ErrorCode.UnknownTopicOrPartition) return `there is no topic ${this.topic}`
     return errorCode === ErrorCode.InvalidTopicException ? `'${this.topic}' is not a valid topic name` : null
   }
+}
+
+export function recreatedError(topic: string): UnreadableError {
+  return new UnreadableError(`${topic} was deleted and created again`)
+}
+
+/** A member's topics by name. Those of a subscription by pattern come and go. */
+export type Topics = ReadonlyMap<string, TopicLeaders>
+
+export function topicsByName(all: readonly TopicLeaders[]): Topics {
+  return new Map(all.map((leaders) => [leaders.topic, leaders]))
 }

@@ -18,6 +18,10 @@ export class Lock {
   type: number = AcknowledgeType.Renew
   /** The type is sent at this time. */
   dueMs = Number.POSITIVE_INFINITY
+  /** No handler has failed for the record, so its release should not count as a delivery. */
+  isUnattempted = false
+  /** Its broker can leave a release uncounted. */
+  mayBeUncounted = false
   /** The broker may have given the record to another member. */
   isLost = false
   onLost: (() => void) | null = null
@@ -55,6 +59,14 @@ export class HeldRecords {
     return lock
   }
 
+  /** The session is about to close. A release that waits for its backoff goes now, as the broker would do it anyway. */
+  releaseUnsettled(): void {
+    for (const lock of this.#locks.values()) {
+      lock.isUnattempted ||= lock.type === AcknowledgeType.Renew
+      lock.settle(lock.type === AcknowledgeType.Renew ? AcknowledgeType.Release : lock.type, 0)
+    }
+  }
+
   /** Takes what is to be sent now. `lockMs` is Infinity if the broker renews no lock. */
   takeDue(nowMs: number, lockMs: number): Acknowledgement[] {
     const due: Acknowledgement[] = []
@@ -90,12 +102,19 @@ export function isFinal(type: number): boolean {
 
 export function requestsOf(due: readonly Acknowledgement[]): SharePartitionRequest[] {
   return Array.from(groupBy(due, ({ lock }) => partitionKeyOf(lock)).values(), (all) => {
-    const acknowledgements: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
+    const acknowledgements: {
+      firstOffset: number
+      lastOffset: number
+      acknowledgeTypes: number[]
+      isUnattempted: boolean
+    }[] = []
     for (const { lock, type } of all.sort((a, b) => a.lock.firstOffset - b.lock.firstOffset)) {
       const { firstOffset, lastOffset } = lock
+      const isUnattempted = lock.isUnattempted && lock.mayBeUncounted
       const last = acknowledgements.at(-1)
-      if (last?.lastOffset === firstOffset - 1 && last.acknowledgeTypes[0] === type) last.lastOffset = lastOffset
-      else acknowledgements.push({ firstOffset, lastOffset, acknowledgeTypes: [type] })
+      const isAlike = last?.acknowledgeTypes[0] === type && last.isUnattempted === isUnattempted
+      if (isAlike && last.lastOffset === firstOffset - 1) last.lastOffset = lastOffset
+      else acknowledgements.push({ firstOffset, lastOffset, acknowledgeTypes: [type], isUnattempted })
     }
     return { topicId: all[0]!.lock.topicId, partition: all[0]!.lock.partition, acknowledgements }
   })

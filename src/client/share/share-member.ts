@@ -3,11 +3,11 @@ import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { randomUuid } from '../../model/uuid.ts'
 import { shareGroupHeartbeatApi, type TopicPartitions } from '../../wire/generated/76-share-group-heartbeat.ts'
-import { shareOffsetsOf } from '../admin/share-groups.ts'
+import { type ShareOffset, shareOffsetsOf } from '../admin/share-groups.ts'
 import { throwIfError } from '../client.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import type { Router } from '../routing/router.ts'
-import type { TopicLeaders } from '../routing/topic-leaders.ts'
+import type { Topics } from '../routing/topic-leaders.ts'
 
 const JOINING = 0
 const LEAVING = -1
@@ -19,21 +19,27 @@ export class ShareMember {
   readonly groupId: string
   readonly memberId = randomUuid(randomBytes)
   assignment: readonly TopicPartitions[] = []
-  readonly #all: readonly TopicLeaders[]
+  readonly #topics: Topics
+  /** The names that the coordinator was last told. */
+  #subscribed = ''
   readonly #coordinator: CoordinatorConnection
   #epoch = JOINING
   /** The last response may be lost, so the next request is a full one, which always gets the assignment. */
   #isInDoubt = true
 
-  constructor(router: Router, groupId: string, all: readonly TopicLeaders[]) {
+  constructor(router: Router, groupId: string, topics: Topics) {
     this.groupId = groupId
-    this.#all = all
+    this.#topics = topics
     this.#coordinator = new CoordinatorConnection(groupId, router)
   }
 
   /** Resolves to the time until the next heartbeat. */
   async heartbeat(): Promise<number> {
-    const topics = this.#isInDoubt ? this.#all.map(({ topic }) => topic) : null
+    const names = [...this.#topics.keys()]
+    // A group takes no member without topics, and a pattern may match none yet.
+    if (names.length === 0 && this.#epoch === JOINING) return UNASSIGNED_MS
+    const topics = this.#isInDoubt || this.#subscribed !== `${names}` ? names : null
+    this.#subscribed = `${names}`
     this.#isInDoubt = true
     const response = await this.#send(this.#epoch, topics)
     this.#epoch = response?.memberEpoch ?? JOINING
@@ -48,10 +54,14 @@ export class ShareMember {
     this.#coordinator.abandon()
   }
 
+  offsets(): Promise<ShareOffset[]> {
+    return this.#coordinator.request((coordinator) => shareOffsetsOf(coordinator, this.groupId))
+  }
+
   /** Resolves to whether the group has settled every record of the topics. */
   async hasNoLag(): Promise<boolean> {
-    const offsets = await this.#coordinator.request((coordinator) => shareOffsetsOf(coordinator, this.groupId))
-    return this.#all.every(
+    const offsets = await this.offsets()
+    return [...this.#topics.values()].every(
       ({ topic, partitionCount }) =>
         offsets.filter((each) => each.topic === topic && each.lag === 0).length >= partitionCount,
     )

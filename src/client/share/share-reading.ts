@@ -10,7 +10,7 @@ import { throwIfError } from '../client.ts'
 import { NO_LEADER } from '../routing/metadata.ts'
 import { BACKOFF_MS, Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
-import { OVERDUE_MS, type TopicLeaders } from '../routing/topic-leaders.ts'
+import { OVERDUE_MS, type Topics } from '../routing/topic-leaders.ts'
 import type { SharePartitionRequest } from '../share-requests.ts'
 import { ShareMember } from './share-member.ts'
 import { type Acquired, ShareSession } from './share-session.ts'
@@ -25,6 +25,8 @@ export interface ShareTaker {
   room(): number
   /** It settles each record's lock in time, and calls `wake` then. */
   take(topic: string, partition: number, acquired: readonly Acquired[]): void
+  /** It also takes what a fetch brings after the stop. Otherwise those records are released. */
+  readonly takesLate?: boolean
   /** Resolves when it will settle nothing more. */
   drain(): Promise<void>
   /** An acknowledgement has failed, so finished records may be delivered again. */
@@ -41,10 +43,10 @@ interface Leader {
 
 export class ShareReading {
   readonly #router: Router
-  readonly #all: readonly TopicLeaders[]
+  readonly #topics: Topics
   readonly #taker: ShareTaker
   readonly #untilEnd: boolean
-  readonly #member: ShareMember
+  readonly member: ShareMember
   /** The one that has fetched last comes last. */
   readonly #leaders = new Set<Leader>()
   readonly #stopping = new AbortController()
@@ -55,12 +57,12 @@ export class ShareReading {
   #failure: { readonly error: unknown } | null = null
 
   /** With `untilEnd` the reading stops when the group has no lag. */
-  constructor(router: Router, group: string, all: readonly TopicLeaders[], taker: ShareTaker, untilEnd = false) {
+  constructor(router: Router, group: string, topics: Topics, taker: ShareTaker, untilEnd = false) {
     this.#router = router
-    this.#all = all
+    this.#topics = topics
     this.#taker = taker
     this.#untilEnd = untilEnd
-    this.#member = new ShareMember(router, group, all)
+    this.member = new ShareMember(router, group, topics)
     setMaxListeners(0, this.#ending.signal)
   }
 
@@ -71,6 +73,16 @@ export class ShareReading {
     this.stop()
   }
 
+  /** The error that has stopped the reading, or null. */
+  get failure(): Error | null {
+    return (this.#failure?.error as Error) ?? null
+  }
+
+  /** The group has assigned it partitions, and their leaders are known. */
+  get isAssigned(): boolean {
+    return this.#assigned.size > 0
+  }
+
   wake(): void {
     this.#activeMs = realClock.nowMs()
     this.#ring()
@@ -78,8 +90,8 @@ export class ShareReading {
 
   async run(): Promise<void> {
     const [stopped, ended] = [this.#stopping.signal, this.#ending.signal]
-    const ofGroup = `group ${this.#member.groupId}`
-    const loops = [this.#repeat(ofGroup, async () => pause(await this.#member.heartbeat(), ended))]
+    const ofGroup = `group ${this.member.groupId}`
+    const loops = [this.#repeat(ofGroup, async () => pause(await this.member.heartbeat(), ended))]
     if (this.#untilEnd) loops.push(this.#repeat(ofGroup, () => this.#stopWithoutLag()))
     while (!stopped.aborted) {
       this.#assigned = this.#byLeader()
@@ -88,12 +100,18 @@ export class ShareReading {
       for (const leader of this.#leaders) this.#watch(leader)
       await pause(BACKOFF_MS, stopped)
     }
+    while (
+      this.#taker.takesLate &&
+      [...this.#leaders].some(({ reserved, session }) => reserved > 0 && !isOverdue(session))
+    ) {
+      await pause(TURN_MS)
+    }
     await this.#taker.drain()
     this.#ending.abort()
     this.#ring()
     await Promise.all(loops)
     // If leaving fails, the session timeout removes the member.
-    await this.#member.leave().catch(ignoreTransient).catch(this.fail)
+    await this.member.leave().catch(ignoreTransient).catch(this.fail)
     if (this.#failure !== null) throw this.#failure.error
   }
 
@@ -102,9 +120,9 @@ export class ShareReading {
   }
 
   #byLeader(): Map<number, SharePartitionRequest[]> {
-    const assigned = this.#all.flatMap((leaders) => {
+    const assigned = [...this.#topics.values()].flatMap((leaders) => {
       const { topicId } = leaders
-      const partitions = this.#member.assignment.find((each) => each.topicId === topicId)?.partitions ?? []
+      const partitions = this.member.assignment.find((each) => each.topicId === topicId)?.partitions ?? []
       return partitions.map((partition) => ({ topicId, partition, ...leaders.leadershipOf(partition) }))
     })
     const byLeader = groupBy(assigned, ({ leaderId }) => leaderId)
@@ -114,14 +132,14 @@ export class ShareReading {
 
   /** A leader that hangs gives its room to the others. */
   #watch(leader: Leader): void {
-    if (realClock.nowMs() - leader.session.sentMs < OVERDUE_MS) return
+    if (!isOverdue(leader.session)) return
     leader.reserved = 0
     if (this.#assigned.has(leader.id)) this.#refreshSoon()
     else leader.session.abandon()
   }
 
   #refreshSoon(): void {
-    for (const each of this.#all) each.refreshSoon()
+    for (const each of this.#topics.values()) each.refreshSoon()
   }
 
   /** Repeats the step until the reading ends. An error that is not retriable stops it, and so does one that lasts with `untilEnd`. */
@@ -144,11 +162,11 @@ export class ShareReading {
 
   async #stopWithoutLag(): Promise<void> {
     await pause(2 * BACKOFF_MS, this.#ending.signal)
-    if (this.#leaders.size > 0 && (await this.#member.hasNoLag())) this.stop()
+    if (this.#leaders.size > 0 && (await this.member.hasNoLag())) this.stop()
   }
 
   async #readLeader(id: number): Promise<void> {
-    const session = new ShareSession(this.#member, this.#router, id, (error) => this.#taker.onUnacknowledged(error))
+    const session = new ShareSession(this.member, this.#router, id, (error) => this.#taker.onUnacknowledged(error))
     const leader = { id, session, alarm: new Alarm(), reserved: 0 }
     this.#leaders.add(leader)
     await this.#repeat(`broker ${id}`, () =>
@@ -188,10 +206,12 @@ export class ShareReading {
       const isExact = Number.isFinite(free)
       const fetched = await session.fetch(partitions, { maxWaitMs, maxRecords, maxBytes: RESPONSE_BYTES, isExact })
       for (const each of fetched.filter(({ acquired }) => acquired.length > 0)) {
-        const { topic } = this.#all.find(({ topicId }) => topicId === each.topicId)!
+        const topic = [...this.#topics.values()].find(({ topicId }) => topicId === each.topicId)?.topic
+        if (topic === undefined) continue
         this.#activeMs = realClock.nowMs()
         const acquired = session.hold(topic, each)
-        if (acquired.length > 0 && !this.#stopping.signal.aborted) this.#taker.take(topic, each.partition, acquired)
+        const isTaken = this.#taker.takesLate || !this.#stopping.signal.aborted
+        if (acquired.length > 0 && isTaken) this.#taker.take(topic, each.partition, acquired)
       }
       for (const { errorCode } of fetched) throwIfError(errorCode)
     } finally {
@@ -203,4 +223,8 @@ export class ShareReading {
     // The other leaders get their turn first.
     await nextTurn()
   }
+}
+
+function isOverdue({ sentMs }: ShareSession): boolean {
+  return realClock.nowMs() - sentMs >= OVERDUE_MS
 }

@@ -44,6 +44,7 @@ export class ShareSession {
   #partitions: readonly SharePartitionRequest[] = []
   #lockMs = Number.POSITIVE_INFINITY
   #renews = true
+  #servesUnattemptedRelease = false
 
   constructor(
     { groupId, memberId }: ShareMember,
@@ -65,6 +66,7 @@ export class ShareSession {
     this.#partitions = partitions
     return this.#send(async (leader, epoch) => {
       const response = await leader.request(shareFetch, { ...this.#member, ...options, epoch, partitions, forgotten })
+      this.#servesUnattemptedRelease = leader.servesUnattemptedRelease
       if (response.lockMs > 0) this.#learnLock(response.lockMs, leader)
       return response
     })
@@ -78,6 +80,7 @@ export class ShareSession {
     for (const { firstOffset, lastOffset } of fetched.acquired) {
       for (let offset = firstOffset; offset <= lastOffset; ) {
         const lock = this.held.add(new Lock(fetched, offset, nowMs))
+        lock.mayBeUncounted = this.#servesUnattemptedRelease
         const record = records[acquired.length]
         if (record?.offset === offset) acquired.push({ record, lock })
         else {
@@ -97,18 +100,17 @@ export class ShareSession {
     const isRenewAck = due.some(({ type }) => type === AcknowledgeType.Renew)
     const request = { ...this.#member, isRenewAck, partitions: requestsOf(due) }
     const hasFinal = due.some(({ type }) => isFinal(type))
-    for (const result of await this.#send(
-      (leader, epoch) => leader.request(shareAcknowledge, { ...request, epoch }),
-      hasFinal,
-    )) {
+    const sending = this.#send((leader, epoch) => leader.request(shareAcknowledge, { ...request, epoch }), hasFinal)
+    for (const result of await this.#router.urgently(sending)) {
       if (result.errorCode === ErrorCode.None) continue
       for (const { lock } of due) if (partitionKeyOf(lock) === partitionKeyOf(result)) this.held.lose(lock)
       this.#onUnacknowledged(new RefusedError(result.errorCode, null))
     }
   }
 
-  /** The broker releases what the session still holds. */
+  /** Releases what the session still holds. */
   async close(): Promise<void> {
+    this.held.releaseUnsettled()
     await this.acknowledge()
     if (this.#epoch !== OPENING)
       await this.#send((leader) =>

@@ -5,7 +5,7 @@ import { DEPTH_MAX, invalid, type Origin, type Problem, type Schema } from '../f
 import { step } from '../format/steps.ts'
 import { Input, varint } from '../format/varint.ts'
 import { AvroCheck } from './compatibility.ts'
-import { decodeAvro } from './decode.ts'
+import { decodeAvro, decodeAvroValue } from './decode.ts'
 import { encodeAvro } from './encode.ts'
 import { Parser } from './parse.ts'
 import { printAvro } from './print.ts'
@@ -47,17 +47,25 @@ export class AvroSchema implements Schema {
     return new AvroCheck().problems(this.#root, writer.#root, nameOf(this.#root))
   }
 
-  /** Confluent's serializers write a value of the schema `"bytes"` without its length. */
   decode(payload: Buffer, showsLogical = true): string {
-    return decodeAvro(
-      this.#root,
-      this.#root.kind === 'bytes' ? Buffer.concat([varint(payload.length), payload]) : payload,
-      showsLogical,
-    )
+    return decodeAvro(this.#root, this.#binaryOf(payload), showsLogical)
+  }
+
+  decodeValue(payload: Buffer): unknown {
+    return decodeAvroValue(this.#root, this.#binaryOf(payload))
   }
 
   encode(json: string): Uint8Array {
-    const input = new Input(encodeAvro(this.#root, parseJson(json)))
+    return this.encodeValue(parseJson(json))
+  }
+
+  encodeValue(tree: unknown): Uint8Array {
+    const input = new Input(encodeAvro(this.#root, tree))
     return input.take(this.#root.kind === 'bytes' ? input.count() : input.left)
+  }
+
+  /** Confluent's serializers write a value of the schema `"bytes"` without its length. */
+  #binaryOf(payload: Buffer): Buffer {
+    return this.#root.kind === 'bytes' ? Buffer.concat([varint(payload.length), payload]) : payload
   }
 }

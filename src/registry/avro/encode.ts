@@ -1,7 +1,8 @@
-// Encodes JSON as Avro's binary. Bytes are strings of the characters 0 to 255, as in Avro's own JSON. Pure.
+// Encodes parsed JSON, or a program's value, as Avro's binary. Bytes may be strings of the characters 0 to 255, as in Avro's own JSON. Pure.
 import { digitsOf, excerpt, isObject, type JsonObject } from '../format/json.ts'
 import { DEPTH_MAX, invalid, SchemaError } from '../format/schema.ts'
 import { counted, step } from '../format/steps.ts'
+import { bufferOf, isBytes } from '../format/values.ts'
 import { varint } from '../format/varint.ts'
 import { logicalBytesOf, logicalNumberOf } from './logical.ts'
 import { type Field, nameOf, type RecordType, type Type } from './types.ts'
@@ -62,9 +63,12 @@ function bytesOf(type: Type, value: unknown, place: Place): Buffer | null {
     }
     case 'float':
     case 'double': {
-      const digits = digitsOf(value) ?? ['NaN', 'Infinity', '-Infinity'].find((each) => each === value)
+      const number = floatOf(value)
       const Floats = type.kind === 'float' ? Float32Array : Float64Array
-      return digits === undefined ? null : Buffer.from(Floats.of(Number(digits)).buffer)
+      if (number === null) return null
+      const floats = Floats.of(number)
+      const overflows = typeof value === 'number' && Number.isFinite(value) && !Number.isFinite(floats[0])
+      return overflows ? null : Buffer.from(floats.buffer)
     }
     case 'array':
       return Array.isArray(value) ? block(value.map((item, i) => encode(type.items, item, inside(place, i)))) : null
@@ -78,8 +82,16 @@ function bytesOf(type: Type, value: unknown, place: Place): Buffer | null {
     case 'union':
       return union(type.branches, value, place)
     default:
+      if (isBytes(value)) return type.kind === 'bytes' || type.kind === 'fixed' ? binary(type, bufferOf(value)) : null
       return typeof value !== 'string' ? null : place.isLoose ? NOTHING : textual(type, value)
   }
+}
+
+function floatOf(value: unknown): number | null {
+  if (typeof value === 'number') return value
+  if (typeof value === 'bigint') return digitsOf(Number(value)) === `${value}` ? Number(value) : null
+  const digits = digitsOf(value) ?? ['NaN', 'Infinity', '-Infinity'].find((each) => each === value)
+  return digits === undefined ? null : Number(digits)
 }
 
 function integer(digits: string, bits: number): Buffer | null {
@@ -95,7 +107,10 @@ function textual(type: Type, text: string): Buffer | null {
     return type.symbols.includes(text) ? varint(type.symbols.indexOf(text)) : null
   }
   const bytes = Buffer.from(text, 'latin1')
-  if (bytes.toString('latin1') !== text) return null
+  return bytes.toString('latin1') === text ? binary(type, bytes) : null
+}
+
+function binary(type: Type, bytes: Buffer): Buffer | null {
   return type.kind !== 'fixed' ? sized(bytes) : bytes.length === type.size ? bytes : null
 }
 

@@ -51,13 +51,17 @@ export function withExactNumbers(text: string): string {
   })
 }
 
-/** Returns null if the value is not a number of `parseJson`. */
+/** Returns null unless the value is a number of `parseJson`, a bigint, or a finite number. */
 export function digitsOf(value: unknown): string | null {
+  if (typeof value === 'bigint') return `${value}`
+  if (typeof value === 'number')
+    return Number.isInteger(value) ? `${BigInt(value)}` : Number.isFinite(value) ? `${value}` : null
   return losslessJson().isLosslessNumber(value) ? value.value : null
 }
 
 export function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) && digitsOf(value) === null
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
+  return !ArrayBuffer.isView(value) && digitsOf(value) === null
 }
 
 export function withSortedKeys<Value>(value: Value): Value {
@@ -69,7 +73,7 @@ export function withSortedKeys<Value>(value: Value): Value {
 
 /** Quotes a value for a message. */
 export function excerpt(value: unknown): string {
-  const text = printJson(value)
+  const text = typeof value === 'number' ? `${value}` : ArrayBuffer.isView(value) ? 'bytes' : printJson(value)
   step(text.length >> 1)
   return text.length > 80 ? `${text.slice(0, 80)}…` : text
 }

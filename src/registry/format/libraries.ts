@@ -1,5 +1,5 @@
 // Loads each library of the formats on its first use.
-import { createRequire } from 'node:module'
+import { requireLibrary } from '../../lib/libraries.ts'
 
 export function once<Value>(make: () => Value): () => Value {
   let made: Value | undefined
@@ -7,7 +7,7 @@ export function once<Value>(make: () => Value): () => Value {
 }
 
 function library<Module>(name: string): () => Module {
-  return once(() => createRequire(import.meta.url)(name))
+  return once(() => requireLibrary<Module>(name))
 }
 
 export const losslessJson = library<typeof import('lossless-json')>('lossless-json')

@@ -57,6 +57,10 @@ export interface Schema {
   decode(payload: Buffer, showsLogical?: boolean): string
   /** `message` chooses among the messages of a Protobuf file. */
   encode(json: string, message?: string): Uint8Array
+  /** Works like `decode`, and returns a program's value. */
+  decodeValue(payload: Buffer): unknown
+  /** Works like `encode`, and takes a result of `treeOf`. */
+  encodeValue(tree: unknown, message?: string): Uint8Array
 }
 
 /** A schema is invalid, or a record does not match its schema. */

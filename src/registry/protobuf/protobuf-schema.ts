@@ -107,6 +107,14 @@ export class ProtobufSchema implements Schema {
     return this.#records().encode(json, message)
   }
 
+  decodeValue(payload: Buffer): unknown {
+    return this.#records().decodeValue(payload)
+  }
+
+  encodeValue(tree: unknown, message?: string): Uint8Array {
+    return this.#records().encodeValue(tree, message)
+  }
+
   /** Java's serializer counts no entry if it asks to normalize. The clients that send descriptors count them all the same. */
   #skipsEntries(asksToNormalize: boolean): boolean {
     return asksToNormalize && !this.#isFromDescriptor

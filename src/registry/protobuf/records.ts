@@ -1,11 +1,17 @@
 // Converts records between Protobuf's binary and its JSON. The binary begins with the positions of its message in the file. Pure.
-import type { JsonValue, Registry } from '@bufbuild/protobuf'
+import type { DescMessage, JsonValue, Registry } from '@bufbuild/protobuf'
 import { parseJson } from '../format/json.ts'
 import { losslessJson, protobuf } from '../format/libraries.ts'
 import { DEPTH_MAX, invalid, orInvalid } from '../format/schema.ts'
 import { Input, varint } from '../format/varint.ts'
 import { type File, type Message, messagesOf, type Placed, packageScope } from './descriptors.ts'
 import { isEntry } from './positions.ts'
+import { jsonOfValue, valueOfJson } from './values.ts'
+
+interface Decoded {
+  readonly type: DescMessage
+  readonly json: JsonValue
+}
 
 export class ProtobufRecords {
   readonly #file: File
@@ -21,6 +27,26 @@ export class ProtobufRecords {
   }
 
   decode(payload: Buffer): string {
+    return JSON.stringify(this.#read(payload).json)
+  }
+
+  decodeValue(payload: Buffer): unknown {
+    const { type, json } = this.#read(payload)
+    return valueOfJson(type, json)
+  }
+
+  encode(json: string, wanted: string | undefined): Buffer {
+    parseJson(json)
+    // A 64-bit integer keeps its digits as a string.
+    const numberOf = (digits: string) => (/^-?\d+$/.test(digits) && !Number.isSafeInteger(+digits) ? digits : +digits)
+    return this.#write(wanted, () => losslessJson().parse(json, null, numberOf) as JsonValue)
+  }
+
+  encodeValue(tree: unknown, wanted: string | undefined): Buffer {
+    return this.#write(wanted, (type) => jsonOfValue(type, tree))
+  }
+
+  #read(payload: Buffer): Decoded {
     return orInvalid('it is no message of the schema', () => {
       try {
         const input = new Input(payload)
@@ -33,7 +59,7 @@ export class ProtobufRecords {
     })
   }
 
-  encode(json: string, wanted: string | undefined): Buffer {
+  #write(wanted: string | undefined, jsonFor: (type: DescMessage) => JsonValue): Buffer {
     const [all, registry] = [this.#messages, this.#registry]
     const names = [`.${wanted}`, `${packageScope(this.#file)}.${wanted}`]
     const { name, positions } =
@@ -43,24 +69,21 @@ export class ProtobufRecords {
     const [, other] = this.#namesAt(positions)
     if (other !== undefined)
       invalid(`Java would read ${type.typeName} as ${other}: define nested messages before the maps beside them`)
-    parseJson(json)
-    // A 64-bit integer keeps its digits as a string.
-    const numberOf = (digits: string) => (/^-?\d+$/.test(digits) && !Number.isSafeInteger(+digits) ? digits : +digits)
-    const bytes = orInvalid(`it is no ${type.typeName}`, () => {
-      const value = losslessJson().parse(json, null, numberOf) as JsonValue
-      return protobuf().toBinary(type, protobuf().fromJson(type, value, { registry }))
-    })
+    const bytes = orInvalid(`it is no ${type.typeName}`, () =>
+      protobuf().toBinary(type, protobuf().fromJson(type, jsonFor(type), { registry })),
+    )
     return Buffer.concat([...(positions.join() === '0' ? [0] : [positions.length, ...positions]).map(varint), bytes])
   }
 
-  #decode(positions: readonly number[], bytes: Buffer): string {
-    const [{ fromBinary, toJsonString }, registry] = [protobuf(), this.#registry]
+  #decode(positions: readonly number[], bytes: Buffer): Decoded {
+    const [{ fromBinary, toJson }, registry] = [protobuf(), this.#registry]
     const names = this.#namesAt(positions)
     if (names.length === 0) invalid(`there is none at the position ${positions.join('.')}`)
     const fitting = names.length === 1 ? names : names.filter((name) => this.#fits(name, bytes))
     if (fitting.length !== 1) invalid(`behind a map, its position may stand for ${names.join(' or ')}`)
     const type = registry.getMessage(fitting[0]!)!
-    return toJsonString(type, fromBinary(type, bytes), { registry, useProtoFieldName: true, alwaysEmitImplicit: true })
+    const options = { registry, useProtoFieldName: true, alwaysEmitImplicit: true }
+    return { type, json: toJson(type, fromBinary(type, bytes), options) }
   }
 
   /** Returns whether the fields of this message account for all the bytes. */

@@ -11,6 +11,7 @@ import { askIssuer } from '../issuer-request.ts'
 export interface GivenToken {
   readonly mechanism: 'OAUTHBEARER'
   readonly token: string | (() => Promise<string>)
+  readonly extensions?: Readonly<Record<string, string>>
 }
 
 type TokenUrl = Extract<LoginSettings, { tokenUrl: string }>
@@ -38,7 +39,7 @@ const inFlight = new WeakMap<object, Promise<Issued>>()
 
 export async function bearerTokenOf(login: GivenToken | TokenUrl, timeoutMs = ENDPOINT_TIMEOUT_MS): Promise<string> {
   if ('token' in login) {
-    return checked(typeof login.token === 'string' ? login.token : await login.token(), 'the token option')
+    return checked(typeof login.token === 'string' ? login.token : await callForToken(login.token), 'the token option')
   }
   if (/^file:/i.test(login.tokenUrl)) return readToken(fileURLToPath(login.tokenUrl))
   const last = issued.get(login)
@@ -54,6 +55,15 @@ export async function bearerTokenOf(login: GivenToken | TokenUrl, timeoutMs = EN
 /** The next login asks for a new token. */
 export function forgetBearerToken(login: object): void {
   issued.delete(login)
+}
+
+/** The function usually asks a service, which may be back for the next login. */
+async function callForToken(token: () => Promise<string>): Promise<string> {
+  try {
+    return await token()
+  } catch (cause) {
+    throw new TokenUnavailableError(`${(cause as Error)?.message ?? cause}`, { cause })
+  }
 }
 
 function checked(token: unknown, source: string): string {

@@ -24,7 +24,9 @@ function plainToken(username: string, password: string): Uint8Array {
 }
 
 async function* bearerExchange(login: Extract<Login, { mechanism: 'OAUTHBEARER' }>): SaslExchange {
-  const response = yield Buffer.from(`n,,${SEPARATOR}auth=Bearer ${await bearerTokenOf(login)}${SEPARATOR}${SEPARATOR}`)
+  const extensions = Object.entries(('token' in login && login.extensions) || {}).map((pair) => pair.join('='))
+  const fields = ['n,,', `auth=Bearer ${await bearerTokenOf(login)}`, ...extensions]
+  const response = yield Buffer.from(`${fields.join(SEPARATOR)}${SEPARATOR}${SEPARATOR}`)
   if (response.length === 0) return
   forgetBearerToken(login)
   yield Buffer.from(SEPARATOR)

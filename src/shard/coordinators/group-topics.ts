@@ -1,8 +1,9 @@
 // Shows the topics of the metadata image to group machines, and hashes them as Apache Kafka does (KIP-1101).
 //
 // Owner: the shard. With another hash, every move of a coordinator between Kafka and millrace would cost each group a rebalance.
-import { createRequire } from 'node:module'
+
 import { EMPTY_HASH, type GroupTopics, type TopicShape } from '../../coordinator/groups/contract.ts'
+import { requireLibrary } from '../../lib/libraries.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
 import { Operation, ResourceType } from '../../model/acl.ts'
@@ -75,7 +76,7 @@ function int(value: number): Buffer {
 }
 
 function hash(parts: readonly Buffer[]): Buffer {
-  library ??= createRequire(import.meta.url)('@node-rs/xxhash') as NonNullable<typeof library>
+  library ??= requireLibrary<NonNullable<typeof library>>('@node-rs/xxhash')
   const bytes = Buffer.allocUnsafe(8)
   bytes.writeBigUInt64LE(library.xxh3.xxh64(Buffer.concat(parts)))
   return bytes

@@ -2,11 +2,11 @@
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import type { Agent, IncomingMessage } from 'node:http'
-import { createRequire } from 'node:module'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Credentials } from 'aws4'
 import type { S3Settings } from '../../config/tier/resolve-tier.ts'
 import { joinAndFree } from '../../lib/free-now.ts'
+import { ownRequire } from '../../lib/libraries.ts'
 import { realClock } from '../../lib/real-env.ts'
 import type { StoredObject } from './store.ts'
 
@@ -46,7 +46,7 @@ export class S3Requests {
   readonly #credentials: () => Promise<Credentials>
 
   constructor({ bucket, region, endpoint, keys }: S3Settings) {
-    const require = createRequire(import.meta.url)
+    const require = ownRequire()
     const amazon = `s3.${region}.amazonaws.com`
     // Amazon's certificate does not cover a host name with a bucket that has dots.
     const byPath = endpoint ?? (bucket.includes('.') ? `https://${amazon}` : null)

@@ -70,6 +70,7 @@ export interface ApiVersionsResponse {
   finalizedFeatures: FinalizedFeatureKey[]
   zkMigrationReady: boolean
   conditionalAppend: boolean
+  unattemptedRelease: boolean
 }
 
 export function readApiVersionsResponse(reader: Reader, version: number): ApiVersionsResponse {
@@ -83,6 +84,7 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
     finalizedFeatures: [],
     zkMigrationReady: false,
     conditionalAppend: false,
+    unattemptedRelease: false,
   }
   const { view } = reader
   into.errorCode = reader.readInt16()
@@ -103,6 +105,8 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
         into.zkMigrationReady = reader.readBool()
       } else if (tag === 10000) {
         into.conditionalAppend = reader.readBool()
+      } else if (tag === 10001) {
+        into.unattemptedRelease = reader.readBool()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -154,6 +158,12 @@ export function writeApiVersionsResponse(
     if (value.conditionalAppend) {
       const mark = writer.beginTag(10000)
       writer.writeBool(value.conditionalAppend)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.unattemptedRelease) {
+      const mark = writer.beginTag(10001)
+      writer.writeBool(value.unattemptedRelease)
       writer.endTag(mark)
       tags++
     }

@@ -3,6 +3,7 @@
 //
 // The tags from 10000 on are millrace's own. With `onlyCounts` it needs no session, and describes the group's records
 // on the partitions that this broker leads. A count of -1 is unknown. `notices` has a line for each.
+// With `isUnattempted` a release does not count as a delivery, because the member has not tried the records.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -145,7 +146,7 @@ export class AcknowledgePartition implements Row {
 
 function readAcknowledgePartition(reader: Reader, version: number, into: AcknowledgePartition): void {
   into.partitionIndex = reader.readInt32()
-  for (let count = reader.readArrayCount(true, 18, 128); count > 0; count--) {
+  for (let count = reader.readArrayCount(true, 18, 136); count > 0; count--) {
     readAcknowledgementBatch(reader, version, into.acknowledgementBatches.add())
   }
   reader.skipTaggedFields()
@@ -164,11 +165,13 @@ export class AcknowledgementBatch implements Row {
   firstOffset = 0
   lastOffset = 0
   acknowledgeTypes: number[] = []
+  isUnattempted = false
 
   reset(): void {
     this.firstOffset = 0
     this.lastOffset = 0
     if (this.acknowledgeTypes.length > 0) this.acknowledgeTypes = []
+    this.isUnattempted = false
   }
 }
 
@@ -178,7 +181,14 @@ function readAcknowledgementBatch(reader: Reader, _version: number, into: Acknow
   into.firstOffset = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
   into.lastOffset = view.getInt32(at + 8) * TWO_32 + view.getUint32(at + 12)
   into.acknowledgeTypes = reader.readInt8s(reader.readArrayCount(true, 1, 16))
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.isUnattempted = reader.readBool()
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
 }
 
 function writeAcknowledgementBatch(writer: Writer, _version: number, value: AcknowledgementBatch): void {
@@ -189,7 +199,15 @@ function writeAcknowledgementBatch(writer: Writer, _version: number, value: Ackn
   writer.view.setUint32(at + 12, value.lastOffset)
   writer.writeArrayCount(value.acknowledgeTypes.length, true)
   writer.writeInt8s(value.acknowledgeTypes)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.isUnattempted) {
+    const mark = writer.beginTag(10000)
+    writer.writeBool(value.isUnattempted)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export class ShareAcknowledgeResponse implements Row {

@@ -1,0 +1,34 @@
+// Slows a consumer down while all of its handlers fail, as when their database is away. Otherwise each failure would free a
+// place for the next record, and the whole backlog would fail within moments.
+//
+// A failed handler's place stays empty for a time that doubles with each round of failures. One success ends that.
+import { setTimeout } from '../lib/timers.ts'
+import { BACKOFF_MS } from './routing/retries.ts'
+
+/** This bounds how long one record that keeps failing can delay the records of other partitions and keys. */
+const COOLING_MS_MAX = 1000
+
+export class Cooling {
+  /** The number of places that stay empty. */
+  count = 0
+  /** The number of handlers that have failed since the last one that has succeeded. The owner resets it. */
+  streak = 0
+  readonly #concurrency: number
+  readonly #onCooled: () => void
+
+  constructor(concurrency: number, onCooled: () => void) {
+    this.#concurrency = concurrency
+    this.#onCooled = onCooled
+  }
+
+  onFailure(): void {
+    const round = Math.floor(this.streak++ / this.#concurrency)
+    if (round === 0) return
+    this.count++
+    const cooled = () => {
+      this.count--
+      this.#onCooled()
+    }
+    setTimeout(cooled, Math.min(BACKOFF_MS * 2 ** (round - 1), COOLING_MS_MAX)).unref()
+  }
+}
