@@ -183,6 +183,8 @@ void Acceptor::on_listener_closed(uv_handle_t* handle) {
 
 void Acceptor::count_down() {
   if (--handles_open_ > 0) return;
+  // The callback refers to this object's owner, so neither could ever be collected while it is held.
+  on_accepted_.Reset();
   const napi_async_cleanup_hook_handle hook = cleanup_hook_;
   Unref();
   // This comes last, because the environment may end now, and this object with it.

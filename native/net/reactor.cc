@@ -266,6 +266,8 @@ void Reactor::tear_down() {
     close_descriptor(self->epoll_);
     close_descriptor(self->doorbell_);
     close_descriptor(self->timer_);
+    // The callback refers to this object's owner, so neither could ever be collected while it is held.
+    self->on_tick_.Reset();
     const napi_async_cleanup_hook_handle hook = self->cleanup_hook_;
     self->Unref();
     // This comes last, because the environment may end now, and this object with it.

@@ -1,5 +1,6 @@
 // Builds ShareFetch and ShareAcknowledge requests (KIP-932), and turns their responses into plain objects.
 import { groupBy } from '../lib/group-by.ts'
+import { OPEN_KINDS, type OpenKind, type OpenRecords } from '../model/open-records.ts'
 import type { Uuid } from '../model/uuid.ts'
 import type { AcknowledgementBatch } from '../share/contract.ts'
 import {
@@ -115,12 +116,16 @@ export const shareFetch: ClientApi<ShareRequest & ShareFetchOptions, ShareResult
 
 /** With `onlyCounts`, millrace needs no session and returns the counts. Apache Kafka rejects such a request. */
 export const shareAcknowledge: ClientApi<
-  ShareRequest & { readonly onlyCounts?: boolean },
-  ShareResult<SharePartitionResult & ShareCounts>
+  ShareRequest & { readonly onlyCounts?: boolean; readonly lists?: { readonly kind: OpenKind; readonly from: number } },
+  ShareResult<SharePartitionResult & ShareCounts & { readonly listed?: readonly OpenRecords[] }>
 > = {
   ...shareAcknowledgeApi,
   write(writer, version, request) {
     const message = Object.assign(new ShareAcknowledgeRequest(), { onlyCounts: request.onlyCounts === true })
+    if (request.lists !== undefined) {
+      message.listsFrom = request.lists.from
+      message.listed = OPEN_KINDS.indexOf(request.lists.kind)
+    }
     writeShareAcknowledgeRequest(writer, version, filled(message, request))
   },
   read(reader, version) {
@@ -136,6 +141,7 @@ export const shareAcknowledge: ClientApi<
           deadLetterCount,
           lostCount,
           notices,
+          ...(row.isListed && { listed: listOf(row.openRecords).map((range) => ({ ...range })) }),
         }
       }),
     )

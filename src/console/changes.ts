@@ -6,6 +6,7 @@ import { createTopic, deleteTopicsNamed } from '../client/admin/topics.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import type { Link } from './broker-link.ts'
 import { BadRequest, type Body } from './query.ts'
+import { retryJob } from './queues/dead-jobs.ts'
 import { produce, replay } from './records/writes.ts'
 import { addAcl, addUser, removeAcl, removeUser } from './security.ts'
 import { describeTopic } from './topics.ts'
@@ -15,6 +16,7 @@ export type Change = (link: Link, body: Body) => Promise<Outcome<unknown>>
 export const CHANGES: Readonly<Record<string, Change>> = {
   produce,
   replay,
+  'retry-job': retryJob,
   'create-topic': ({ client }, body) => {
     const [partitions, replicationFactor] = [body.count('partitions'), body.count('replicas')]
     return createTopic(client, body.text('topic'), {

@@ -9,6 +9,7 @@ import { brokerConfigsOf, brokerOf } from './brokers.ts'
 import { groupOf, groupsOf } from './groups.ts'
 import { clusterLoadOf, loadOf } from './load.ts'
 import type { Query } from './query.ts'
+import { jobsOf } from './queues/jobs.ts'
 import { exportOf, messageOf } from './records/chosen.ts'
 import { messagesOf, tailOf } from './records/messages.ts'
 import type { HotSpots, Load, Status } from './responses.ts'
@@ -53,4 +54,5 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   subject: subjectOf,
   groups: groupsOf,
   group: groupOf,
+  jobs: jobsOf,
 }

@@ -1,13 +1,13 @@
-// Fetches a shard's mirror partitions from one source, as a consumer does, with one request in flight to each of its leaders.
+// Fetches a shard's mirror partitions from one source, in the fetch loop that consumers use.
 //
 // Owner: the shard. The next fetch leaves once a response is appended, so the network and the disk work at the same time.
 // Invariant: a response is applied only if its partition has not been doubted since the request was made.
-import { fetch } from '../client/apis.ts'
-import { type Client, throwIfError } from '../client/client.ts'
+import type { Client } from '../client/client.ts'
+import { type FetchLane, FetchLoop } from '../client/fetch/fetch-loop.ts'
+import type { PartitionResult, Wanted } from '../client/fetch/fetch-session.ts'
 import { SIZE_BYTES } from '../client/frames.ts'
 import { offsetsAt } from '../client/offset-requests.ts'
 import { nameOf, type TopicPartition } from '../client/partitions.ts'
-import { fetchRequest } from '../client/record-requests.ts'
 import { metadataOf, NO_LEADER } from '../client/routing/metadata.ts'
 import { BACKOFF_MS, isTransient, pause } from '../client/routing/retries.ts'
 import { isDamagedAt, plausiblePartOf } from '../client/suspect-batches.ts'
@@ -20,7 +20,6 @@ import { ErrorCode, errorName } from '../model/error-codes.ts'
 import type { MirrorLink, MirrorState } from '../model/mirror.ts'
 import { EARLIEST, LATEST } from '../model/offset-marks.ts'
 import { ZERO_UUID } from '../model/uuid.ts'
-import type { PartitionData } from '../wire/generated/01-fetch.ts'
 import type { MetadataResponseTopic } from '../wire/generated/03-metadata.ts'
 import type { Fetched, PartitionCopy } from './partition-copy.ts'
 import { isSameTopic } from './phases.ts'
@@ -40,7 +39,6 @@ const RETRY_MS = 250
 const EMPTY_FETCH_MS_MIN = 20
 /** A source without leader epochs may have had other leaders in a longer time between two responses. */
 const TRUSTED_MS = 3000
-const FETCH_BY_ID = { ...fetch, minVersion: 13, maxVersion: 16 }
 
 const CAUSES: Readonly<Record<number, string>> = {
   [ErrorCode.UnknownTopicOrPartition]: 'the source has no such partition',
@@ -90,6 +88,18 @@ class Route {
     this.to = to
   }
 
+  /** Returns what to ask of the leader. After any break the partition first compares its last batch with the source's. */
+  wantedFrom(client: Client, maxBytes: number): Wanted<Route> {
+    const { topicId, leaderEpoch } = this
+    const { topic, partition } = this.to
+    const copy = this.to.copy!
+    // A comparison is not repeated at once, or a low rate would leave no room for anything else.
+    const isOld = leaderEpoch < 0 && realClock.nowMs() - this.heardMs > TRUSTED_MS && !copy.hasOnlyCompared
+    if (this.client !== client || isOld) copy.doubt()
+    this.client = client
+    return { source: this, topic, topicId, partition, leaderEpoch, offset: copy.fetchOffset, lastEpoch: -1, maxBytes }
+  }
+
   get isReceiving(): boolean {
     return this.client !== null && realClock.nowMs() - this.client.throttle.excusedUntilMs < SILENCE_MS
   }
@@ -99,7 +109,9 @@ export class SourceFetcher {
   readonly #options: SourceFetcherOptions
   readonly #closed: AbortSignal
   readonly #refresh = new Alarm()
-  readonly #lanes = new Set<number>()
+  readonly #due = new Alarm()
+  /** By leader. */
+  readonly #sizes = new Map<number, ResponseSize>()
   readonly #checked = new WeakSet<Client>()
   #routes: Route[] = []
 
@@ -108,6 +120,7 @@ export class SourceFetcher {
     this.#closed = options.source.router.closed
     this.assign(destinations)
     this.#keepRouted()
+    this.#keepFetching()
   }
 
   assign(destinations: readonly Destination[]): void {
@@ -118,6 +131,7 @@ export class SourceFetcher {
 
   close(): void {
     this.#options.source.router.close()
+    this.#due.ring()
     this.#refresh.ring()
   }
 
@@ -149,7 +163,7 @@ export class SourceFetcher {
       leaderEpoch,
       topicId: topic?.topicId ?? ZERO_UUID,
     })
-    if (route.leaderId >= 0) this.#runLane(leaderId)
+    if (route.leaderId >= 0) this.#due.ring()
     else
       this.#onError(
         route,
@@ -158,49 +172,47 @@ export class SourceFetcher {
       )
   }
 
-  async #runLane(leaderId: number): Promise<void> {
-    if (this.#lanes.has(leaderId)) return
-    this.#lanes.add(leaderId)
-    const size = new ResponseSize()
-    while (!this.#closed.aborted) {
-      const led = this.#routes.filter((route) => route.leaderId === leaderId)
-      const nowMs = realClock.nowMs()
-      if (led.length === 0) break
-      const ready = led.filter(({ to, retryMs }) => to.copy !== null && retryMs <= nowMs)
-      try {
-        if (ready.length === 0) await pause(BACKOFF_MS, this.#closed)
-        else await this.#fetch(leaderId, ready, size, ready.length < led.length ? BACKOFF_MS : WAIT_MS)
-      } catch (error) {
-        size.onFailure()
-        await this.#onFailure(
-          ready.filter((route) => route.leaderId === leaderId),
-          error,
-        )
-      }
-    }
-    this.#lanes.delete(leaderId)
+  async #keepFetching(): Promise<void> {
+    const loop = new FetchLoop<Route>({
+      sources: () => this.#routes.filter(({ leaderId }) => leaderId >= 0),
+      leaderOf: ({ leaderId }) => leaderId,
+      isDue: ({ to, retryMs }, nowMs) => to.copy !== null && retryMs <= nowMs,
+      round: (lane, due, resting) => this.#round(lane, due, resting.length > 0 ? BACKOFF_MS : WAIT_MS),
+      onRoundEnded: () => this.#due.ring(),
+      onFailure: (error) => {
+        throw error
+      },
+    })
+    while (!this.#closed.aborted) await this.#due.wait(loop.run() ? BACKOFF_MS : REFRESH_MS)
   }
 
-  async #fetch(leaderId: number, ready: readonly Route[], size: ResponseSize, maxWaitMs: number): Promise<void> {
+  async #round(lane: FetchLane<Route>, ready: readonly Route[], maxWaitMs: number): Promise<void> {
+    const { leaderId } = lane
+    const size = this.#sizes.get(leaderId) ?? new ResponseSize()
+    this.#sizes.set(leaderId, size)
+    try {
+      await this.#fetch(lane, ready, size, maxWaitMs)
+    } catch (error) {
+      size.onFailure()
+      const stillLed = ready.filter((route) => route.leaderId === leaderId)
+      await this.#onFailure(stillLed, error)
+    }
+  }
+
+  async #fetch(lane: FetchLane<Route>, ready: readonly Route[], size: ResponseSize, maxWaitMs: number): Promise<void> {
     const { onFetched } = this.#options
     const sentMs = realClock.nowMs()
-    const { client, asked, bytes, response } = await this.#watched(leaderId, ready, (client) =>
-      this.#send(client, leaderId, ready, { maxWaitMs, maxBytes: size.bytes }),
+    const { client, bytes, results } = await this.#watched(lane.leaderId, ready, (client) =>
+      this.#send(client, lane, ready, { maxWaitMs, maxBytes: size.bytes }),
     )
     const elapsedMs = realClock.nowMs() - sentMs
-    throwIfError(response.errorCode)
 
     const applied: Promise<void>[] = []
     let recordBytes = 0
-    for (let i = 0; i < response.responses.count; i++) {
-      const { topic, topicId, partitions } = response.responses.at(i)
-      for (let j = 0; j < partitions.count; j++) {
-        const data = partitions.at(j)
-        const { route, offset } = asked.get(`${topic || topicId} ${data.partitionIndex}`) ?? {}
-        recordBytes += Math.max(0, data.recordsLength)
-        if (route?.client === client && route.to.copy?.fetchOffset === offset)
-          applied.push(this.#apply(route, data, bytes, offset!))
-      }
+    for (const result of results) {
+      const { source: route, offset } = result.wanted
+      recordBytes += Math.max(0, result.data?.recordsLength ?? 0)
+      if (route.client === client && route.to.copy?.fetchOffset === offset) applied.push(this.#apply(result, bytes))
     }
     size.onResponse(recordBytes, elapsedMs)
     await Promise.all(applied)
@@ -233,18 +245,19 @@ export class SourceFetcher {
     }
   }
 
-  async #send(client: Client, leaderId: number, ready: readonly Route[], bounds: Bounds) {
+  async #send(client: Client, lane: FetchLane<Route>, ready: readonly Route[], bounds: Bounds) {
     if (!this.#checked.has(client)) requireCluster(await metadataOf(client, []), this.#options.link().clusterId)
     this.#checked.add(client)
     const withoutRange = ready.filter(({ to }) => to.copy?.needsRange)
     await this.#listRanges(client, withoutRange)
 
-    const routes = ready.filter((route) => route.leaderId === leaderId && route.to.copy?.needsRange === false)
-    const isById =
-      routes.every(({ topicId }) => topicId !== ZERO_UUID) &&
-      client.versionOf({ ...FETCH_BY_ID, minVersion: 0 }) >= FETCH_BY_ID.minVersion
-    const { request, asked } = this.#request(client, routes, isById, bounds)
-    return { client, asked, ...(await client.request(isById ? FETCH_BY_ID : fetch, request)) }
+    const { bytesPerSecond } = this.#options.link()
+    const maxBytes = Math.ceil(bytesPerSecond > 0 ? Math.min(bounds.maxBytes, bytesPerSecond / 4) : bounds.maxBytes)
+    const routes = ready.filter(({ leaderId, to }) => leaderId === lane.leaderId && to.copy?.needsRange === false)
+    const partitionBytesMax = Math.ceil(maxBytes / Math.min(routes.length, 2))
+    routes.sort((a, b) => a.servedMs - b.servedMs)
+    const wanted = routes.map((route) => route.wantedFrom(client, partitionBytesMax))
+    return { client, ...(await lane.fetch(client, wanted, { maxWaitMs: bounds.maxWaitMs, maxBytes })) }
   }
 
   /** A new rate ends the pause. */
@@ -257,36 +270,13 @@ export class SourceFetcher {
       await pause(Math.min(WAIT_MS, untilMs - realClock.nowMs()), this.#closed)
   }
 
-  #request(client: Client, routes: Route[], isById: boolean, bounds: Bounds) {
-    const { bytesPerSecond } = this.#options.link()
-    const nowMs = realClock.nowMs()
-    const maxBytes = Math.ceil(bytesPerSecond > 0 ? Math.min(bounds.maxBytes, bytesPerSecond / 4) : bounds.maxBytes)
-    const request = fetchRequest('', [], { maxWaitMs: bounds.maxWaitMs, maxBytes })
-    const asked = new Map<string, { route: Route; offset: number }>()
-    routes.sort((a, b) => a.servedMs - b.servedMs)
-    for (const [topic, ofTopic] of groupBy(routes, ({ to }) => to.topic)) {
-      const { partitions, topicId } = Object.assign(request.topics.add(), { topic, topicId: ofTopic[0]!.topicId })
-      for (const route of ofTopic) {
-        const [copy, row] = [route.to.copy!, partitions.add()]
-        // A comparison is not repeated at once, or a low rate would leave no room for anything else.
-        const isOld = route.leaderEpoch < 0 && nowMs - route.heardMs > TRUSTED_MS && !copy.hasOnlyCompared
-        if (route.client !== client || isOld) copy.doubt()
-        route.client = client
-        row.partition = route.to.partition
-        row.currentLeaderEpoch = route.leaderEpoch
-        row.fetchOffset = copy.fetchOffset
-        row.partitionMaxBytes = Math.ceil(maxBytes / Math.min(routes.length, 2))
-        asked.set(`${isById ? topicId : topic} ${row.partition}`, { route, offset: row.fetchOffset })
-      }
-    }
-    return { request, asked }
-  }
-
-  async #apply(route: Route, data: PartitionData, bytes: Uint8Array, offset: number): Promise<void> {
-    const { errorCode, recordsOffset, recordsLength, highWatermark, logStartOffset } = data
+  async #apply(result: PartitionResult<Route>, bytes: Uint8Array): Promise<void> {
+    const { wanted, data, highWatermark, logStartOffset } = result
+    const { source: route, offset } = wanted
+    const { errorCode = ErrorCode.None, recordsOffset = 0, recordsLength = 0, preferredReadReplica = -1 } = data ?? {}
     if (errorCode === ErrorCode.OffsetOutOfRange) route.to.copy!.onOutOfRange()
     if (errorCode !== ErrorCode.None) return this.#onError(route, errorCode)
-    if (data.preferredReadReplica >= 0)
+    if (preferredReadReplica >= 0)
       return this.#backOff(route, 'the source refers to a follower, and a mirror reads only leaders')
     const start = Math.max(0, recordsOffset)
     const fetched = bytes.subarray(start, start + Math.max(0, recordsLength))

@@ -2,6 +2,7 @@
 import type { GivingUp } from '../client/consumer/handler-failures.ts'
 import type { RecordInput } from '../client/log/records.ts'
 import { DEAD_LETTER_HEADER } from '../config/groups/dead-letter-topics.ts'
+import { failureOf } from '../model/open-records.ts'
 import type { ConsumerContext } from './consumer.ts'
 import type { Delivered } from './delivered.ts'
 import type { MemberSettings } from './member-options.ts'
@@ -9,7 +10,6 @@ import type { Reports } from './reports.ts'
 
 /** A share group has as many deliveries by default. */
 const DEAD_LETTER_ATTEMPTS = 5
-const MESSAGE_CHARACTERS_MAX = 1000
 
 /** @internal Returns undefined if records are retried for ever. */
 export function givingUpOf(
@@ -37,8 +37,7 @@ function deadLetterOf(
   error: unknown,
   attempts: number,
 ): RecordInput {
-  const message = `${(error as Error)?.message ?? error}`.slice(0, MESSAGE_CHARACTERS_MAX)
-  const facts = { topic, partition, offset, group, 'delivery.count': attempts, message }
+  const facts = { topic, partition, offset, group, 'delivery.count': attempts, message: failureOf(error) }
   const added = Object.entries(facts).map(([name, fact]) => ({ key: DEAD_LETTER_HEADER + name, value: `${fact}` }))
   return { key, value, headers: [...headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER)), ...added] }
 }

@@ -14,6 +14,7 @@ import { Queue } from '../lib/queue.ts'
 import { realClock } from '../lib/real-env.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
 import { AcknowledgeType, DELIVER_AT_HEADER } from '../model/acknowledge-type.ts'
+import { failureOf } from '../model/open-records.ts'
 import type { ConsumerContext, Driver, PartitionLag } from './consumer.ts'
 import { type AcquiredJob, type Job, jobOf, type Verdict } from './job.ts'
 import type { Handler, MemberSettings } from './member-options.ts'
@@ -278,6 +279,7 @@ export class Worker implements Driver, ShareTaker {
     const { topic, partition, record, lock } = acquired
     this.#context.budget.usedBytes -= bytesOf(acquired)
     lock.onLost = null
+    if (error !== undefined && lock.mayBeUncounted) lock.failure = failureOf(error)
     const isCounted = type === AcknowledgeType.Release && !lock.isLost && !(lock.isUnattempted && lock.mayBeUncounted)
     const isLast = isCounted && this.#isLastDelivery(record.deliveryCount)
     lock.settle(type, realClock.nowMs() + (isLast && this.#deliveryLimit !== null ? 0 : delayMs))

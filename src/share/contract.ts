@@ -35,6 +35,8 @@ export interface AcknowledgementBatch extends OffsetRange {
   readonly acknowledgeTypes: readonly number[]
   /** The member has not tried these records, so their release does not count as a delivery. */
   readonly isUnattempted?: boolean
+  /** The error with which the member's handler has failed for the first of these records. */
+  readonly failure?: string | null
 }
 
 export interface StateWrite {

@@ -8,6 +8,7 @@
 //             The start passes no open record.
 import { AcknowledgeType } from '../model/acknowledge-type.ts'
 import { ErrorCode } from '../model/error-codes.ts'
+import type { OpenKind } from '../model/open-records.ts'
 import { errorOfAcknowledgements } from './acknowledgements.ts'
 import { Acquisition, nextWanted, reachedLimit } from './acquisition.ts'
 import {
@@ -18,6 +19,7 @@ import {
   type ShareSettings,
   type StateWrite,
 } from './contract.ts'
+import { listOpen, type OpenRange } from './listing.ts'
 import { type LoadedState, Records } from './records.ts'
 import { type Outcome, STORED, StateWrites } from './state-writes.ts'
 import { State } from './window.ts'
@@ -86,6 +88,10 @@ export class SharePartition {
   /** Dropping the partition now would lose nothing that a load does not bring back. */
   get isIdle(): boolean {
     return this.#writes.isEmpty && this.acquiredCount + this.doomedCount === 0
+  }
+
+  listOpen(kind: OpenKind, from: number, logEnd: number): OpenRange[] {
+    return listOpen(this.#records, kind, from, logEnd)
   }
 
   /** Ends the locks and the waits that are due. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/model/error-codes.ts'
+import { FetchSessionEpoch } from '../../src/model/fetch-session-epoch.ts'
 import { backoffMs, outOfRangeAction, truncationOffsetFor } from '../../src/replication/follower.ts'
-import { FollowerSession } from '../../src/replication/follower-session.ts'
 import { LeaderEpochs } from '../../src/replication/leader-epochs.ts'
 
 type Epochs = readonly (readonly [epoch: number, startOffset: number])[]
@@ -136,10 +136,10 @@ test('errors from stale metadata are retried at once, others after the full back
 })
 
 describe('a fetch session', () => {
-  const numbers = ({ id, epoch }: FollowerSession) => [id, epoch]
+  const numbers = ({ id, epoch }: FetchSessionEpoch) => [id, epoch]
 
   test('counts its requests, and restarts when the leader has lost it', () => {
-    const session = new FollowerSession()
+    const session = new FetchSessionEpoch()
     expect(numbers(session)).toEqual([0, 0])
     session.onResponse(7)
     expect([...numbers(session), session.isFull]).toEqual([7, 1, false])
@@ -150,7 +150,7 @@ describe('a fetch session', () => {
   })
 
   test('that was interrupted is closed by the request that opens the next one', () => {
-    const session = new FollowerSession()
+    const session = new FetchSessionEpoch()
     session.onResponse(7)
     session.onDisconnected()
     expect(numbers(session)).toEqual([7, 0])
@@ -160,7 +160,7 @@ describe('a fetch session', () => {
   })
 
   test('is requested again with each fetch while the leader has no room for one', () => {
-    const session = new FollowerSession()
+    const session = new FetchSessionEpoch()
     session.onResponse(0)
     expect(numbers(session)).toEqual([0, 0])
     session.onResponse(7)
@@ -169,7 +169,7 @@ describe('a fetch session', () => {
   })
 
   test('is unaffected by other errors', () => {
-    const session = new FollowerSession()
+    const session = new FetchSessionEpoch()
     session.onResponse(7)
     expect([session.onError(ErrorCode.UnknownServerError), session.epoch]).toEqual([false, 1])
   })

@@ -23,7 +23,7 @@ const LAYERS: readonly (readonly string[])[] = [
 /** From the bottom up. A subfolder may import those before it; the files of the folder itself may import any. */
 const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   log: ['producers', 'segment', 'read'],
-  client: ['log', 'routing', 'admin', 'producer', 'consumer', 'share'],
+  client: ['log', 'routing', 'fetch', 'admin', 'producer', 'consumer', 'share'],
   raft: ['machine', 'messages', 'store'],
   coordinator: ['groups', 'transactions', 'share'],
   registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],

@@ -1,11 +1,13 @@
 // ShareAcknowledge (key 79), versions 1-2: accepts, releases, rejects or renews acquired records (KIP-932).
 //
-// The response comes when the state is committed. With millrace's `onlyCounts` it describes the group's records instead.
+// The response comes when the state is committed. With millrace's `onlyCounts` it counts the group's records instead, and
+// with `listsFrom` it also lists them.
 //
 //   v2  renew (KIP-1222)
 import type { ShareCounts } from '../../client/share-requests.ts'
 import { Operation } from '../../model/acl.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import { OPEN_KINDS, type OpenKind, type OpenRecords } from '../../model/open-records.ts'
 import {
   type ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
@@ -21,15 +23,18 @@ const response = new ShareAcknowledgeResponse()
 
 export class ShareAcknowledgeCall extends ShareCall {
   /** It is null unless the request asks only for counts. */
-  readonly #counts: Map<ShareRow, ShareCounts> | null
+  readonly #counts: Map<ShareRow, ShareCounts & { readonly listed: OpenRecords[] | null }> | null
+  readonly #listing: { readonly kind: OpenKind; readonly from: number } | null
 
   constructor(context: ShareContext, gate: Gate, request: ShareAcknowledgeRequest) {
     super(context, gate, request)
     this.#counts = request.onlyCounts ? new Map() : null
+    const kind = OPEN_KINDS[request.listed]
+    this.#listing = request.listsFrom >= 0 && kind !== undefined ? { kind, from: request.listsFrom } : null
   }
 
   override async start(): Promise<void> {
-    this.error = await (this.#counts === null ? this.#acknowledge() : this.#count(this.#counts))
+    this.error = await (this.#counts === null ? this.#acknowledge() : this.#count())
     this.ready()
   }
 
@@ -42,7 +47,10 @@ export class ShareAcknowledgeCall extends ShareCall {
         data.partitionIndex = row.partition
         data.errorCode = row.acknowledgeError
         this.fillLeader(row, data, response.nodeEndpoints)
-        if (this.#counts !== null) Object.assign(data, this.#counts.get(row))
+        if (this.#counts === null) continue
+        const { listed = null, ...counts } = this.#counts.get(row) ?? {}
+        Object.assign(data, counts, { isListed: listed !== null })
+        for (const range of listed ?? []) Object.assign(data.openRecords.add(), range)
       }
     }
     writeShareAcknowledgeResponse(writer, this.apiVersion, response)
@@ -66,14 +74,23 @@ export class ShareAcknowledgeCall extends ShareCall {
     return ErrorCode.None
   }
 
-  async #count(counts: Map<ShareRow, ShareCounts>): Promise<number> {
-    const error = this.groupError(Operation.Describe)
+  /** A list has the errors of handlers, and loads the group's state as a fetch does. So it needs the rights of a member. */
+  async #count(): Promise<number> {
+    const listing = this.#listing
+    const operation = listing === null ? Operation.Describe : Operation.Read
+    const error = this.groupError(operation)
     if (error !== ErrorCode.None) return error
     const { groupId } = this.member
+    const { shards } = this.context
     const counting = Array.from(this.rows.values(), async (row) => {
-      const route = this.routeOf(row, Operation.Describe)
-      if (typeof route === 'number') row.acknowledgeError = route
-      else counts.set(row, await this.context.shards.call(route.shard, 'counts', { groupId, handle: route.handle }))
+      const route = this.routeOf(row, operation)
+      if (typeof route === 'number') {
+        row.acknowledgeError = route
+        return
+      }
+      const { shard, handle } = route
+      const listed = listing && (await shards.call(shard, 'list', { groupId, handle, ...listing }))
+      this.#counts!.set(row, { ...(await shards.call(shard, 'counts', { groupId, handle })), listed })
     })
     await Promise.all(counting)
     return ErrorCode.None

@@ -1,5 +1,6 @@
 // The shard of a connection sends these requests to the shards that own its share partitions. All of it is plain data, since it crosses threads as JSON.
 import type { ShareCounts } from '../../client/share-requests.ts'
+import type { OpenKind, OpenRecords } from '../../model/open-records.ts'
 import type { Uuid } from '../../model/uuid.ts'
 import type { AcknowledgementBatch, AcquiredRecords } from '../../share/contract.ts'
 
@@ -75,6 +76,13 @@ export interface SteppedSession {
   readonly partitions: readonly PartitionId[]
 }
 
+export interface ListOrder {
+  readonly groupId: string
+  readonly handle: number
+  readonly kind: OpenKind
+  readonly from: number
+}
+
 /** Each shard serves these. Calls from one shard begin in their order. */
 export interface ShareShard {
   visit(visit: Visit): Promise<VisitResult>
@@ -83,6 +91,8 @@ export interface ShareShard {
   /** Releases the member's records, and ends its waits. */
   release(member: Member): void
   counts(request: { readonly groupId: string; readonly handle: number }): ShareCounts
+  /** Returns null while the state is being loaded. */
+  list(order: ListOrder): OpenRecords[] | null
   /** Returns null if the session is not on this shard. */
   stepSession(step: SessionStep): SteppedSession | null
   /** Another shard has opened a session for the member. Resolves when no release of an older one is in flight. */

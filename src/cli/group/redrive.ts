@@ -3,27 +3,35 @@
 // The consumer group GROUP.redrive keeps its place in the dead-letter topic. Invariant: that place passes a letter only once its record is
 // written, so a run that fails may return a record twice, and loses none.
 import { type Cluster, chosenPartitions } from '../../client/admin/cluster.ts'
-import { configsOf } from '../../client/admin/configs.ts'
-import { committedOffsetsAt } from '../../client/admin/groups.ts'
+import {
+  deadLetterTopicOf,
+  keeperOf,
+  keepRedrivePlace,
+  recordOfLetter,
+  redrivePlacesOf,
+} from '../../client/admin/dead-letters.ts'
 import { shareOffsetsOf } from '../../client/admin/share-groups.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
-import { commitOffsets } from '../../client/offset-requests.ts'
+import { letterText } from '../../client/dead-letter-headers.ts'
 import { inOrder, nameOf, type TopicPartition } from '../../client/partitions.ts'
 import type { FetchedRecord } from '../../client/records.ts'
 import { CoordinatorConnection } from '../../client/routing/coordinator-connection.ts'
 import { Failures } from '../../client/routing/retries.ts'
 import { REQUEST_MS, type Router } from '../../client/routing/router.ts'
 import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
-import { DEAD_LETTER_HEADER, DEAD_LETTERS_TOPIC } from '../../config/groups/dead-letter-topics.ts'
+import { DEAD_LETTERS_TOPIC } from '../../config/groups/dead-letter-topics.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import { letterNumber, letterText } from '../records/dead-letter-headers.ts'
 import type { RemoteOptions, Result } from '../remote.ts'
 import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
 import { RedriveTopic } from './redrive-topic.ts'
 
-/** A record that is this much younger than its letter is another one, in a new topic of the same name. */
-const CLOCK_SKEW_MS_MAX = 60_000
+interface Stretch extends TopicPartition {
+  readonly start: number
+  readonly end: number
+  /** The console has retried these letters. */
+  readonly returned: readonly number[]
+}
 
 export interface RedriveOptions extends RemoteOptions {
   readonly from?: string
@@ -51,7 +59,7 @@ export class Redrive {
   }
 
   get #keeper(): string {
-    return `${this.#group}.redrive`
+    return keeperOf(this.#group)
   }
 
   async run(): Promise<Result> {
@@ -79,37 +87,31 @@ export class Redrive {
 
   async #configuredTopic(): Promise<string> {
     const group = this.#group
-    const [result] = await this.#cluster.callGroupCoordinator(group, (broker) =>
-      configsOf(broker, [{ group }], [DEAD_LETTERS_TOPIC]),
-    )
-    throwIfError(result!.errorCode, result!.errorMessage)
-    const topic = result!.configs[0]?.value
+    const topic = await deadLetterTopicOf(this.#cluster, group)
     if (!topic) throw new InputError(`${group} has no ${DEAD_LETTERS_TOPIC}: name the topic with --from`)
     return topic
   }
 
   /** The ends are those of this moment, so a record that fails again does not go round. */
-  async #stretchesOf(topic: string) {
+  async #stretchesOf(topic: string): Promise<Stretch[]> {
     const cluster = this.#cluster
     const { partitions, errors } = await chosenPartitions(cluster, [{ topic, partitions: null }])
     this.#errors.push(...errors)
-    const committed = await cluster.callGroupCoordinator(this.#keeper, (broker) =>
-      committedOffsetsAt(broker, this.#keeper),
-    )
-    const places = new Map(committed.map((each) => [nameOf(each), each.offset]))
+    const places = await redrivePlacesOf(cluster, this.#group)
     const [starts, ends] = await Promise.all([
       cluster.offsets(partitions, EARLIEST),
       cluster.offsets(partitions, LATEST),
     ])
     return partitions.map((each, i) => {
       throwIfError(starts[i]!.errorCode || ends[i]!.errorCode, `the offsets of ${nameOf(each)} are unknown`)
-      const [start, place = start] = [starts[i]!.offset, places.get(nameOf(each))]
+      const start = starts[i]!.offset
+      const { offset: place = start, returned = [] } = places.get(nameOf(each)) ?? {}
       if (place < start) this.#router.notify(`${nameOf(each)}: offsets ${place} to ${start - 1} are deleted`)
-      return { ...each, start: Math.max(place, start), end: ends[i]!.offset }
+      return { ...each, start: Math.max(place, start), end: ends[i]!.offset, returned }
     })
   }
 
-  async #returnAll({ start, end, ...where }: TopicPartition & { start: number; end: number }): Promise<void> {
+  async #returnAll({ start, end, ...where }: Stretch): Promise<void> {
     const letters = await this.#topicOf(where.topic)
     // A user who may not keep the place finds out before anything is returned.
     await this.#keepPlace(where, start)
@@ -117,6 +119,7 @@ export class Redrive {
       const batches = await letters.read(where.partition, next)
       if (batches === null) throw new InputError(`${nameOf(where)} has lost offset ${next} meanwhile`)
       for (const letter of batches.records.filter(({ offset }) => offset >= next && offset < end)) {
+        if (where.returned.includes(letter.offset)) continue
         const problem = await this.#return(letter)
         if (problem === null) continue
         const line = `${nameOf(where)}: the dead letter at offset ${letter.offset} cannot be returned: ${problem}`
@@ -138,30 +141,18 @@ export class Redrive {
     const source = this.#sources.get(name)
     if (source === undefined) return `the group does not read ${shownText(name)}`
     const topic = await this.#topicOf(source.topic)
-    let record: FetchedRecord = {
-      ...letter,
-      headers: letter.headers.filter(({ key }) => !key.startsWith(DEAD_LETTER_HEADER)),
-    }
-    if (record.key === null && record.value === null && record.headers.length === 0) {
-      const offset = letterNumber(letter, 'offset')
-      const original = offset === null ? undefined : await topic.recordAt(source.partition, offset)
-      if (original === undefined || original.timestampMs > letter.timestampMs + CLOCK_SKEW_MS_MAX)
-        return `it has no copy of its record, and ${name} no longer has that`
-      record = original
-    }
+    const record = await recordOfLetter(letter, (offset) => topic.recordAt(source.partition, offset))
+    if (record === null) return `it has no copy of its record, and ${name} no longer has that`
     if (!this.#options.dryRun) await topic.add(source.partition, record)
     source.records++
     return null
   }
 
-  async #keepPlace(where: TopicPartition, newOffset: number): Promise<void> {
+  async #keepPlace({ returned, ...where }: Omit<Stretch, 'start' | 'end'>, offset: number): Promise<void> {
     if (this.#options.dryRun) return
     for (const topic of this.#topics.values()) await topic.flush()
     const keeper = this.#keeper
-    const commit = async (coordinator: Client) => {
-      const [result] = await commitOffsets(coordinator, keeper, [{ ...where, newOffset }])
-      throwIfError(result!.partitions[0]!.errorCode, `the group ${keeper} cannot keep its place in ${nameOf(where)}`)
-    }
+    const commit = (coordinator: Client) => keepRedrivePlace(coordinator, this.#group, where, { offset, returned })
     const { notify, closed } = this.#router
     await new Failures(keeper, notify).retry(closed, () => this.#keeperCoordinator.request(commit, REQUEST_MS))
   }

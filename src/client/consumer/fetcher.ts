@@ -1,4 +1,4 @@
-// Fetches a consumer's partitions ahead of its handlers. Each leader has one request in flight, and none waits for another.
+// Fetches a consumer's partitions ahead of its handlers, within the memory that its client allows.
 import { freeIfAlone } from '../../lib/free-now.ts'
 import { groupBy } from '../../lib/group-by.ts'
 import { realClock } from '../../lib/real-env.ts'
@@ -6,11 +6,11 @@ import { ErrorCode } from '../../model/error-codes.ts'
 import type { PartitionData } from '../../wire/generated/01-fetch.ts'
 import { batchBaseOffset, batchLastOffset } from '../../wire/record-batch.ts'
 import { listOf } from '../../wire/rows.ts'
-import { fetch } from '../apis.ts'
-import { type Client, RefusedError, throwIfError } from '../client.ts'
+import { type Client, RefusedError } from '../client.ts'
+import { type FetchLane, FetchLoop } from '../fetch/fetch-loop.ts'
+import type { Wanted } from '../fetch/fetch-session.ts'
 import { scanBatches } from '../fetched-batches.ts'
 import { SIZE_BYTES } from '../frames.ts'
-import { fetchRequest } from '../record-requests.ts'
 import { NO_LEADER } from '../routing/metadata.ts'
 import { BACKOFF_MS, Failures, isTransient } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
@@ -22,10 +22,12 @@ import type { Item } from './partition-work.ts'
 import { boundsOf, ISOLATION_LEVELS, type Range } from './positions.ts'
 
 const WAIT_MS = 500
-const [RESPONSE_BYTES_MIN, RESPONSE_BYTES_MAX] = [64 << 10, 4 << 20]
+const RESPONSE_BYTES_MIN = 64 << 10
+const RESPONSE_BYTES_MAX = 4 << 20
 const PARTITION_BYTES = 1 << 20
 /** The budget counts this much for the objects of a chunk, and of each of its batches. */
-const [CHUNK_OVERHEAD_BYTES, BATCH_OVERHEAD_BYTES] = [512, 100]
+const CHUNK_OVERHEAD_BYTES = 512
+const BATCH_OVERHEAD_BYTES = 100
 
 /** The memory for fetched records, which all consumers of a client share. */
 export interface FetchBudget {
@@ -62,13 +64,20 @@ export class Fetcher<Each extends Item> {
   readonly #lane: string
   /** By name. A partition that got records moves to the end, so that the others come first in the next response. */
   readonly #sources = new Map<string, Source<Each>>()
-  /** Says for each broker that was used whether it has a request in flight. */
-  readonly #isBusy = new Map<number, boolean>()
+  readonly #loop: FetchLoop<Source<Each>>
   #heldBytes = 0
 
   constructor(options: FetcherOptions<Each>) {
     this.#options = options
     this.#lane = options.router.newLane()
+    this.#loop = new FetchLoop<Source<Each>>({
+      sources: () => [...this.#sources.values()].filter(isFetchable),
+      leaderOf,
+      isDue: ({ of, retryAtMs }, nowMs) => of.work.heldBytes < this.#aheadBytes && retryAtMs <= nowMs,
+      round: (lane, due, resting) => this.#round(lane, due, resting),
+      onRoundEnded: (due) => options.onFetched(due.map(({ of }) => of)),
+      onFailure: (error) => options.onFailure(error),
+    })
   }
 
   add(of: AssignedPartition<Each>): void {
@@ -110,46 +119,40 @@ export class Fetcher<Each extends Item> {
   }
 
   close(): void {
-    for (const leaderId of this.#isBusy.keys()) this.#drop(leaderId, 'the consumer is closed')
+    for (const leaderId of this.#loop.leaderIds) this.#drop(leaderId, 'the consumer is closed')
   }
 
   /** Sends the requests that are due. */
   run(): void {
     const { bytesMax, usedBytes } = this.#options.budget
     // A consumer that holds nothing may always fetch, so that a stuck one cannot stop the others.
-    if (usedBytes >= bytesMax && this.#heldBytes > 0) return
-    const nowMs = realClock.nowMs()
-    const aheadBytes = Math.min(PARTITION_BYTES, bytesMax / 4 / this.#sources.size)
-    const isDue = ({ of, retryAtMs }: Source<Each>) => of.work.heldBytes < aheadBytes && retryAtMs <= nowMs
-    const idle = [...this.#sources.values()].filter(
-      ({ of, askedOf }) => askedOf === null && !of.isStopping && !of.position!.isDone,
-    )
-    for (const [leaderId, sources] of groupBy(idle, leaderOf)) {
-      if (this.#isBusy.get(leaderId) || !sources.some(isDue)) continue
-      // A partition that is left out may want records soon, and must not wait long for those that have none.
-      const waitMs = sources.reduce(
-        (ms, each) => (isDue(each) ? ms : Math.min(ms, (nowMs - each.askedMs) / 2)),
-        WAIT_MS,
-      )
-      this.#round(leaderId, sources.filter(isDue), Math.ceil(waitMs), nowMs).catch(this.#options.onFailure)
-    }
+    if (usedBytes < bytesMax || this.#heldBytes === 0) this.#loop.run()
   }
 
-  async #round(leaderId: number, due: readonly Source<Each>[], waitMs: number, nowMs: number): Promise<void> {
+  /** A partition is fetched until it holds this much. */
+  get #aheadBytes(): number {
+    return Math.min(PARTITION_BYTES, this.#options.budget.bytesMax / 4 / this.#sources.size)
+  }
+
+  async #round(lane: FetchLane<Source<Each>>, due: Source<Each>[], resting: Source<Each>[]): Promise<void> {
+    const { leaderId } = lane
+    const nowMs = realClock.nowMs()
+    // The longer a partition has been left out, the less likely it is to want records soon.
+    const waitMs = Math.ceil(resting.reduce((ms, { askedMs }) => Math.min(ms, (nowMs - askedMs) / 2), WAIT_MS))
     const unlocated = due.filter(({ of }) => of.position!.needsBounds)
     const sources = unlocated.length > 0 ? unlocated : due
-    this.#isBusy.set(leaderId, true)
-    for (const source of sources) Object.assign(source, { askedOf: leaderId, askedMs: nowMs })
+    for (const source of sources) {
+      source.askedOf = leaderId
+      source.askedMs = nowMs
+    }
     try {
       for (const source of sources) if (source.suspectOffset !== null) await this.#reportCorrupt(leaderId, source)
-      await (unlocated.length > 0 ? this.#locate(leaderId, sources) : this.#fetch(leaderId, sources, waitMs))
+      await (unlocated.length > 0 ? this.#locate(leaderId, sources) : this.#fetch(lane, sources, waitMs))
     } catch (error) {
       if (!isTransient(error)) throw error
       for (const source of sources) this.#backOff(source, error)
     }
     for (const source of sources) source.askedOf = null
-    this.#isBusy.set(leaderId, false)
-    this.#options.onFetched(sources.map(({ of }) => of))
   }
 
   async #locate(leaderId: number, all: readonly Source<Each>[]): Promise<void> {
@@ -177,39 +180,27 @@ export class Fetcher<Each extends Item> {
     source.checkedOffset = isDamaged ? null : offset
   }
 
-  async #fetch(leaderId: number, all: readonly Source<Each>[], maxWaitMs: number): Promise<void> {
+  async #fetch(lane: FetchLane<Source<Each>>, sources: readonly Source<Each>[], maxWaitMs: number): Promise<void> {
     const { budget, range } = this.#options
     const shareBytes = Math.floor((budget.bytesMax - budget.usedBytes) / 4)
     const maxBytes = Math.max(RESPONSE_BYTES_MIN, Math.min(shareBytes, RESPONSE_BYTES_MAX))
-    const request = fetchRequest('', [], { maxWaitMs, maxBytes })
-    request.isolationLevel = ISOLATION_LEVELS[range.isolation]
-    for (const [leaders, sources] of groupBy(all, ({ of }) => of.leaders)) {
-      const topic = request.topics.add()
-      topic.topic = leaders.topic
-      for (const { of } of sources) {
-        const row = topic.partitions.add()
-        row.partition = of.partition
-        row.fetchOffset = of.position!.offset!
-        row.lastFetchedEpoch = of.position!.lastEpoch
-        row.currentLeaderEpoch = leaders.leadershipOf(of.partition).leaderEpoch
-        row.partitionMaxBytes = PARTITION_BYTES
-      }
-    }
+    const bounds = { maxWaitMs, maxBytes, isolationLevel: ISOLATION_LEVELS[range.isolation] }
+    const wanted = sources.map(wantedOf)
     budget.usedBytes += maxBytes
-    const responded = this.#at(leaderId, (leader) => leader.request(fetch, request))
-    const { bytes, response } = await responded.finally(() => (budget.usedBytes -= maxBytes))
-    throwIfError(response.errorCode)
+    const responded = this.#at(lane.leaderId, (leader) => lane.fetch(leader, wanted, bounds))
+    const { bytes, results } = await responded.finally(() => (budget.usedBytes -= maxBytes))
+
     let isKept = false
-    for (const { topic, partitions } of listOf(response.responses)) {
-      for (const data of listOf(partitions)) {
-        const source = this.#sources.get(`${topic}-${data.partitionIndex}`)
-        if (source?.askedOf !== leaderId || source.of.isStopping || !this.#hasRecords(source, data)) continue
-        const records = bytes.subarray(data.recordsOffset, data.recordsOffset + data.recordsLength)
-        // A partition that is slow must not keep the memory of the others.
-        const isAlone = bytes.buffer.byteLength - records.length < CHUNK_OVERHEAD_BYTES
-        this.#take(source, isAlone ? records : copyOf(records), data)
-        isKept ||= isAlone
-      }
+    for (const { wanted, data } of results) {
+      const { source } = wanted
+      if (this.#sources.get(source.of.name) !== source || source.of.isStopping) continue
+      if (data === null) source.failures.clear()
+      if (data === null || !this.#hasRecords(source, data)) continue
+      const records = bytes.subarray(data.recordsOffset, data.recordsOffset + data.recordsLength)
+      // A partition that is slow must not keep the memory of the others.
+      const isAlone = bytes.buffer.byteLength - records.length < CHUNK_OVERHEAD_BYTES
+      this.#take(source, isAlone ? records : copyOf(records), data)
+      isKept ||= isAlone
     }
     if (!isKept) freeIfAlone(bytes, SIZE_BYTES)
   }
@@ -281,6 +272,17 @@ export class Fetcher<Each extends Item> {
     source.retryAtMs = realClock.nowMs() + source.failures.backoffMs
     source.of.leaders.refreshSoon()
   }
+}
+
+function isFetchable<Each extends Item>({ of, askedOf }: Source<Each>): boolean {
+  return askedOf === null && !of.isStopping && !of.position!.isDone
+}
+
+function wantedOf<Each extends Item>(source: Source<Each>): Wanted<Source<Each>> {
+  const { topic, topicId, partition, position, leaders } = source.of
+  const { leaderEpoch } = leaders.leadershipOf(partition)
+  const { offset, lastEpoch } = position!
+  return { source, topic, topicId, partition, leaderEpoch, offset: offset!, lastEpoch, maxBytes: PARTITION_BYTES }
 }
 
 function leaderOf<Each extends Item>({ of }: Source<Each>): number {

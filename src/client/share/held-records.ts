@@ -22,6 +22,8 @@ export class Lock {
   isUnattempted = false
   /** Its broker can leave a release uncounted. */
   mayBeUncounted = false
+  /** The error of its handler. It goes to the broker with the next renewal or acknowledgement. */
+  failure: string | null = null
   /** The broker may have given the record to another member. */
   isLost = false
   onLost: (() => void) | null = null
@@ -107,14 +109,15 @@ export function requestsOf(due: readonly Acknowledgement[]): SharePartitionReque
       lastOffset: number
       acknowledgeTypes: number[]
       isUnattempted: boolean
+      failure: string | null
     }[] = []
     for (const { lock, type } of all.sort((a, b) => a.lock.firstOffset - b.lock.firstOffset)) {
-      const { firstOffset, lastOffset } = lock
+      const { firstOffset, lastOffset, failure } = lock
       const isUnattempted = lock.isUnattempted && lock.mayBeUncounted
       const last = acknowledgements.at(-1)
       const isAlike = last?.acknowledgeTypes[0] === type && last.isUnattempted === isUnattempted
-      if (isAlike && last.lastOffset === firstOffset - 1) last.lastOffset = lastOffset
-      else acknowledgements.push({ firstOffset, lastOffset, acknowledgeTypes: [type], isUnattempted })
+      if (isAlike && failure === null && last.lastOffset === firstOffset - 1) last.lastOffset = lastOffset
+      else acknowledgements.push({ firstOffset, lastOffset, acknowledgeTypes: [type], isUnattempted, failure })
     }
     return { topicId: all[0]!.lock.topicId, partition: all[0]!.lock.partition, acknowledgements }
   })

@@ -8,6 +8,7 @@ import { openDialog } from './dialog.ts'
 import { element, fill, linkTo } from './dom.ts'
 import { showGroup } from './group.ts'
 import { showGroups } from './groups.ts'
+import { showJobs } from './jobs.ts'
 import { logOut, showLogin, useToken } from './login.ts'
 import { showSubject, showSubjects } from './schemas/subjects.ts'
 import { showTopic } from './topic.ts'
@@ -20,13 +21,20 @@ const VIEWS: Readonly<Record<string, { readonly title: string; readonly show: (c
   topic: { title: 'Topic', show: showTopic },
   groups: { title: 'Groups', show: showGroups },
   group: { title: 'Group', show: showGroup },
+  jobs: { title: 'Jobs', show: showJobs },
   broker: { title: 'Broker', show: showBroker },
   schemas: { title: 'Schemas', show: showSubjects },
   subject: { title: 'Subject', show: showSubject },
   security: { title: 'Security', show: showSecurity },
 }
 /** The navigation link that is marked for each detail view. */
-const PARENTS: Readonly<Record<string, string>> = { topic: 'topics', group: 'groups', subject: 'schemas', broker: '' }
+const PARENTS: Readonly<Record<string, string>> = {
+  topic: 'topics',
+  group: 'groups',
+  jobs: 'groups',
+  subject: 'schemas',
+  broker: '',
+}
 
 const main = document.querySelector('main')!
 const tokenButton = document.querySelector<HTMLButtonElement>('#token')!

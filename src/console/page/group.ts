@@ -56,6 +56,7 @@ export function showGroup(context: ViewContext): void {
     fill(
       state,
       element('p', { class: 'quiet' }, parts.join(' · ')),
+      group.isShareGroup ? element('p', {}, element('a', { href: linkTo('jobs', { name }) }, 'Show its jobs')) : null,
       problemList([...group.problems, ...group.dataLoss]),
     )
     const { timesMs } = samples

@@ -4,6 +4,7 @@ import { Client, hasCode, isRequestFailure, RefusedError } from '../../client/cl
 import type { EngineError } from '../../client/log/errors.ts'
 import type { RecordInput } from '../../client/log/records.ts'
 import { partitionOfKey } from '../../client/partitioner.ts'
+import type { TopicPartition } from '../../client/partitions.ts'
 import { secured } from '../../client/routing/connect.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
 import { RemoteLog } from '../../node-api/remote-log.ts'
@@ -14,7 +15,6 @@ import { encoded, requireSchemaIds } from './encoding.ts'
 import type { StoredRecord } from './partition-reader.ts'
 import { Leaders } from './partitions.ts'
 import type { Replayed, Written } from './responses.ts'
-import type { Source } from './stored-batches.ts'
 
 /** A write outlasts the failover of a leader. */
 const SEND_TIMEOUT_MS = 15_000
@@ -59,6 +59,11 @@ export async function replay(link: Link, body: Body): Promise<{ value: Replayed;
   return { value: { written, rest }, errors: [] }
 }
 
+/** The copy gets the present time. */
+export function writeOne(link: Link, target: TopicPartition, { key, value, headers }: StoredRecord): Promise<Written> {
+  return withLog(link, (log) => write(log, target, { key, value, headers }, ''))
+}
+
 /** The log has the identity of the request's user, so it ends with the request. */
 function withLog<Result>({ client }: Link, use: (log: RemoteLog) => Promise<Result>): Promise<Result> {
   const log = new RemoteLog({
@@ -74,7 +79,7 @@ function withLog<Result>({ client }: Link, use: (log: RemoteLog) => Promise<Resu
 
 async function write(
   log: RemoteLog,
-  { topic, partition }: Source,
+  { topic, partition }: TopicPartition,
   record: RecordInput,
   progress: string,
 ): Promise<Written> {

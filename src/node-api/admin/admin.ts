@@ -192,7 +192,9 @@ export class Admin {
     checkName('resetOffsets', group)
     const choice = choiceOf('resetOffsets', selection)
     const place = newOffsetOf(to)
-    const { partitions } = resultOf(await this.#retry((cluster) => resetOffsets(cluster, group, [choice], place, false)))
+    const { partitions } = resultOf(
+      await this.#retry((cluster) => resetOffsets(cluster, group, [choice], place, false)),
+    )
     return partitions.map(({ topic, partition, newOffset }) => ({ topic, partition, offset: newOffset }))
   }
 

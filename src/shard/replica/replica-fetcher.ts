@@ -8,10 +8,10 @@
 //
 // Invariant: a response is applied to a partition only if it was requested in the partition's current leader epoch.
 import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { FetchSessionEpoch } from '../../model/fetch-session-epoch.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
 import type { Log } from '../../observe/log.ts'
 import { isStaleMetadataError, outOfRangeAction, truncationOffsetFor } from '../../replication/follower.ts'
-import { FollowerSession } from '../../replication/follower-session.ts'
 import {
   FetchRequest,
   FetchResponse,
@@ -85,7 +85,7 @@ export class ReplicaFetcher implements LinkUser {
   readonly reader: Reader
   readonly #options: ReplicaFetcherOptions
   readonly #partitions: FetchedPartitions
-  readonly #session = new FollowerSession()
+  readonly #session = new FetchSessionEpoch()
   readonly #request = new FetchRequest()
   readonly #response = new FetchResponse()
   #version = 0

@@ -17,6 +17,8 @@ export interface Origin {
   readonly groupId: string
   readonly topic: string
   readonly partition: number
+  /** Returns the last error that a worker has reported for the record, or null. */
+  failureOf(offset: number): string | null
   /**
    * Resolves to the log's first batch that ends at or after this offset, in memory that stays valid, or to null if the
    * offset is gone. After a rejection it is called again.
@@ -97,9 +99,19 @@ function copyOf({ key, value, headers }: FetchedRecord): Copy {
   return { key, value, headers: headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER)) }
 }
 
-function headersOf({ topic, partition, groupId }: Origin, { deliveryCount, isRejected }: DeadLetter, offset: number) {
+function headersOf(origin: Origin, { deliveryCount, isRejected }: DeadLetter, offset: number) {
+  const { topic, partition, groupId: group } = origin
   const message = isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'
-  const texts = { topic, partition, offset, group: groupId, 'delivery.count': deliveryCount, message }
+  const failure = origin.failureOf(offset)
+  const texts = {
+    topic,
+    partition,
+    offset,
+    group,
+    'delivery.count': deliveryCount,
+    message,
+    ...(failure && { failure }),
+  }
   return Object.entries(texts).map(([name, text]) => ({ key: DEAD_LETTER_HEADER + name, value: encodeText(`${text}`) }))
 }
 

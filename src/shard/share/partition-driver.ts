@@ -12,6 +12,7 @@ import { GrowthWatcher } from '../../log/growth-watchers.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import type { OpenKind, OpenRecords } from '../../model/open-records.ts'
 import { COUNTER, type Counters } from '../../observe/counters.ts'
 import type { AcknowledgementBatch } from '../../share/contract.ts'
 import { SharePartition } from '../../share/share-partition.ts'
@@ -20,6 +21,7 @@ import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
 import type { Acquirer, Source } from './acquire.ts'
 import { BatchCursor, type BatchCursorOptions } from './batch-cursor.ts'
 import type { DeadLetterSource, DeadLetters } from './dead-letters.ts'
+import type { Failures } from './failures.ts'
 import type { PartitionReports } from './partition-reports.ts'
 import { StateStore, type StateStoreOptions } from './stored-state.ts'
 
@@ -31,6 +33,8 @@ const BUDGET_PAUSE_MS = 1
 const UNUSED_MS = 300_000
 /** With waiting records it stays longer, since a load must read them all again. */
 const WAITING_UNUSED_MS = 3_600_000
+/** A driver that has listed its records stays this long, for the console's next request. */
+const LISTED_MS = 30_000
 /** The loaded state counts as current for this long after the coordinator has said so. */
 const TRUSTED_MS = 5000
 /** While the shard has too many open records, a partition with this many takes in no more. */
@@ -46,6 +50,7 @@ export interface DriverOptions extends BatchCursorOptions, StateStoreOptions {
   counters: Counters
   acquirer: Acquirer
   deadLetters: DeadLetters
+  failures: Failures
   settingsOf: (groupId: string) => ShareGroupConfigs
 }
 
@@ -91,6 +96,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   #trustedUntilMs = 0
   #nowMs = 0
   #usedMs = 0
+  #listedUntilMs = 0
   /** Nothing is loaded or acquired before this time. */
   #pausedUntilMs = 0
   #openCount = 0
@@ -192,6 +198,19 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     this.#owner.mark(this)
   }
 
+  /** Returns null until the state is loaded, and known to be current. */
+  listOpen(kind: OpenKind, from: number): OpenRecords[] | null {
+    if (!this.begin()) return null
+    this.#listedUntilMs = this.#nowMs + LISTED_MS
+    if (this.#nowMs >= this.#trustedUntilMs && this.#doubtCount === 0) this.#doubtCount++
+    this.#owner.mark(this)
+    if (this.#machine === null || this.#doubtCount > 0) return null
+    return this.#machine.listOpen(kind, from, this.limit).map((range) => ({
+      ...range,
+      failure: range.deliveryCount > 0 ? this.#options.failures.of(this, range.firstOffset) : null,
+    }))
+  }
+
   /** `begin` must have been called. Returns null if there is nothing now. */
   acquire(memberId: string, room: Room, isExact: boolean): AcquiredPart | null {
     if (!this.hasRecords) return null
@@ -221,7 +240,10 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
       this.#acknowledging.add(resolve)
       machine.acknowledge(memberId, batches, (error) => {
         this.#acknowledging.delete(resolve)
-        if (error === ErrorCode.None) this.#reports.onAcknowledged(batches, startOffset)
+        if (error === ErrorCode.None) {
+          this.#reports.onAcknowledged(batches, startOffset)
+          this.#options.failures.note(this, batches)
+        }
         resolve(error)
       })
     })
@@ -246,7 +268,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     if (machine !== null) this.#carryOut(machine)
     const hasWaiting = machine !== null && machine.waitingCount + machine.doomedCount > 0
     const unusedMs = hasWaiting ? WAITING_UNUSED_MS : this.#members.size > 0 ? UNUSED_MS : 0
-    const isUnused = this.waits.size === 0 && this.#nowMs >= this.#usedMs + unusedMs
+    const isUnused = this.waits.size === 0 && this.#nowMs >= Math.max(this.#usedMs + unusedMs, this.#listedUntilMs)
     if (isUnused && !this.#isAsking && machine?.isIdle !== false) {
       this.end(ErrorCode.NotLeaderOrFollower)
       return
@@ -346,6 +368,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     const { groupId, route } = this
     return {
       ...{ groupId, topic: route.topic.image.name, partition: route.partition },
+      failureOf: (offset) => this.#options.failures.of(this, offset),
       readBatch: (offset) => this.cursor.copyOf(offset),
       target: () => this.#options.settingsOf(groupId).deadLetters,
       isDropped: () => machine !== this.#machine,

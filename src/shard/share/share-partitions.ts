@@ -5,6 +5,7 @@ import {
   type AcquiredPart,
   type AcquireOrder,
   failedPart,
+  type ListOrder,
   type Member,
   type Served,
   type Visit,
@@ -13,6 +14,7 @@ import {
 import type { ShareCounts } from '../../client/share-requests.ts'
 import { Deadlines } from '../../lib/deadlines.ts'
 import { ErrorCode } from '../../model/error-codes.ts'
+import type { OpenRecords } from '../../model/open-records.ts'
 import type { PartitionRoute, Routes } from '../../storage/routes.ts'
 import type { Notices, Subject } from './notices.ts'
 import { type DriverOptions, type DriverOwner, PartitionDriver } from './partition-driver.ts'
@@ -93,6 +95,15 @@ export class SharePartitions implements DriverOwner {
       ...(this.#totals.get(totalsKey(groupId, handle)) ?? NO_TOTALS),
       notices: shown.map(({ text }) => text).join('\n') || null,
     }
+  }
+
+  /** Begins to load the state if no member has. Returns null until it can list the records. */
+  list({ groupId, handle, kind, from }: ListOrder): OpenRecords[] | null {
+    const { routes, shardIndex } = this.#options
+    const route = routes.byHandle(handle)
+    if (route === undefined || route.moved !== null || route.shard !== shardIndex) return null
+    const driver = this.#driverOf(groupId, route)
+    return typeof driver === 'number' ? null : driver.listOpen(kind, from)
   }
 
   // --- for the drivers -----------------------------------------------------------------------------------------------

@@ -13,6 +13,7 @@ import { shareSettingsOf } from '../coordinators/group-settings.ts'
 import { ShardCalls, type ShardCallsOptions } from '../cross-shard/shard-calls.ts'
 import type { ShardCore } from '../shard-core.ts'
 import { Acquirer, type AcquirerOptions } from './acquire.ts'
+import { Failures } from './failures.ts'
 import { FileRuns, type FileRunsOptions } from './file-runs.ts'
 import { Notices } from './notices.ts'
 import { SharePartitions, type SharePartitionsOptions } from './share-partitions.ts'
@@ -21,7 +22,10 @@ type PartsOptions = SharePartitionsOptions & AcquirerOptions & FileRunsOptions &
 
 export interface SharesOptions
   extends Pick<ShardCore, 'nodeId' | 'shardCount' | 'settings' | 'log' | 'image' | 'totals'>,
-    Omit<PartsOptions, 'pieces' | 'runs' | 'acquirer' | 'settingsOf' | 'limitedLog' | 'notices' | 'openRecordsMax'> {}
+    Omit<
+      PartsOptions,
+      'pieces' | 'failures' | 'runs' | 'acquirer' | 'settingsOf' | 'limitedLog' | 'notices' | 'openRecordsMax'
+    > {}
 
 export class Shares implements ShareContext {
   readonly nodeId: number
@@ -52,6 +56,7 @@ export class Shares implements ShareContext {
       limitedLog,
       notices: this.notices,
       openRecordsMax: 2 * settings['millrace.share.partition.open.records.max'],
+      failures: new Failures(),
       runs: new FileRuns(options),
       acquirer: new Acquirer({ ...options, pieces: new Pieces(arena) }),
     })
@@ -60,6 +65,7 @@ export class Shares implements ShareContext {
       endWait: (id) => partitions.endWait(id),
       release: (member) => partitions.release(member),
       counts: (request) => partitions.counts(request),
+      list: (order) => partitions.list(order),
       stepSession: (step) => this.sessions.stepHere(step),
       dropSession: (member) => this.sessions.drop(member),
     }

@@ -4,6 +4,10 @@
 // The tags from 10000 on are millrace's own. With `onlyCounts` it needs no session, and describes the group's records
 // on the partitions that this broker leads. A count of -1 is unknown. `notices` has a line for each.
 // With `isUnattempted` a release does not count as a delivery, because the member has not tried the records.
+// `failure` says why the member's handler has failed for them.
+//
+// With `listsFrom` beside `onlyCounts`, `openRecords` has the next unsettled ranges of the kind `listed`: see
+// model/open-records.ts. `isListed` is false while the state is being loaded.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -26,6 +30,8 @@ export class ShareAcknowledgeRequest implements Row {
   isRenewAck = false
   readonly topics: Rows<AcknowledgeTopic>
   onlyCounts = false
+  listsFrom = -1
+  listed = 0
   private readonly stores = new ShareAcknowledgeRequestStores()
 
   constructor() {
@@ -40,6 +46,8 @@ export class ShareAcknowledgeRequest implements Row {
     this.isRenewAck = false
     this.topics.clear()
     this.onlyCounts = false
+    this.listsFrom = -1
+    this.listed = 0
   }
 }
 
@@ -61,6 +69,7 @@ export function readShareAcknowledgeRequest(
   into: ShareAcknowledgeRequest,
 ): ShareAcknowledgeRequest {
   into.reset()
+  const { view } = reader
   into.groupId = reader.readNullableString(true)
   into.memberId = reader.readNullableString(true)
   into.shareSessionEpoch = reader.readInt32()
@@ -73,6 +82,11 @@ export function readShareAcknowledgeRequest(
     const tagEnd = reader.readTagEnd()
     if (tag === 10000) {
       into.onlyCounts = reader.readBool()
+    } else if (tag === 10001) {
+      const at = reader.take(8)
+      into.listsFrom = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+    } else if (tag === 10002) {
+      into.listed = reader.readInt8()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -93,6 +107,20 @@ export function writeShareAcknowledgeRequest(writer: Writer, version: number, va
   if (value.onlyCounts) {
     const mark = writer.beginTag(10000)
     writer.writeBool(value.onlyCounts)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.listsFrom !== -1) {
+    const mark = writer.beginTag(10001)
+    const at = writer.reserve(8)
+    writer.view.setInt32(at, Math.min(Math.floor(value.listsFrom / TWO_32), 0x7fffffff))
+    writer.view.setUint32(at + 4, value.listsFrom)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.listed !== 0) {
+    const mark = writer.beginTag(10002)
+    writer.writeInt8(value.listed)
     writer.endTag(mark)
     tags++
   }
@@ -146,7 +174,7 @@ export class AcknowledgePartition implements Row {
 
 function readAcknowledgePartition(reader: Reader, version: number, into: AcknowledgePartition): void {
   into.partitionIndex = reader.readInt32()
-  for (let count = reader.readArrayCount(true, 18, 136); count > 0; count--) {
+  for (let count = reader.readArrayCount(true, 18, 144); count > 0; count--) {
     readAcknowledgementBatch(reader, version, into.acknowledgementBatches.add())
   }
   reader.skipTaggedFields()
@@ -166,12 +194,14 @@ export class AcknowledgementBatch implements Row {
   lastOffset = 0
   acknowledgeTypes: number[] = []
   isUnattempted = false
+  failure: string | null = null
 
   reset(): void {
     this.firstOffset = 0
     this.lastOffset = 0
     if (this.acknowledgeTypes.length > 0) this.acknowledgeTypes = []
     this.isUnattempted = false
+    this.failure = null
   }
 }
 
@@ -186,6 +216,8 @@ function readAcknowledgementBatch(reader: Reader, _version: number, into: Acknow
     const tagEnd = reader.readTagEnd()
     if (tag === 10000) {
       into.isUnattempted = reader.readBool()
+    } else if (tag === 10001) {
+      into.failure = reader.readNullableString(true)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -204,6 +236,12 @@ function writeAcknowledgementBatch(writer: Writer, _version: number, value: Ackn
   if (value.isUnattempted) {
     const mark = writer.beginTag(10000)
     writer.writeBool(value.isUnattempted)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.failure !== null) {
+    const mark = writer.beginTag(10001)
+    writer.writeNullableString(value.failure, true)
     writer.endTag(mark)
     tags++
   }
@@ -237,12 +275,14 @@ export class ShareAcknowledgeResponse implements Row {
 
 class ShareAcknowledgeResponseStores {
   readonly shareAcknowledgeTopicResponse = new RowStore(() => new ShareAcknowledgeTopicResponse(this))
-  readonly partitionData = new RowStore(() => new PartitionData())
+  readonly partitionData = new RowStore(() => new PartitionData(this))
+  readonly openRecords = new RowStore(() => new OpenRecords())
   readonly nodeEndpoint = new RowStore(() => new NodeEndpoint())
 
   clear(): void {
     this.shareAcknowledgeTopicResponse.clear()
     this.partitionData.clear()
+    this.openRecords.clear()
     this.nodeEndpoint.clear()
   }
 }
@@ -303,7 +343,7 @@ export class ShareAcknowledgeTopicResponse implements Row {
 
 function readShareAcknowledgeTopicResponse(reader: Reader, version: number, into: ShareAcknowledgeTopicResponse): void {
   into.topicId = reader.readUuid()
-  for (let count = reader.readArrayCount(true, 17, 208); count > 0; count--) {
+  for (let count = reader.readArrayCount(true, 17, 256); count > 0; count--) {
     readPartitionData(reader, version, into.partitions.add())
   }
   reader.skipTaggedFields()
@@ -333,6 +373,12 @@ export class PartitionData implements Row {
   deadLetterCount = -1
   lostCount = -1
   notices: string | null = null
+  isListed = false
+  readonly openRecords: Rows<OpenRecords>
+
+  constructor(stores: ShareAcknowledgeResponseStores) {
+    this.openRecords = new Rows(stores.openRecords)
+  }
 
   reset(): void {
     this.partitionIndex = 0
@@ -345,6 +391,8 @@ export class PartitionData implements Row {
     this.deadLetterCount = -1
     this.lostCount = -1
     this.notices = null
+    this.isListed = false
+    this.openRecords.clear()
   }
 }
 
@@ -373,6 +421,12 @@ function readPartitionData(reader: Reader, version: number, into: PartitionData)
       into.lostCount = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
     } else if (tag === 10005) {
       into.notices = reader.readNullableString(true)
+    } else if (tag === 10006) {
+      into.isListed = reader.readBool()
+    } else if (tag === 10007) {
+      for (let count = reader.readArrayCount(true, 29, 136); count > 0; count--) {
+        readOpenRecords(reader, version, into.openRecords.add())
+      }
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -429,6 +483,21 @@ function writePartitionData(writer: Writer, version: number, value: PartitionDat
     writer.endTag(mark)
     tags++
   }
+  if (value.isListed) {
+    const mark = writer.beginTag(10006)
+    writer.writeBool(value.isListed)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.openRecords.count !== 0) {
+    const mark = writer.beginTag(10007)
+    writer.writeArrayCount(value.openRecords.count, true)
+    for (let i = 0; i < value.openRecords.count; i++) {
+      writeOpenRecords(writer, version, value.openRecords.at(i))
+    }
+    writer.endTag(mark)
+    tags++
+  }
   writer.endTags(tagsMark, tags)
 }
 
@@ -454,6 +523,50 @@ function writeLeaderIdAndEpoch(writer: Writer, _version: number, value: LeaderId
   const at = writer.reserve(8)
   writer.view.setInt32(at, value.leaderId)
   writer.view.setInt32(at + 4, value.leaderEpoch)
+  writer.writeUnsignedVarint(0)
+}
+
+export class OpenRecords implements Row {
+  firstOffset = 0
+  lastOffset = 0
+  deliveryCount = 0
+  dueInMs = 0
+  isBlocked = false
+  failure: string | null = null
+
+  reset(): void {
+    this.firstOffset = 0
+    this.lastOffset = 0
+    this.deliveryCount = 0
+    this.dueInMs = 0
+    this.isBlocked = false
+    this.failure = null
+  }
+}
+
+function readOpenRecords(reader: Reader, _version: number, into: OpenRecords): void {
+  const { view } = reader
+  const at = reader.take(27)
+  into.firstOffset = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+  into.lastOffset = view.getInt32(at + 8) * TWO_32 + view.getUint32(at + 12)
+  into.deliveryCount = view.getInt16(at + 16)
+  into.dueInMs = view.getInt32(at + 18) * TWO_32 + view.getUint32(at + 22)
+  into.isBlocked = view.getInt8(at + 26) !== 0
+  into.failure = reader.readNullableString(true)
+  reader.skipTaggedFields()
+}
+
+function writeOpenRecords(writer: Writer, _version: number, value: OpenRecords): void {
+  const at = writer.reserve(27)
+  writer.view.setInt32(at, Math.min(Math.floor(value.firstOffset / TWO_32), 0x7fffffff))
+  writer.view.setUint32(at + 4, value.firstOffset)
+  writer.view.setInt32(at + 8, Math.min(Math.floor(value.lastOffset / TWO_32), 0x7fffffff))
+  writer.view.setUint32(at + 12, value.lastOffset)
+  writer.view.setInt16(at + 16, value.deliveryCount)
+  writer.view.setInt32(at + 18, Math.min(Math.floor(value.dueInMs / TWO_32), 0x7fffffff))
+  writer.view.setUint32(at + 22, value.dueInMs)
+  writer.view.setInt8(at + 26, value.isBlocked ? 1 : 0)
+  writer.writeNullableString(value.failure, true)
   writer.writeUnsignedVarint(0)
 }
 

@@ -40,6 +40,7 @@ function setUp(changes: object = {}) {
     get topic() {
       return state.sourceTopic
     },
+    failureOf: () => null,
     readBatch: async (offset) => (offset < 10 || offset > 19 ? null : batch),
     target: () => (state.topic === null ? null : { topic: state.topic, copiesRecords: state.copiesRecords }),
     onStuck: (_, problem) => seen.warnings.push(problem),

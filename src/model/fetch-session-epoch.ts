@@ -1,13 +1,13 @@
-// The follower's side of an incremental fetch session (KIP-227): its id and epoch. Pure.
+// The id and the epoch of an incremental fetch session (KIP-227), as a follower or a consumer keeps them. Pure.
 //
-// The leader remembers what the follower fetches, so a request lists only the partitions that have changed. A full request, with epoch 0,
+// The leader remembers what is fetched, so a request lists only the partitions that have changed. A full request, with epoch 0,
 // lists them all, opens a new session, and closes the one whose id it has.
-import { ErrorCode } from '../model/error-codes.ts'
+import { ErrorCode } from './error-codes.ts'
 
 const NO_SESSION = 0
 const EPOCH_MAX = 0x7fffffff
 
-export class FollowerSession {
+export class FetchSessionEpoch {
   #id = NO_SESSION
   #epoch = 0
 

@@ -1,0 +1,76 @@
+// What `millrace group redrive` and the console's retry share: which dead letters of a share group have been returned, and
+// the record that a letter stands for.
+//
+// The consumer group GROUP.redrive has an offset for each partition of the dead-letter topic, before which all letters are
+// returned. The offset's metadata lists the later ones that were returned singly.
+import { DEAD_LETTER_HEADER, DEAD_LETTERS_TOPIC } from '../../config/groups/dead-letter-topics.ts'
+import { ErrorCode } from '../../model/error-codes.ts'
+import { type Client, throwIfError } from '../client.ts'
+import { letterNumber } from '../dead-letter-headers.ts'
+import { commitOffsets, fetchOffsets } from '../offset-requests.ts'
+import { nameOf, type TopicPartition } from '../partitions.ts'
+import type { FetchedRecord } from '../records.ts'
+import type { Cluster } from './cluster.ts'
+import { configsOf } from './configs.ts'
+import { throwIfGroupError } from './errors.ts'
+
+/** A record that is this much younger than its letter is another one, in a new topic of the same name. */
+const CLOCK_SKEW_MS_MAX = 60_000
+
+export interface RedrivePlace {
+  readonly offset: number
+  readonly returned: readonly number[]
+}
+
+export function keeperOf(group: string): string {
+  return `${group}.redrive`
+}
+
+/** Resolves to null if the group has none. */
+export async function deadLetterTopicOf(cluster: Cluster, group: string): Promise<string | null> {
+  const [result] = await cluster.callGroupCoordinator(group, (broker) =>
+    configsOf(broker, [{ group }], [DEAD_LETTERS_TOPIC]),
+  )
+  throwIfError(result!.errorCode, result!.errorMessage)
+  return result!.configs[0]?.value || null
+}
+
+/** Resolves to the places by partition name. */
+export async function redrivePlacesOf(cluster: Cluster, group: string): Promise<Map<string, RedrivePlace>> {
+  const keeper = keeperOf(group)
+  return cluster.callGroupCoordinator(keeper, async (coordinator) => {
+    const found = (await fetchOffsets(coordinator, [keeper]))[0]!
+    for (const { errorCode } of [found, ...found.offsets]) throwIfGroupError(errorCode)
+    const placeOf = ({ offset, metadata }: (typeof found.offsets)[number]) => ({
+      offset,
+      returned: (metadata?.match(/\d+/g) ?? []).map(Number),
+    })
+    return new Map(found.offsets.map((each) => [nameOf(each), placeOf(each)]))
+  })
+}
+
+export async function keepRedrivePlace(
+  coordinator: Client,
+  group: string,
+  where: TopicPartition,
+  { offset, returned }: RedrivePlace,
+): Promise<void> {
+  const keeper = keeperOf(group)
+  const metadata = returned.filter((each) => each >= offset).join()
+  const [result] = await commitOffsets(coordinator, keeper, [{ ...where, newOffset: offset, metadata }])
+  const { errorCode } = result!.partitions[0]!
+  const advice = errorCode === ErrorCode.OffsetMetadataTooLarge ? `: run millrace group redrive ${group}` : ''
+  throwIfError(errorCode, `the group ${keeper} cannot keep its place in ${nameOf(where)}${advice}`)
+}
+
+/** A letter without a copy stands for its original. Resolves to null if `recordAt` no longer finds that. */
+export async function recordOfLetter<Found extends FetchedRecord>(
+  letter: Found,
+  recordAt: (offset: number) => Promise<Found | undefined>,
+): Promise<Found | null> {
+  const headers = letter.headers.filter(({ key }) => !key.startsWith(DEAD_LETTER_HEADER))
+  if (letter.key !== null || letter.value !== null || headers.length > 0) return { ...letter, headers }
+  const offset = letterNumber(letter, 'offset')
+  const original = offset === null ? undefined : await recordAt(offset)
+  return original === undefined || original.timestampMs > letter.timestampMs + CLOCK_SKEW_MS_MAX ? null : original
+}
