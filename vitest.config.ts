@@ -29,7 +29,7 @@ const SLOW = [
   'broker/{embedded-broker,metadata-guard,runtime-limits,services,stored-stores}',
   'cli/{apply/apply,cluster/try,completion,failover,hot-and-behind,queue-troubles,records/options,records/outages,records/records,secrets,security/commands,share-groups}',
   'cluster/!(hostile-leader)',
-  'console/{cluster,client-certificates,login,records}',
+  'console/{cluster,client-certificates,jobs,login,records}',
   'coordinator/memory',
   'docs/{authentication,command,programs,sessions}',
   'engine/{hosts,processes}',

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
 import { Command } from 'commander'
 // The millrace command.
-import { isLinux } from '../lib/platform.ts'
+import { hasAddon } from '../lib/platform.ts'
 import { collect } from './arguments.ts'
 import { addCommands } from './commands.ts'
 import { closeLostTerminals, isHangupIgnored } from './hangup.ts'
@@ -112,14 +112,14 @@ async function runStart(file: string | undefined, { override = [] }: { override?
     import('./start.ts'),
   ])
   // A broker of a cluster needs the add-on.
-  const isSingleNode = process.env.MILLRACE_NATIVE === 'off' || !isLinux
+  const isSingleNode = process.env.MILLRACE_NATIVE === 'off' || !hasAddon
   await start(
     { ...(file !== undefined && { file }), overrides: override, environment: process.env, isSingleNode },
     {
       version,
       createLog,
       startBroker: async (settings, log) => {
-        if (!isLinux) (await import('../native/load.ts')).notePlatform()
+        if (!hasAddon) (await import('../native/load.ts')).notePlatform()
         // The workers load their program while this thread loads the broker.
         const workers = startWorkers(settings)
         return (await import('./broker.ts')).startBroker(settings, log, workers)

@@ -2,7 +2,6 @@
 import { groupBy } from '../lib/group-by.ts'
 import { OPEN_KINDS, type OpenKind, type OpenRecords } from '../model/open-records.ts'
 import type { Uuid } from '../model/uuid.ts'
-import type { AcknowledgementBatch } from '../share/contract.ts'
 import {
   readShareFetchResponse,
   ShareFetchRequest,
@@ -28,11 +27,17 @@ interface OffsetRange {
   readonly lastOffset: number
 }
 
+export interface AcknowledgedRange extends OffsetRange {
+  readonly acknowledgeTypes: readonly number[]
+  readonly isUnattempted?: boolean
+  readonly failure?: string | null
+}
+
 export interface SharePartitionRequest {
   readonly topicId: Uuid
   readonly partition: number
   /** The ranges ascend. Each has one type, or one for each offset: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. */
-  readonly acknowledgements?: readonly AcknowledgementBatch[]
+  readonly acknowledgements?: readonly AcknowledgedRange[]
 }
 
 export interface ShareRequest {

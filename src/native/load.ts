@@ -1,4 +1,4 @@
-// Picks the native implementation: the C++ add-on, or the pure-Node stand-in with MILLRACE_NATIVE=off and on other systems than Linux.
+// Picks the native implementation: the C++ add-on, or the pure-Node stand-in with MILLRACE_NATIVE=off and where the add-on cannot run.
 //
 // Each thread calls it once. A missing add-on is an error, never a silent fallback to the slow implementation. An
 // add-on built from other sources than this JavaScript is detected by its constants.
@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { assert } from '../lib/assert.ts'
 import { requireLibrary } from '../lib/libraries.ts'
-import { isLinux } from '../lib/platform.ts'
+import { hasAddon, platformName } from '../lib/platform.ts'
 import { addonPath } from './addon-path.ts'
 import type {
   Acceptor,
@@ -69,21 +69,21 @@ export interface Addon
 
 export function loadNative(environment: NodeJS.ProcessEnv = process.env): Native {
   const wanted = environment.MILLRACE_NATIVE
-  if (wanted === 'off' || !isLinux) return standIn
+  if (wanted === 'off' || !hasAddon) return standIn
   if (wanted !== undefined && wanted !== '' && wanted !== 'on') {
     throw new Error(`MILLRACE_NATIVE is '${wanted}': expected 'on' or 'off'`)
   }
   return fromAddon(loadAddon(addonPath(environment)))
 }
 
-let isPlatformNoted = isLinux
+let isPlatformNoted = hasAddon
 
 /** Says once that this system has no add-on. */
 export function notePlatform(): void {
   if (isPlatformNoted) return
   isPlatformNoted = true
   process.stderr.write(
-    `millrace: on ${process.platform} it runs in plain JavaScript: right for development and tests, but slow\n`,
+    `millrace: on ${platformName} it runs in plain JavaScript: right for development and tests, but slow\n`,
   )
 }
 

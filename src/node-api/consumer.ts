@@ -256,6 +256,7 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   /** The requests that are still in flight end with their own timeouts, or with the log. */
   async #untilOverdue(): Promise<void> {
     await untilAborted(this.#overdue.signal)
+    if (this.#hasEnded) return
     this.#failing.signal.throwIfAborted()
     const error = this.#driver?.overdueError()
     if (error) throw error

@@ -51,7 +51,7 @@ export function consume<Value>(
   const traced = (record: Delivered, signal: AbortSignal) =>
     traceHandler(settings.group, [record], () => handler(record, signal))
   const call = (record: Delivered, signal: AbortSignal) =>
-    handleChannel.start.hasSubscribers ? traced(record, signal) : handler(record, signal)
+    handleChannel.hasSubscribers ? traced(record, signal) : handler(record, signal)
   const handle: Handling['handle'] = settings.schema
     ? async ({ records, index }, _, signal) => call(await decoded(context, records[index]!), signal)
     : ({ records, index }, _, signal) => call(records[index]!, signal)
@@ -91,7 +91,7 @@ export function consumeBatches<Value>(
     Delivered.endBatchWith(batch, records.at(-1)!)
     try {
       const run = () => handler(batch, signal)
-      await (handleChannel.start.hasSubscribers ? traceHandler(settings.group, records, run) : run())
+      await (handleChannel.hasSubscribers ? traceHandler(settings.group, records, run) : run())
     } finally {
       isRunning = false
     }

@@ -1,5 +1,6 @@
 // A transport for NestJS microservices, in place of its Kafka transport. It has the methods that Nest calls on a custom
 // strategy, and imports nothing of Nest.
+import { isRegExp, isUint8Array } from 'node:util/types'
 import type { LogHeader } from '../client/log/records.ts'
 import { type ConnectOptions, connect } from './connect.ts'
 import type { Consumer } from './consumer.ts'
@@ -87,7 +88,7 @@ export class NestTransport {
 
   /** Nest calls this for each handler. */
   addHandler(pattern: unknown, handler: NestHandler, isEvent = false): void {
-    if (typeof pattern !== 'string' && !(pattern instanceof RegExp)) {
+    if (typeof pattern !== 'string' && !isRegExp(pattern)) {
       throw new TypeError(`the pattern ${JSON.stringify(pattern)} is neither a topic's name nor a regular expression`)
     }
     this.#routes.push({ pattern, handler, isEvent })
@@ -195,7 +196,7 @@ async function reply(log: Log, request: ConsumedRecord, results: Promise<unknown
   const partition = headerOf(REPLY_PARTITION)
   for (const [i, value] of values.entries()) {
     const headers = [correlation, ...(i === values.length - 1 ? ending : [])]
-    const record = { value: value instanceof Uint8Array ? value : textOf(value), headers }
+    const record = { value: isUint8Array(value) ? value : textOf(value), headers }
     await topic.send(record, partition === null ? {} : { partition: Number(`${partition}`) })
   }
 }

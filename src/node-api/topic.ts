@@ -105,7 +105,7 @@ export class Topic<Value = Uint8Array | string> {
    * loop share a request. A caller that does not await its sends awaits `ready()` between them, or gets a `BufferFullError`.
    */
   send(record: RecordInput<Value>, options?: SendOptions): Promise<SentRecord> {
-    return sendChannel.start.hasSubscribers ? this.#sendTraced(record, options) : this.#send(record, options)
+    return sendChannel.hasSubscribers ? this.#sendTraced(record, options) : this.#send(record, options)
   }
 
   #sendTraced(record: RecordInput<Value>, options: SendOptions | undefined): Promise<SentRecord> {

@@ -215,7 +215,7 @@ export class Worker implements Driver, ShareTaker {
     const timer = setTimeout(() => this.#timeOut(acquired), handlerTimeoutMs).unref()
     try {
       const run = () => this.#handler(job, signal)
-      await (handleChannel.start.hasSubscribers ? traceHandler(group, [job], run) : run())
+      await (handleChannel.hasSubscribers ? traceHandler(group, [job], run) : run())
     } finally {
       clearTimeout(timer)
     }

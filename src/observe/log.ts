@@ -3,7 +3,9 @@
 // Each thread creates its own log, which writes synchronously to file descriptor 2, so that the last lines of a dying process
 // are not lost. Nothing may log a line for each record or each request.
 import { isatty } from 'node:tty'
-import { type DestinationStream, destination, type Logger, pino, stdTimeFunctions } from 'pino'
+import type * as Pino from 'pino'
+import type { DestinationStream, Logger } from 'pino'
+import { requireLibrary } from '../lib/libraries.ts'
 import { prettyStream } from './pretty.ts'
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal'
@@ -23,7 +25,11 @@ export interface LogOptions {
   readonly stream?: DestinationStream
 }
 
+/** An import of pino would crash a bundle in the ESM format before it could say that the engine must not be bundled. */
+const loadPino = () => requireLibrary<typeof Pino>('pino')
+
 export function createLog({ level, thread, stream }: LogOptions): Log {
+  const { pino, stdTimeFunctions } = loadPino()
   const options = {
     level,
     base: { thread },
@@ -38,7 +44,7 @@ const UNWRITTEN_BYTES_MAX = 1024 * 1024
 
 /** Writes JSON lines for a collector, or readable lines if stderr is a terminal. */
 function standardError(): DestinationStream {
-  const stderr = destination({ fd: 2, sync: true, maxLength: UNWRITTEN_BYTES_MAX })
+  const stderr = loadPino().destination({ fd: 2, sync: true, maxLength: UNWRITTEN_BYTES_MAX })
   // A closed terminal, or a file on a full disk, must not end a thread. The next line retries.
   stderr.on('error', () => undefined)
   return isatty(2) ? prettyStream(stderr, process.env.NO_COLOR === undefined) : stderr

@@ -2,9 +2,14 @@
 import { readFileSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
 import { gzipSync } from 'node:zlib'
+import * as lz4 from 'lz4-napi'
+import * as snappy from 'snappy'
 import { describe, expect, test } from 'vitest'
 import { compress, decompress } from '../../src/compression/codecs.ts'
 import { CorruptCompressionError, DecompressedTooLongError } from '../../src/compression/errors.ts'
+import { plainLz4 } from '../../src/compression/plain/lz4.ts'
+import { plainSnappy } from '../../src/compression/plain/snappy.ts'
+import { decompressPlainZstd } from '../../src/compression/plain/zstd.ts'
 import { decompressedBatch } from '../../src/compression/record-batches.ts'
 import { Codec } from '../../src/model/codec.ts'
 import { RecordCursor } from '../../src/wire/record-cursor.ts'
@@ -176,4 +181,46 @@ test('threads have codecs of their own, and end with them', async () => {
     expect(await Promise.all(results)).toEqual(workers.map(() => [true, true, true, true]))
     await Promise.all(workers.map((worker) => worker.terminate()))
   }
+})
+
+describe('the codecs in plain JavaScript, which a bundle uses', () => {
+  const noise = (length: number, random = new Random(7)) => Buffer.from(Array.from({ length }, () => random.below(256)))
+  const inputs = [text(0), text(13), text(65_536), Buffer.alloc(65_536), noise(3000)]
+  const expectSame = (bytes: Uint8Array | string, input: Buffer) => expect(input.equals(Buffer.from(bytes))).toBe(true)
+
+  test.each(inputs.map((input) => ({ input, length: input.length })))(
+    'agree with the libraries on $length bytes',
+    ({ input }) => {
+      expectSame(snappy.uncompressSync(Buffer.from(plainSnappy.compressSync(input))), input)
+      expectSame(plainSnappy.uncompressSync(snappy.compressSync(input)), input)
+      expectSame(lz4.decompressFrameSync(Buffer.from(plainLz4.compressFrameSync(input))), input)
+      expectSame(plainLz4.uncompressSync(lz4.compressSync(input)), input)
+      expectSame(decompressPlainZstd(compress(Codec.Zstd, input), MEGABYTE), input)
+    },
+  )
+
+  test('keep to their limit, whatever the bytes are', () => {
+    const random = new Random(1)
+    const input = text(2000)
+    const decoders = [
+      { block: snappy.compressSync(input), headBytes: 2, decode: plainSnappy.uncompressSync },
+      { block: lz4.compressSync(input), headBytes: 4, decode: plainLz4.uncompressSync },
+    ]
+    for (const { block, headBytes, decode } of decoders) {
+      for (let round = 0; round < 300; round++) {
+        const damaged = Buffer.from(block)
+        damaged[headBytes + random.below(block.length - headBytes)] = random.below(256)
+        let length = 0
+        try {
+          length = decode(damaged).length
+        } catch (error) {
+          expect(error).not.toBeInstanceOf(TypeError)
+        }
+        expect(length).toBeLessThanOrEqual(input.length)
+      }
+    }
+    expect(() => decompressPlainZstd(compress(Codec.Zstd, Buffer.alloc(MEGABYTE)), 1000)).toThrow(
+      DecompressedTooLongError,
+    )
+  })
 })

@@ -84,12 +84,15 @@ test.runIf(hasTools).concurrent('the README produces, consumes and starts a clus
   expect(await terminal.node.stop()).toBe(0)
 })
 
-test.concurrent('the programs of the Node client produce, consume, work and commit transactions', async () => {
-  const { terminal, play } = await session('docs/node-client.md')
-  mkdirSync(join(terminal.directory, 'node_modules'))
-  symlinkSync(ROOT, join(terminal.directory, 'node_modules/millrace'))
-  await play()
-})
+test.concurrent.each(['docs/node-client.md', 'docs/node-service.md'])(
+  'the programs of %s print what it shows',
+  async (page) => {
+    const { terminal, play } = await session(page)
+    mkdirSync(join(terminal.directory, 'node_modules'))
+    symlinkSync(ROOT, join(terminal.directory, 'node_modules/millrace'))
+    await play()
+  },
+)
 
 test.concurrent('the kafkajs programs produce, consume and commit', async () => {
   const { terminal, play } = await session('docs/kafkajs.md')

@@ -1,11 +1,11 @@
 // Tests what a host program may do with the engine: import or require it, exit without closing it, run it in a worker
 // thread, or open two. The programs run from dist, in processes of their own, as those that depend on the package do.
 import { type ExecFileException, execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 
 type Package = typeof import('../../src/index.ts')
 const { Broker, DirectoryInUseError, Engine } = (await import(
@@ -23,9 +23,9 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }))
 
 /** Runs a program whose first argument is the directory. `import 'millrace'` is this package. */
-function run(program: string, type: 'module' | 'commonjs' = 'module') {
+function run(program: string, type: 'module' | 'commonjs' = 'module', flags: string[] = []) {
   return new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
-    const words = [`--input-type=${type}`, '--eval', program, '--', directory]
+    const words = [...flags, `--input-type=${type}`, '--eval', program, '--', directory]
     execFile(
       process.execPath,
       words,
@@ -69,7 +69,7 @@ test('a program that exits without a word to the engine exits as it says, and ke
   ).toEqual({
     code: 7,
     stdout: '',
-    stderr: '',
+    stderr: 'millrace: the process exits, and 1 record was not acknowledged: await close() or flush() first\n',
   })
   const thrown = await run(
     `import { Engine } from 'millrace'; ${open}; setImmediate(() => { throw new Error('a bug') })`,
@@ -130,4 +130,24 @@ test('a directory that a broker has open is rejected by name, until the broker i
   await expect(refused).rejects.toThrow(directory)
   await broker.close()
   await (await Engine.open({ dir: directory, settings })).close()
+})
+
+test('a closed engine gives its shared memory back', async () => {
+  const program = `import { setTimeout } from 'node:timers/promises'
+    import { Engine } from 'millrace'
+    async function round() { ${open}; await engine.close() }
+    for (let i = 0; i < 3; i++) await round()
+    // One engine has hundreds of megabytes, and a collection frees them a moment later.
+    for (let i = 0; i < 100 && process.memoryUsage().arrayBuffers > 50e6; i++) await setTimeout(50, gc())
+    console.log(process.memoryUsage().arrayBuffers < 50e6)`
+  expect(await run(program, 'module', ['--expose-gc'])).toMatchObject({ stdout: 'true\n' })
+})
+
+test("a program's preload does not run again in the engine's threads", async () => {
+  const agent = `${directory}.cjs`
+  writeFileSync(agent, `if (!require('node:worker_threads').isMainThread) throw new Error('the agent runs twice')`)
+  onTestFinished(() => rmSync(agent))
+  const program = `import { Engine } from 'millrace'\n${open}; await engine.close()`
+  expect(await run(program, 'module', ['--require', agent])).toMatchObject({ code: 0, stderr: '' })
+  expect(await recordsThere()).toEqual(['flushed'])
 })

@@ -142,3 +142,41 @@ test('processes log to one directory; those that outlive its hosts lose and repe
   await engine.close()
   await remote.close()
 })
+
+test('lines are stored when logger.flush calls back', async () => {
+  const options = { dir: `${directory}/flushed`, topic: 'lines', durability: 'durable', settings }
+  const child = launch(`const pino = require('pino')
+    const logger = pino(pino.transport({ target: require('path').resolve('dist/esm/pino.js'), options: ${JSON.stringify(options)} }))
+    for (let n = 0; n < 100; n++) logger.info({ n })
+    logger.flush(() => console.log('flushed'))
+    setInterval(() => {}, 1000)`)
+  await child.waitForOutput(/flushed/)
+  await child.kill()
+  const engine = await Engine.open({ dir: options.dir, settings })
+  expect(await valuesIn(await engine.topic('lines'))).toHaveLength(100)
+  await engine.close()
+})
+
+test('forwarding gets past a record that the cluster can never take, and counts it', async () => {
+  const local = await Engine.open({ memory: true })
+  const remote = await Engine.open({ memory: true, listeners })
+  const target = await remote.topic('events', { config: { 'max.message.bytes': 2000 } })
+  const source = await local.topic('events')
+  await source.appendMany(
+    0,
+    ['a', 'b'.repeat(3000), 'c'].map((value) => ({ value })),
+  )
+  const givenUp: number[] = []
+  local.forward('events', { bootstrap: remote.bootstrap! }).on('givenUp', ({ offset }) => givenUp.push(offset))
+  await expect.poll(() => valuesIn(target)).toEqual(['a', 'c'])
+  await expect.poll(() => givenUp).toEqual([1])
+  await local.close()
+  await remote.close()
+})
+
+test("an engine's close reports the appends that have failed", async () => {
+  const engine = await Engine.open({ memory: true })
+  const topic = await engine.topic('compacted', { config: { 'cleanup.policy': 'compact' } })
+  for (const value of ['no key', 'nor here']) topic.append(0, { value })
+  await expect(engine.close()).rejects.toMatchObject({ code: 'ERR_APPEND_REFUSED', unstoredCount: 2 })
+})

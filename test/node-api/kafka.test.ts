@@ -1,13 +1,15 @@
 import { beforeAll, describe } from 'vitest'
-import type { Log } from '../../src/index.ts'
+import type { RemoteLog } from '../../src/node-api/index.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { hasKafka } from '../kit/kafka.ts'
 import { startKafka } from '../kit/kafka-process.ts'
+import { testAdmin } from './admin-suite.ts'
 import { connect, QUICK_GROUPS } from './package.ts'
+import { testSteering } from './steering-suite.ts'
 import { testLog } from './suite.ts'
 
 describe.runIf(hasKafka)('on Apache Kafka', () => {
-  let log: Log
+  let log: RemoteLog
   beforeAll(async () => {
     const directory = temporaryDirectory('node-api')
     const kafka = await startKafka({ directory: `${directory}/kafka`, settings: QUICK_GROUPS })
@@ -15,4 +17,6 @@ describe.runIf(hasKafka)('on Apache Kafka', () => {
     return () => log.close().finally(() => kafka.kill().then(() => removeDirectory(directory)))
   })
   testLog(() => log, { isKafka: true })
+  testSteering(() => log, { isKafka: true })
+  testAdmin(() => log)
 })

@@ -177,12 +177,16 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       const consumer = log.consume(
         { ...member, order: 'key', concurrency: 4, handlerTimeoutMs: 1500 },
         ({ offset }, signal) => {
-          signals.push(signal)
+          signals[offset] = signal
           return offset === 19 && gate().opened
         },
       )
       await expect(consumer.closed).rejects.toMatchObject({ code: 'ERR_HANDLER_TIMEOUT' })
-      expect([signals.length, signals[19]!.aborted, await resumesAt(log, member)]).toEqual([35, true, 19])
+      expect([signals.filter(Boolean).length, signals[19]!.aborted, await resumesAt(log, member)]).toEqual([
+        35,
+        true,
+        19,
+      ])
     })
 
     test('records of one key keep their order, also when their handlers fail', async () => {

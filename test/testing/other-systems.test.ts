@@ -1,9 +1,13 @@
 // The package on a likeness of macOS and of Windows.
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { expect, test } from 'vitest'
-import { millraceCommand } from '../kit/broker-process.ts'
+import { afterAll, expect, test } from 'vitest'
+import { startBroker } from '../kit/broker-process.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { run } from '../kit/run.ts'
+
+const directory = temporaryDirectory('other-systems')
+afterAll(() => removeDirectory(directory))
 
 const cwd = fileURLToPath(new URL('../..', import.meta.url))
 const on = (system: string) => ({
@@ -15,8 +19,11 @@ const on = (system: string) => ({
   },
 })
 
+const noticeOn = (system: string) =>
+  `millrace: on ${system} it runs in plain JavaScript: right for development and tests, but slow\n`
+
 const PROGRAM = `
-import { Broker, Cluster, Engine } from 'millrace'
+import { Broker, Cluster } from 'millrace'
 import { Client, fetchRecords, produceRecords } from 'millrace/client'
 async function write(port, value) {
   const client = await Client.connect({ host: '127.0.0.1', port })
@@ -33,34 +40,45 @@ await write(await leaderPort(), 'before')
 await cluster.kill(await cluster.leaderOf('orders'))
 await write(await leaderPort(), 'after')
 await cluster.close()
-for (const opening of [Broker.start(), Engine.open({ dir: 'never' })].map((each) => each.catch((error) => error.message))) console.log((await opening).split('.')[0])
 `
 
 test.each(['darwin', 'win32'])(
   'on %s a broker and a cluster run in memory, with one line that says how',
   async (system) => {
     const { stdout, stderr } = await run([process.execPath, '--input-type=module', '-e', PROGRAM], on(system))
-    expect(stderr).toBe(
-      `millrace: on ${system} the broker runs in plain JavaScript, in a temporary directory: right for tests, but slow\n`,
-    )
-    expect(stdout.trim().split('\n')).toEqual([
-      'alone',
-      'before',
-      'before,after',
-      'A broker on disk needs Linux',
-      'The engine needs Linux',
-    ])
+    expect(stderr).toBe(noticeOn(system))
+    expect(stdout.trim().split('\n')).toEqual(['alone', 'before', 'before,after'])
   },
 )
 
-test('there the install builds nothing, and the command starts no broker', async () => {
+const KEEPS_DATA = `
+import { Engine } from 'millrace'
+const engine = await Engine.open({ dir: process.argv[1] })
+const { offset } = await (await engine.topic('events')).send({ value: 'a' })
+console.log(offset, await Engine.open({ dir: process.argv[1] }).catch((error) => error.name))
+process.kill(process.pid, 'SIGKILL')
+`
+
+test.each(['darwin', 'win32'])(
+  'on %s an engine locks its directory, and keeps its records across a kill',
+  async (system) => {
+    const command = [process.execPath, '--input-type=module', '-e', KEEPS_DATA, `${directory}/engine-${system}`]
+    for (const offset of [0, 1]) {
+      expect(await run(command, on(system))).toMatchObject({
+        stdout: `${offset} DirectoryInUseError\n`,
+        stderr: noticeOn(system),
+      })
+    }
+  },
+)
+
+test('there the install builds nothing, and the command starts a broker on disk', async () => {
   expect(await run([process.execPath, 'scripts/build-native.mjs', '--force'], on('darwin'))).toEqual({
     code: 0,
     stdout: '',
     stderr: '',
   })
-  expect(await run(millraceCommand(['start']), on('darwin'))).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('A broker on disk needs Linux'),
-  })
+  const broker = await startBroker({ directory: `${directory}/broker`, shards: null, environment: on('darwin').env })
+  expect(broker.log).toContain(noticeOn('darwin'))
+  await broker.stop()
 })

@@ -13,6 +13,7 @@ import { freePort } from '../kit/ports.ts'
 import { until } from '../kit/until.ts'
 import { type Browser, type Page, startBrowser } from './console/browser.ts'
 import { CLUSTER_SETTINGS, checkCluster } from './console/cluster.ts'
+import { checkJobs } from './console/jobs.ts'
 import { checkLogin } from './console/login.ts'
 import { checkRecords } from './console/records.ts'
 import { checkSchemas, REGISTRY_SETTINGS } from './console/schemas.ts'
@@ -56,6 +57,7 @@ await verify('console', { images: { type: 'boolean' }, only: { type: 'string' } 
     search: (part: Report) => withSecured(browser, part, (secured) => checkSearch(secured, flags.small)),
     schemas: (part: Report) =>
       withSecured(browser, part, (secured) => checkSchemas(secured, flags.images), REGISTRY_SETTINGS),
+    jobs: (part: Report) => withSecured(browser, part, checkJobs),
     tier: (part: Report) => checkTier(browser, part),
     login: (part: Report) => checkLogin(browser, part),
     cluster: (part: Report) =>

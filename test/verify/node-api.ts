@@ -1,14 +1,18 @@
-// The Node API as services run it: under kills, with a backlog, beside other clients, and from a packed tarball.
+// The Node API as services run it: under kills, with a backlog, beside other clients, and from a packed tarball
+// under bundlers and frameworks.
 //
-//   npm run verify -- node-api [--small] [--only kills,memory,peers,package] [--seed N]
+//   npm run verify -- node-api [--small] [--only kills,memory,peers,package,toolchains,frameworks,service] [--seed N]
 //
 // It needs Debian's postgresql, kcat and Java.
 import { runParts } from './lib/parts.ts'
 import { verify } from './lib/verify.ts'
+import { exampleService } from './node-api/example-service.ts'
+import { frameworks } from './node-api/frameworks.ts'
 import { kills } from './node-api/kills.ts'
 import { memory } from './node-api/memory.ts'
 import { packed } from './node-api/packed.ts'
 import { peers } from './node-api/peers.ts'
+import { toolchains } from './node-api/toolchains.ts'
 
 await verify(
   'node-api',
@@ -20,6 +24,9 @@ await verify(
         memory: (each) => memory(each, small),
         peers,
         package: packed,
+        toolchains,
+        frameworks,
+        service: (each) => exampleService(each, small),
       },
       only,
       report,

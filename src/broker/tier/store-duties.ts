@@ -4,7 +4,7 @@
 import { someOf } from '../../backup/state.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
 import { isTrue, TIER_PAUSED } from '../../config/tier/topic-tiering.ts'
-import { setTimeout } from '../../lib/timers.ts'
+import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import { tieredTopics } from '../../metadata/protections.ts'
 import type { TierDeletionsOptions } from './tier-deletions.ts'
 
@@ -19,6 +19,8 @@ const FAILING_MS_MIN = 10_000
 export class StoreDuties {
   readonly #options: TierDeletionsOptions
   readonly #problems = new Map<string, string>()
+  /** A timer that is left would keep the memory of a closed engine. */
+  readonly #timers = new Map<string, NodeJS.Timeout>()
   #route: (() => NodeRoute | null) | null = null
   #isClosed = false
 
@@ -60,6 +62,7 @@ export class StoreDuties {
 
   close(): void {
     this.#isClosed = true
+    for (const timer of this.#timers.values()) clearTimeout(timer)
   }
 
   advice(): string[] {
@@ -94,7 +97,6 @@ export class StoreDuties {
     const { env, log } = this.#options
     let [failures, wellMs] = [0, env.clock.nowMs()]
     const pass = async () => {
-      if (this.#isClosed) return
       const beganMs = env.clock.nowMs()
       const error = await write()?.then(
         () => null,
@@ -109,8 +111,11 @@ export class StoreDuties {
         if (!this.#problems.has(what)) log.error(problem)
         this.#problems.set(what, problem)
       }
-      setTimeout(pass, pauseMsAfter(error ? 0 : nowMs - beganMs)).unref()
+      passAfter(pauseMsAfter(error ? 0 : nowMs - beganMs))
     }
-    setTimeout(pass, INTERVAL_MS_MIN).unref()
+    const passAfter = (ms: number) => {
+      if (!this.#isClosed) this.#timers.set(what, setTimeout(pass, ms).unref())
+    }
+    passAfter(INTERVAL_MS_MIN)
   }
 }

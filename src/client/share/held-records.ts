@@ -3,7 +3,7 @@
 // Invariant: a record is accepted or rejected only by its holder's word. Until then its lock is renewed.
 import { groupBy } from '../../lib/group-by.ts'
 import { AcknowledgeType } from '../../model/acknowledge-type.ts'
-import type { SharePartitionRequest } from '../share-requests.ts'
+import type { AcknowledgedRange, SharePartitionRequest } from '../share-requests.ts'
 
 /** A lock is renewed after this share of its duration. */
 const RENEWAL_SHARE = 1 / 3
@@ -104,13 +104,7 @@ export function isFinal(type: number): boolean {
 
 export function requestsOf(due: readonly Acknowledgement[]): SharePartitionRequest[] {
   return Array.from(groupBy(due, ({ lock }) => partitionKeyOf(lock)).values(), (all) => {
-    const acknowledgements: {
-      firstOffset: number
-      lastOffset: number
-      acknowledgeTypes: number[]
-      isUnattempted: boolean
-      failure: string | null
-    }[] = []
+    const acknowledgements: (AcknowledgedRange & { lastOffset: number })[] = []
     for (const { lock, type } of all.sort((a, b) => a.lock.firstOffset - b.lock.firstOffset)) {
       const { firstOffset, lastOffset, failure } = lock
       const isUnattempted = lock.isUnattempted && lock.mayBeUncounted

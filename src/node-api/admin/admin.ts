@@ -255,6 +255,7 @@ function resultOf<Value>({ value, errors }: Outcome<Value>): Value {
   const code = Object.values(ErrorCode).find(
     (each) => errors[0]!.endsWith(` (${errorName(each)})`) || errors[0]!.endsWith(`: ${errorName(each)}`),
   )
+  if (code === ErrorCode.UnknownTopicOrPartition) throw new TopicNotFoundError(errors.join('; '))
   const error = new RefusedError(code ?? ErrorCode.InvalidRequest, null)
   error.message = errors.join('; ')
   throw error

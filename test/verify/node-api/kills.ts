@@ -1,22 +1,22 @@
 // Three nodes with two shards each, a producer, and four kinds of readers. Leaders, coordinators and clients are killed and paused.
-import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startCluster } from '../../kit/cluster.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
 import { Random } from '../../kit/random.ts'
-import { runToEnd } from '../../kit/run.ts'
 import { retry, until } from '../../kit/until.ts'
 import { connect, QUICK_GROUPS, SESSION_MS, upTo, valuesIn } from '../../node-api/package.ts'
 import { coordinatorOf, leadersBy, recordsOf, untilInSync } from '../lib/cluster-admin.ts'
 import { type Report, ROOT } from '../lib/verify.ts'
+import { startPostgres } from './postgres.ts'
 
 const PARTITIONS = 6
 const ROLES = ['producer', 'consumer', 'worker', 'copier', 'postgres', 'postgres', 'consumer']
 
 export async function kills({ directory, say, check }: Report, isSmall: boolean, seed: number): Promise<void> {
   const random = new Random(seed)
-  const database = await startPostgres(directory)
+  const database = await startPostgres(directory, 'examples/postgres/tables.sql')
   const settings = {
     ...QUICK_GROUPS,
     'millrace.shards': 2,
@@ -90,7 +90,7 @@ export async function kills({ directory, say, check }: Report, isSmall: boolean,
     check(found.join() === stored.join(), `${claim}: ${found.length} of ${stored.length}`)
   }
   await Promise.all([log.close(), ...clients.map((each) => each.kill())])
-  await Promise.all([cluster.close(), database.server.stop()])
+  await Promise.all([cluster.close(), database.stop()])
 }
 
 const linesOf = (text: string) => text.split('\n').slice(0, -1)
@@ -107,23 +107,4 @@ function isInOrder(values: readonly string[]): boolean {
     const [run, count] = value.split('-').map(Number) as [number, number]
     return count > (last.get(run) ?? -1) && last.set(run, count)
   })
-}
-
-/** It listens on a Unix socket only, and refuses to run as root. */
-async function startPostgres(directory: string) {
-  const programs = `/usr/lib/postgresql/${readdirSync('/usr/lib/postgresql').at(-1)}/bin`
-  const as = process.getuid!() === 0 ? ['setpriv', '--reuid=postgres', '--regid=postgres', '--clear-groups'] : []
-  const data = join(directory, 'database')
-  chmodSync(dirname(directory), 0o711)
-  chmodSync(directory, 0o1777)
-  await runToEnd([...as, `${programs}/initdb`, '--no-sync', '-U', 'postgres', '-D', data], { cwd: directory })
-  const env = { PGHOST: data, PGPORT: '5432', PGUSER: 'postgres', PGDATABASE: 'postgres' }
-  const server = new NodeProcess([...as, `${programs}/postgres`, '-D', data, '-k', data, '-h', ''], {
-    stderrPath: `${data}.stderr`,
-    cwd: directory,
-    environment: env,
-  })
-  const psql = (...words: string[]) => runToEnd([`${programs}/psql`, '-XAt', ...words], { env })
-  await retry(() => psql('-f', join(ROOT, 'examples/postgres/tables.sql')))
-  return { env, server, psql }
 }

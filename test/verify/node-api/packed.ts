@@ -1,18 +1,16 @@
 // A strict TypeScript project outside the checkout installs the tarball without its add-on, and compiles and runs the manual's programs.
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseBlocks } from '../../docs/manual.ts'
 import { startBroker } from '../../kit/broker-process.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
-import { run, runToEnd } from '../../kit/run.ts'
-import { type Report, ROOT } from '../lib/verify.ts'
+import { run } from '../../kit/run.ts'
+import type { Report } from '../lib/verify.ts'
+import { installTarball, MANIFEST } from './tarball.ts'
 
 export async function packed({ directory: cwd, check }: Report): Promise<void> {
-  const { version, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-  await runToEnd(['npm', 'pack', '--ignore-scripts', '--pack-destination', cwd], { cwd: ROOT })
-  writeFileSync(join(cwd, 'package.json'), '{ "private": true }')
-  const tools = ['typescript', '@types/node'].map((name) => `${name}@${devDependencies[name]}`)
-  await runToEnd(['npm', 'install', '--ignore-scripts', '--no-audit', `./millrace-${version}.tgz`, ...tools], { cwd })
+  const tools = ['typescript', '@types/node'].map((name) => `${name}@${MANIFEST.devDependencies[name]}`)
+  await installTarball(cwd, tools)
   rmSync(join(cwd, 'node_modules/millrace/prebuilds'), { recursive: true, force: true })
 
   const broker = await startBroker({ directory: join(cwd, 'broker') })

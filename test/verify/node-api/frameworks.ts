@@ -1,0 +1,47 @@
+// The packed package beside the real OpenTelemetry SDK, and in a real NestJS application.
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { startBroker } from '../../kit/broker-process.ts'
+import { runToEnd } from '../../kit/run.ts'
+import { type Report, ROOT } from '../lib/verify.ts'
+import { installTarball, MANIFEST } from './tarball.ts'
+
+const NEST = '12.6.3'
+const PACKAGES = [
+  '@opentelemetry/api@1.9.0',
+  '@opentelemetry/sdk-trace-node@2.12.2',
+  ...['common', 'core', 'microservices'].map((name) => `@nestjs/${name}@${NEST}`),
+  'reflect-metadata@0.2.2',
+  'rxjs@7.8.2',
+  `kafkajs@${MANIFEST.devDependencies.kafkajs}`,
+]
+
+export async function frameworks({ directory, check }: Report): Promise<void> {
+  cpSync(join(ROOT, 'test/verify/node-api/programs'), directory, { recursive: true })
+  await installTarball(directory, PACKAGES)
+  const broker = await startBroker({ directory: join(directory, 'broker') })
+  async function expectOutput(program: string, expected: object, claim: string): Promise<void> {
+    const output = await runToEnd([process.execPath, program, `127.0.0.1:${broker.port}`], {
+      cwd: directory,
+      timeoutSeconds: 90,
+    })
+    const last = output.trim().split('\n').at(-1)!
+    check(isDeepStrictEqual(JSON.parse(last), expected), `${claim}: ${last}`)
+  }
+
+  const handlers = ['process traced in send traced', 'query in process traced'].flatMap((link) => [link, link])
+  await expectOutput(
+    'traced.mjs',
+    { traceCount: 1, links: ['checkout in nothing', ...handlers, 'send traced in checkout'] },
+    'one trace leads from a send into its handlers',
+  )
+  const order = 'nest-orders customer-7 a kettle'
+  await expectOutput(
+    'nest.mjs',
+    { seen: [order, order], price: { cents: 300 }, refusal: 'no such count', members: [], lags: [0, 0] },
+    'NestJS gets a failed event again, replies to requests, and commits when it closes',
+  )
+  const needed = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies })
+  check(!needed.some((name) => /^@(nestjs|opentelemetry)/.test(name)), 'the package depends on neither')
+}
