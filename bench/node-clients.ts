@@ -1,9 +1,10 @@
 // How does millrace's Node client compare with the others, on the same broker?
 //
-//   node --import ./scripts/typescript.mjs bench/node-clients.ts [--samples 3] [--seconds 2] [--clients A,B] [--keep]
+//   node --import ./scripts/typescript.mjs bench/node-clients.ts [--samples 3] [--seconds 2] [--clients A,B] [--before DIR] [--keep]
 //
+// With --before, the client of another built checkout takes turns with the others.
 // The broker's directory is in memory, so that the clients are the limit and not the disk. All run on Node 24.
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { CONFLUENT_PACKAGE, linkingLibrdkafka } from '../scripts/clients/lib/librdkafka.ts'
 import { node24, npmPackages } from '../scripts/clients/lib/node-programs.ts'
@@ -30,10 +31,12 @@ const { values: given } = parseArgs({
     samples: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '2' },
     clients: { type: 'string', default: ['millrace', ...Object.keys(PEERS)].join() },
+    before: { type: 'string' },
     keep: { type: 'boolean', default: false },
   },
 })
-const names = given.clients.split(',')
+const before = given.before === undefined ? null : resolve(given.before)
+const names = [...given.clients.split(','), ...(before === null ? [] : ['before'])]
 const packages = installPeers()
 const directory = temporaryDirectory('node-clients', '/dev/shm')
 const settings = { 'group.initial.rebalance.delay.ms': 0, 'log.segment.delete.delay.ms': 0 }
@@ -63,7 +66,7 @@ try {
 
 async function sample(load: object, backlog: string | null): Promise<number[]> {
   const topic = backlog ?? (await newTopic(0, 0))
-  const order = JSON.stringify({ ...load, topic, bootstrap, packages, seconds: Number(given.seconds) })
+  const order = JSON.stringify({ ...load, topic, bootstrap, packages, before, seconds: Number(given.seconds) })
   const output = await runToEnd([node24(), join(import.meta.dirname, 'node-clients/sample.mjs'), order], {
     timeoutSeconds: 60,
   })

@@ -1,18 +1,19 @@
 // The Node clients behind one interface, each with acks=all and its batch calls. `isLone` asks for the lowest latency.
 //
-//   open({ bootstrap, topic, isLone, require }) → { send(records), consume(onValue) }
+//   open({ bootstrap, topic, isLone, require, before }) → { send(records), consume(onValue) }
 
 const group = `bench-${process.pid}`
 
 export const clients = {
   millrace,
+  before: (options) => millrace(options, `${options.before}/dist/esm/client.js`),
   kafkajs,
   '@platformatic/kafka': platformatic,
   '@confluentinc/kafka-javascript': confluent,
 }
 
-async function millrace({ bootstrap, topic }) {
-  const log = await (await import('millrace/client')).connect({ bootstrap })
+async function millrace({ bootstrap, topic }, entry = 'millrace/client') {
+  const log = await (await import(entry)).connect({ bootstrap })
   const opened = await log.topic(topic)
   return {
     send: (records) => Promise.all(records.map((record) => opened.send(record))),

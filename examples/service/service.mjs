@@ -43,8 +43,9 @@ async function main() {
     await database.end()
     logger.info('stopped')
   })
-  await Promise.all([ledger.ready(), shipping.ready()])
-  process.stdout.write('ready\n')
+  // These reject if the service stops first. Any failure also rejects `closed`, which ends the process.
+  const starts = await Promise.allSettled([ledger.ready(), shipping.ready()])
+  if (starts.every(({ status }) => status === 'fulfilled')) process.stdout.write('ready\n')
 }
 
 main()

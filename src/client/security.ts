@@ -121,23 +121,18 @@ function tlsSettingsOf(options: ClientTlsOptions): TlsSettings {
   }
   return {
     keystore: key === undefined ? null : store('tls.key', `${pemOf('key', key)}\n${pemOf('cert', cert)}`, passphrase),
-    truststore:
-      ca === undefined
-        ? null
-        : store(
-            'tls.ca',
-            [ca]
-              .flat()
-              .map((each) => pemOf('ca', each))
-              .join('\n'),
-            null,
-          ),
+    truststore: ca === undefined ? null : store('tls.ca', authoritiesOf(ca), null),
     clientAuth: 'none',
     protocols: ['TLSv1.2', 'TLSv1.3'],
     cipherSuites: [],
     checksHostName: checkHostName,
     principalRules: 'DEFAULT',
   }
+}
+
+function authoritiesOf(ca: NonNullable<ClientTlsOptions['ca']>): string {
+  const files: readonly unknown[] = Array.isArray(ca) ? ca : [ca]
+  return files.map((file) => pemOf('ca', file)).join('\n')
 }
 
 function pemOf(name: string, value: unknown): string {

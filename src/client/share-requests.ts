@@ -38,6 +38,8 @@ export interface SharePartitionRequest {
   readonly partition: number
   /** The ranges ascend. Each has one type, or one for each offset: 0 gap, 1 accept, 2 release, 3 reject, 4 renew. */
   readonly acknowledgements?: readonly AcknowledgedRange[]
+  /** In a fetch, the offset at which the group is to begin if it has no start offset. Only millrace reads it. */
+  readonly beginsAt?: number | undefined
 }
 
 export interface ShareRequest {
@@ -172,8 +174,9 @@ function filled<Message extends ShareFetchRequest | ShareAcknowledgeRequest>(
 ): Message {
   for (const [topicId, ofTopic] of groupBy(partitions, ({ topicId }) => topicId)) {
     const topic = Object.assign(message.topics.add(), { topicId })
-    for (const { partition, acknowledgements = [] } of ofTopic) {
+    for (const { partition, acknowledgements = [], beginsAt } of ofTopic) {
       const row = Object.assign(topic.partitions.add(), { partitionIndex: partition })
+      if (beginsAt !== undefined && 'beginsAt' in row) row.beginsAt = beginsAt
       for (const batch of acknowledgements) Object.assign(row.acknowledgementBatches.add(), batch)
     }
   }

@@ -195,7 +195,6 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   }
 
   work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
-    this.#appends.accumulator.forgetClock()
     return this.#local.work(options, handler)
   }
 
@@ -285,6 +284,8 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
    */
   close(options?: CloseOptions): Promise<void> {
     closeTimeoutOf(options)
+    // A later call may bring a shorter limit. The first call has the client's result.
+    if (this.#closed !== null) this.#client?.close(options).catch(() => undefined)
     this.#closed ??= this.#close(options)
     return this.#closed
   }
@@ -302,6 +303,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
       memoryBytes,
       sendTimeoutMs: SEND_TIMEOUT_MS,
       onNotice,
+      engineAccumulator: this.#appends.accumulator,
     })
     return this.#client
   }

@@ -210,7 +210,9 @@ class LineStream extends Writable {
     if (durability !== undefined && durability !== found)
       throw new InvalidTopicError(`the durability of ${topic} is ${found}, not ${durability}`)
     this.#lineBytesMax = Number(configs.get('max.message.bytes')) - BATCH_OVERHEAD_BYTES
-    return this.#guest.topic(topic)
+    const opened = await this.#guest.topic(topic)
+    if (opened.partitions > this.#partition) return opened
+    throw new InvalidTopicError(`${topic} has ${opened.partitions} partitions, and no partition ${this.#partition}`)
   }
 
   async #append(text: string): Promise<void> {

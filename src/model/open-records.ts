@@ -19,7 +19,3 @@ export interface OpenRecords {
   /** The last error that a worker has reported for the first record, if the leader knows one. */
   readonly failure: string | null
 }
-
-export function failureOf(error: unknown): string {
-  return `${(error as Error)?.message ?? error}`.slice(0, FAILURE_CHARACTERS_MAX)
-}

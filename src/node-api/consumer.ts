@@ -4,12 +4,14 @@ import type { FetchBudget } from '../client/consumer/fetcher.ts'
 import type { Start } from '../client/consumer/positions.ts'
 import { EngineClosedError, LogReadError, UnsupportedError } from '../client/log/errors.ts'
 import { nameOf } from '../client/partitions.ts'
+import type { Accumulator } from '../client/producer/accumulator.ts'
 import { ignoreTransient, isTransient, onAbort, pause } from '../client/routing/retries.ts'
 import type { Router } from '../client/routing/router.ts'
 import type { Topics } from '../client/routing/topic-leaders.ts'
 import { UnreadableError } from '../client/unreadable.ts'
 import { checkChoice, checkWholeNumber } from '../config/options.ts'
 import { asyncDispose } from '../lib/async-dispose.ts'
+import { realClock } from '../lib/real-env.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
 import { untilAborted } from '../lib/until-aborted.ts'
 import type { MemberSettings } from './member-options.ts'
@@ -43,7 +45,11 @@ export interface PartitionLag extends PartitionName {
 export interface ConsumerContext {
   readonly router: Router
   readonly budget: FetchBudget
+  /** Other processes may start workers of the same group at the same time. That is not expected on the engine. */
+  readonly isRemote: boolean
   readonly schemas: Schemas
+  /** All records that the program sends through this log pass one of these. */
+  readonly accumulators: readonly Accumulator[]
   readonly open: Set<Consumer>
   readonly beforeJoin: ((router: Router, group: string) => Promise<void>) | undefined
   /** It also works while the log closes. */
@@ -73,10 +79,13 @@ export interface Launch {
   /** A share group has no partitions of its own. */
   readonly isShared: boolean
   start(topics: Topics, opening: Opening, reports: Reports): Promise<Driver>
+  /** It is also called if the start has failed, or was never reached. */
+  afterStart?(): void
 }
 
 /** After its handlers are aborted, a consumer has this long for its last commit. That is many round trips to a healthy broker. */
 const LAST_COMMIT_MS = 2000
+const CLOSE_TIMEOUT_MS = 10_000
 const READY_POLL_MS = 50
 
 /** A member of a consumer group or a share group. It outlasts any outage of the brokers. */
@@ -88,6 +97,8 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   readonly closed: Promise<void>
   /** @internal It is called before `closed` settles, and leaves its rejection unhandled. */
   onEnd: (() => void) | null = null
+  /** @internal The number of handlers that were still running at the time limit of the log's `close`. */
+  abortedCount = 0
   /** @internal */
   readonly reports: Reports
   readonly #settings: MemberSettings
@@ -101,6 +112,8 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   #driver: Driver | null = null
   #isPaused = false
   #hasEnded = false
+  /** When the earliest of the log's time limits aborts the handlers. */
+  #limitMs = Number.POSITIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
   /** @internal */
@@ -115,8 +128,12 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
     this.reports = new Reports(settings, this, router.notify)
 
     const begin = async () => {
-      await subscription.open((error) => this.fail(error))
-      return launch.start(subscription.topics, opening, this.reports)
+      try {
+        await subscription.open((error) => this.fail(error))
+        return await launch.start(subscription.topics, opening, this.reports)
+      } finally {
+        launch.afterStart?.()
+      }
     }
     open.add(this)
     this.closed = Promise.race([this.#run(begin), this.#untilOverdue()]).finally(() => {
@@ -198,7 +215,7 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
 
   /** Waits for the running handlers, commits or acknowledges their records, and leaves the group. Returns `closed`. */
   close(): Promise<void> {
-    if (!this.#closing.signal.aborted) this.#timer = setTimeout(() => this.#giveUp(), this.#settings.closeTimeoutMs)
+    if (!this.#closing.signal.aborted) this.#giveUpAfter(this.#settings.closeTimeoutMs ?? CLOSE_TIMEOUT_MS)
     this.#closing.abort()
     return this.closed
   }
@@ -214,15 +231,30 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
     void this.close()
   }
 
+  /** @internal The log's time limit takes the place of the default. Its last part is kept for the last commit. */
+  limitClosing(timeoutMs: number): void {
+    const handlersMs = timeoutMs - Math.min(LAST_COMMIT_MS, timeoutMs / 2)
+    const { closeTimeoutMs = Number.POSITIVE_INFINITY } = this.#settings
+    const dueMs = realClock.nowMs() + handlersMs
+    if (this.#hasEnded || this.#givingUp.signal.aborted || closeTimeoutMs <= handlersMs || this.#limitMs <= dueMs)
+      return
+    this.#limitMs = dueMs
+    this.#giveUpAfter(handlersMs, true)
+  }
+
   /** @internal Ends a closing consumer now, whatever its handlers and its brokers do. */
   cutOff(): void {
     this.#givingUp.abort()
     this.#overdue.abort()
   }
 
-  #giveUp(): void {
-    this.#givingUp.abort()
-    this.#timer = setTimeout(() => this.#overdue.abort(), LAST_COMMIT_MS)
+  #giveUpAfter(ms: number, isLogsLimit = false): void {
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => {
+      if (isLogsLimit) this.abortedCount = this.#driver?.runningCount ?? 0
+      this.#givingUp.abort()
+      this.#timer = setTimeout(() => this.#overdue.abort(), LAST_COMMIT_MS)
+    }, ms)
   }
 
   #nameOf(call: string, given: PartitionName): string {

@@ -2,6 +2,7 @@
 import type { AssignedPartition } from '../client/consumer/assigned-partition.ts'
 import type { Task } from '../client/consumer/partition-work.ts'
 import { checkChoice, checkWholeNumber } from '../config/options.ts'
+import { realClock } from '../lib/real-env.ts'
 import type { Consumer, ConsumerContext } from './consumer.ts'
 import { type ConsumedRecord, Delivered } from './delivered.ts'
 import { GROUP_OPTIONS, type GroupOptions, type Handling, joinGroup, type StoredOffsets } from './group-member.ts'
@@ -53,7 +54,7 @@ export function consume<Value>(
   const call = (record: Delivered, signal: AbortSignal) =>
     handleChannel.hasSubscribers ? traced(record, signal) : handler(record, signal)
   const handle: Handling['handle'] = settings.schema
-    ? async ({ records, index }, _, signal) => call(await decoded(context, records[index]!), signal)
+    ? async (task, _, signal) => call(await decoded(context, task, task.index), signal)
     : ({ records, index }, _, signal) => call(records[index]!, signal)
   // A signal costs more than a record, so a handler that names only its record gets none of its own.
   return joinGroup(context, settings, options, { order, handle, hasOwnSignals: handler.length !== 1 })
@@ -74,7 +75,8 @@ export function consumeBatches<Value>(
 
   const handle: Handling['handle'] = async (task, partition, signal, onFinished) => {
     const first = task.index
-    task.end = first < task.aloneUntil ? first + 1 : Math.min(first + maxRecords, task.records.length)
+    const isAlone = task.records[first]!.offset < partition.aloneUntil
+    task.end = isAlone ? first + 1 : Math.min(first + maxRecords, task.records.length)
     const records = settings.schema ? await decodedPart(context, task) : task.records.slice(first, task.end)
     const next = task.records[task.end]?.offset ?? task.next
     let isRunning = true
@@ -131,7 +133,7 @@ function finishUpTo(
 async function decodedPart(context: ConsumerContext, task: Task<Delivered>): Promise<Delivered[]> {
   const records: Delivered[] = []
   try {
-    for (let index = task.index; index < task.end; index++) records.push(await decoded(context, task.records[index]!))
+    for (let index = task.index; index < task.end; index++) records.push(await decoded(context, task, index))
   } catch (error) {
     task.end = task.index + Math.max(1, records.length)
     if (records.length === 0) throw error
@@ -139,6 +141,13 @@ async function decodedPart(context: ConsumerContext, task: Task<Delivered>): Pro
   return records
 }
 
-async function decoded({ schemas }: ConsumerContext, record: Delivered): Promise<Delivered> {
-  return Delivered.withValue(record, await schemas.decode(record.topic, record))
+/** The wait for the registry is not the handler's time. */
+async function decoded({ schemas }: ConsumerContext, task: Task<Delivered>, index: number): Promise<Delivered> {
+  const record = task.records[index]!
+  task.beganMs = Number.POSITIVE_INFINITY
+  try {
+    return Delivered.withValue(record, await schemas.decode(record.topic, record))
+  } finally {
+    task.beganMs = realClock.nowMs()
+  }
 }

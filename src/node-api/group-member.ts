@@ -13,6 +13,7 @@ import { inOrder } from '../client/partitions.ts'
 import { viewOf } from '../client/records.ts'
 import type { Topics } from '../client/routing/topic-leaders.ts'
 import { checkChoice, checkWholeNumber } from '../config/options.ts'
+import { validateTopicName } from '../controller/topic-names.ts'
 import { groupBy } from '../lib/group-by.ts'
 import { TIMER_MS_MAX } from '../lib/timers.ts'
 import { LATEST } from '../model/offset-marks.ts'
@@ -93,6 +94,8 @@ export function joinGroup(
   if (protocol !== undefined) checkChoice('protocol', protocol, ['consumer', 'classic'])
   if (instanceId === '') throw new TypeError('instanceId is empty')
   if (maxAttempts !== undefined) checkWholeNumber('maxAttempts', maxAttempts, 1, Number.MAX_SAFE_INTEGER)
+  const problem = deadLetterTopic === undefined ? null : validateTopicName(deadLetterTopic)
+  if (problem !== null) throw new TypeError(`deadLetterTopic: ${problem}`)
   if (given.topics.includes(deadLetterTopic!))
     throw new TypeError(`deadLetterTopic is ${deadLetterTopic}, which is among topics`)
 
@@ -198,10 +201,12 @@ class GroupMember implements Driver {
   async lag(): Promise<PartitionLag[]> {
     const isolationLevel = ISOLATION_LEVELS[this.#settings.isolation]
     const { partitions } = this.#reading
-    const asking = [...groupBy(partitions.values(), ({ leaders }) => leaders)].flatMap(([leaders, ofTopic]) =>
+    const present = [...partitions.values()].filter(({ leaders }) => !leaders.isMissing)
+    const asking = [...groupBy(present, ({ leaders }) => leaders)].flatMap(([leaders, ofTopic]) =>
       Array.from(
         groupBy(ofTopic, ({ partition }) => leaders.leadershipOf(partition).leaderId),
-        ([leaderId, led]) => leaders.atLeader(leaderId, (leader) => offsetsAt(leader, led, LATEST, { isolationLevel })),
+        ([leaderId, led]) =>
+          leaders.atLeader(leaderId, (leader) => offsetsAt(leader, led, LATEST, { isolationLevel }), 'any'),
       ),
     )
     const ends = (await Promise.all(asking)).flat()

@@ -13,7 +13,10 @@ import type { WorkOptions } from './working.ts'
 
 /** The options of `Log.close`. */
 export interface CloseOptions {
-  /** After this time it waits no longer for handlers, transactions and brokers, and rejects if anything was left undone. */
+  /**
+   * After this time it waits no longer, and rejects if anything was left undone. Handlers are aborted two seconds earlier, or at
+   * half of a shorter limit, so that what they have finished can be committed.
+   */
   readonly timeoutMs?: number
 }
 

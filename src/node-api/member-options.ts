@@ -27,7 +27,7 @@ export interface MemberOptions {
   readonly concurrency?: number
   /** A handler that runs longer is aborted, its member leaves, and `closed` rejects. The default is five minutes. */
   readonly handlerTimeoutMs?: number
-  /** `close` waits this long for running handlers, and then aborts them. The default is ten seconds. */
+  /** `close` waits this long for running handlers, and then aborts them. The default is ten seconds, or the time limit of the log's `close`. */
   readonly closeTimeoutMs?: number
   /** Decodes each value by the schema that it names. */
   readonly schema?: boolean
@@ -36,7 +36,8 @@ export interface MemberOptions {
 }
 
 /** @internal */
-export interface MemberSettings extends Required<Omit<MemberOptions, 'onError'>> {
+export interface MemberSettings extends Required<Omit<MemberOptions, 'onError' | 'closeTimeoutMs'>> {
+  readonly closeTimeoutMs: number | undefined
   readonly onError: MemberOptions['onError']
   readonly deadLetterTopic?: string | undefined
 }
@@ -61,7 +62,7 @@ export function memberSettings(
 ): MemberSettings {
   checkOptions(call, options, { ...MEMBER_OPTIONS, ...kinds })
   const { group, topics, onError, concurrency = 1, schema = false } = options
-  const { handlerTimeoutMs = 300_000, closeTimeoutMs = 10_000 } = options
+  const { handlerTimeoutMs = 300_000, closeTimeoutMs } = options
   if (typeof group !== 'string' || group === '') throw new TypeError(`${call}: group is the id of a group`)
   const isTopic = (each: unknown) => typeof each === 'string' || isRegExp(each)
   if (!Array.isArray(topics) || topics.length === 0 || !topics.every(isTopic)) {
@@ -70,7 +71,7 @@ export function memberSettings(
   if (typeof handler !== 'function') throw new TypeError(`${call} takes a function as its second argument`)
   checkWholeNumber('concurrency', concurrency, 1, 10_000)
   checkWholeNumber('handlerTimeoutMs', handlerTimeoutMs, 1, TIMER_MS_MAX)
-  checkWholeNumber('closeTimeoutMs', closeTimeoutMs, 0, TIMER_MS_MAX)
+  if (closeTimeoutMs !== undefined) checkWholeNumber('closeTimeoutMs', closeTimeoutMs, 0, TIMER_MS_MAX)
   if (schema) schemas.requireRegistry()
   return { group, topics: [...new Set(topics)], concurrency, handlerTimeoutMs, closeTimeoutMs, schema, onError }
 }

@@ -64,11 +64,7 @@ const REPLY_IS_LAST = 'kafka_nest-is-disposed'
 
 /**
  * Calls a NestJS application's `@EventPattern` and `@MessagePattern` handlers for the records of their topics.
- *
- * ```ts
- * const strategy = new NestTransport({ bootstrap: '127.0.0.1:9092' }, { group: 'billing' })
- * const app = await NestFactory.createMicroservice(AppModule, { strategy })
- * ```
+ * Give it to `NestFactory.createMicroservice` as the option `strategy`.
  */
 export class NestTransport {
   /** Nest gives it the handlers that name no transport, and those that name Kafka's. */
@@ -181,12 +177,13 @@ async function resultsOf(returned: Promise<unknown>): Promise<unknown[]> {
   })
 }
 
-/** A request's error is its reply, so such a record is not retried. */
+/** A request's error is its reply, unless the handler asks for a retry. */
 async function reply(log: Log, request: ConsumedRecord, results: Promise<unknown[]>): Promise<void> {
   const headerOf = (name: string) => request.headers.findLast(({ key }) => key === name)?.value ?? null
   const correlation: LogHeader = { key: CORRELATION_ID, value: headerOf(CORRELATION_ID) }
   const ending: LogHeader[] = [{ key: REPLY_IS_LAST, value: Buffer.alloc(1) }]
   const values = await results.catch((error) => {
+    if (isRetriable(error)) throw error
     ending.push({ key: REPLY_ERROR, value: Buffer.from(textOf(error) ?? '') })
     return [] as unknown[]
   })
@@ -195,10 +192,33 @@ async function reply(log: Log, request: ConsumedRecord, results: Promise<unknown
   const topic = await log.topic(`${headerOf(REPLY_TOPIC)}`)
   const partition = headerOf(REPLY_PARTITION)
   for (const [i, value] of values.entries()) {
-    const headers = [correlation, ...(i === values.length - 1 ? ending : [])]
-    const record = { value: isUint8Array(value) ? value : textOf(value), headers }
+    const message = outgoingOf(value)
+    const own = Object.entries(message.headers ?? {}).map(([key, each]) => ({ key, value: bytesOf(each) }))
+    const headers = [...own, correlation, ...(i === values.length - 1 ? ending : [])]
+    const record = { key: bytesOf(message.key), value: bytesOf(message.value), headers }
     await topic.send(record, partition === null ? {} : { partition: Number(`${partition}`) })
   }
+}
+
+/** The class is known by its name, since nothing of Nest is imported. */
+function isRetriable(error: unknown): boolean {
+  for (let each = error; typeof each === 'object' && each !== null; each = Object.getPrototypeOf(each)) {
+    if (each.constructor?.name === 'KafkaRetriableException') return true
+  }
+  return false
+}
+
+/** As in Nest, a result with `key` or `value` is a whole message, and any other is its value. */
+function outgoingOf(result: unknown): { key?: unknown; value?: unknown; headers?: object } {
+  const isMessage = typeof result === 'object' && result !== null && ('key' in result || 'value' in result)
+  return isMessage ? result : { value: result }
+}
+
+function bytesOf(value: unknown): Uint8Array | string | null {
+  if (isUint8Array(value)) return value
+  const isInstance = typeof value === 'object' && value !== null && !Array.isArray(value)
+  const hasOwnText = isInstance && typeof value.toString === 'function' && value.toString !== Object.prototype.toString
+  return hasOwnText ? `${value}` : textOf(value)
 }
 
 function textOf(value: unknown): string | null {

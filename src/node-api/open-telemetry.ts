@@ -29,7 +29,7 @@ interface Api {
   }
   readonly trace: {
     getTracer(name: string): { startSpan(name: string, options: object, parent: Context): Span }
-    getSpanContext(context: Context): object | undefined
+    getSpanContext(context: Context): { readonly traceId: string } | undefined
     setSpan(context: Context, span: Span): Context
   }
   readonly ROOT_CONTEXT: Context
@@ -59,8 +59,11 @@ export function traceWithOpenTelemetry(given: OpenTelemetryApi): () => void {
 
   function onSend(send: SendTrace): void {
     const { topic, headers } = send
-    // A record that is passed on outside any span stays in the trace that it came with.
-    const parent = trace.getSpanContext(context.active()) === undefined ? contextIn(headers) : context.active()
+    // A record that is passed on, as by `forward` or as a dead letter, stays in the trace that it came with.
+    const carried = contextIn(headers)
+    const traceId = trace.getSpanContext(carried)?.traceId
+    const isActive = traceId === undefined || traceId === trace.getSpanContext(context.active())?.traceId
+    const parent = isActive ? context.active() : carried
     const span = tracer.startSpan(`send ${topic}`, { kind: PRODUCER, attributes: attributesOf('send', topic) }, parent)
     spans.set(send, span)
 

@@ -2,12 +2,14 @@
 import {
   EngineClosedError,
   type EngineError,
+  HandlerTimeoutError,
   InvalidTopicError,
   inDoubt,
   SendTimeoutError,
   TransactionError,
   withUnstored,
 } from '../client/log/errors.ts'
+import type { Accumulator } from '../client/producer/accumulator.ts'
 import { watchUntilClosed } from '../client/producer/exit-notice.ts'
 import { IdempotentIdentity } from '../client/producer/identity.ts'
 import { accumulatorWithin, Sender, type SenderOptions } from '../client/producer/sender.ts'
@@ -53,6 +55,8 @@ export interface RemoteSettings {
   readonly codec?: number
   readonly onNotice?: ((message: string) => void) | undefined
   readonly beforeJoin?: ConsumerContext['beforeJoin']
+  /** The engine appends through this one, and not through its client. */
+  readonly engineAccumulator?: Accumulator
 }
 
 /** @internal */
@@ -92,11 +96,15 @@ export class RemoteLog implements Log {
     // Fetched records have their own half, so that they cannot keep a handler from sending.
     const bytesMax = Math.floor(memoryBytes / 2)
     const topic = async (name: string) => new Topic(await this.partsOf(name))
-    this.#context = { router, schemas, beforeJoin, topic, budget: { bytesMax, usedBytes: 0 }, open: new Set() }
-    this.#sending = { router, codec, timeoutMs: sendTimeoutMs, accumulator: accumulatorWithin(bytesMax) }
+    const accumulator = accumulatorWithin(bytesMax)
+    const accumulators = [accumulator, settings.engineAccumulator ?? []].flat()
+    const budget = { bytesMax, usedBytes: 0 }
+    const isRemote = settings.engineAccumulator === undefined
+    this.#context = { router, isRemote, schemas, accumulators, beforeJoin, topic, budget, open: new Set() }
+    this.#sending = { router, codec, timeoutMs: sendTimeoutMs, accumulator }
     this.#sender = new Sender(this.#sending, new IdempotentIdentity(router))
     this.opening = new Opening(router, router.closed, sendTimeoutMs)
-    this.admin = new Admin(router, dial, { clientId, security: bootstrap[0]?.security })
+    this.admin = new Admin(router, dial, { clientId, security: bootstrap[0]?.security }, (name) => this.#refresh(name))
     this.#unwatch = watchUntilClosed(this.#sending.accumulator)
   }
 
@@ -114,8 +122,7 @@ export class RemoteLog implements Log {
       })
     const topic = new Topic<Value>({ ...(await this.partsOf(name)), encode })
     // The topic may have grown, or have been created again, since it was first opened.
-    if (partitions !== undefined && partitions !== topic.partitions)
-      await this.opening.retry(name, async () => (await this.#leaders.get(name)!).refresh())
+    if (partitions !== undefined && partitions !== topic.partitions) await this.#refresh(name)
     if (partitions !== undefined && partitions !== topic.partitions)
       throw new InvalidTopicError(`${name} has ${topic.partitions} partitions, not ${partitions}`)
     return topic
@@ -130,7 +137,6 @@ export class RemoteLog implements Log {
   }
 
   work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
-    this.#sending.accumulator.forgetClock()
     return work(this.#joining, options, handler)
   }
 
@@ -166,6 +172,7 @@ export class RemoteLog implements Log {
     const timeoutMs = closeTimeoutOf(options)
     this.#closed ??= this.#close()
     if (timeoutMs !== undefined && !this.#context.router.closed.aborted) {
+      for (const consumer of this.#context.open) consumer.limitClosing(timeoutMs)
       const timer = setTimeout(() => this.#overdue.abort(), timeoutMs)
       this.#context.router.closed.addEventListener('abort', () => clearTimeout(timer))
     }
@@ -206,6 +213,10 @@ export class RemoteLog implements Log {
       decode: (record) => this.#context.schemas.decode(name, record),
       readsOf: ({ partition }, isolation) => new LeaderReads(leaders, partition, isolation, this.#check),
     }
+  }
+
+  async #refresh(name: string): Promise<void> {
+    await this.opening.retry(name, async () => (await this.#leaders.get(name))?.refresh())
   }
 
   /** A producer is never dropped, because it would forget that it is fenced. */
@@ -252,6 +263,10 @@ export class RemoteLog implements Log {
     if (unreported !== null) throw unreported
     if (hasTransaction) throw inDoubt(new TransactionError('the time limit of close has passed during a transaction'))
     for (const end of ends) if (end.status === 'rejected') throw end.reason
+    const abortedCount = consumers.reduce((sum, { abortedCount }) => sum + abortedCount, 0)
+    if (abortedCount > 0) {
+      throw new HandlerTimeoutError(`the time limit of close has passed, and handlers were aborted: ${abortedCount}`)
+    }
   }
 }
 

@@ -3,6 +3,7 @@ import type { EventEmitter } from 'node:events'
 import { FencedError } from '../client/log/errors.ts'
 import type { Notify } from '../client/routing/retries.ts'
 import { realClock } from '../lib/real-env.ts'
+import { stackOf } from './failure-text.ts'
 import type { FailurePlace, MemberSettings } from './member-options.ts'
 
 /** One partition of a topic. */
@@ -92,15 +93,15 @@ export class Reports {
     const what = offset === null ? 'offsets.load' : `the handler of offset ${offset}`
     const others = this.#omittedCount > 0 ? `, as have ${this.#omittedCount} without a notice` : ''
     this.#omittedCount = 0
-    this.notify(`${topic}-${partition}: ${what} has failed${others}: ${(error as Error)?.stack ?? error}`)
+    this.notify(`${topic}-${partition}: ${what} has failed${others}: ${stackOf(error)}`)
   }
 
-  /** A listener only watches, so its error does not end the consumer. */
+  /** A listener only watches, so neither its error nor its rejection ends the consumer. */
   #emit<Name extends keyof ConsumerEvents>(name: Name, argument: ConsumerEvents[Name][0]): void {
-    try {
-      ;(this.#events as EventEmitter).emit(name, argument)
-    } catch (error) {
-      this.notify(`a listener of ${name} has failed: ${(error as Error)?.stack ?? error}`)
+    const events = this.#events as EventEmitter
+    for (const listener of events.rawListeners(name)) {
+      const call = async () => listener.call(events, argument)
+      call().catch((error) => this.notify(`a listener of ${name} has failed: ${stackOf(error)}`))
     }
   }
 }

@@ -83,9 +83,10 @@ export class Schemas {
     for (const url of this.#urls) {
       try {
         const { status, result } = await callRegistry(url, this.#security, 'GET', path)
-        if (status === 200) return result
-        isUnknown ||= status === 404
-        failures.push(`${url.origin}: ${result.message} (${result.error_code ?? status})`)
+        // A gateway before the registry may respond in its place, with any status.
+        if (status === 200 && typeof result.schema === 'string') return result
+        isUnknown ||= Math.floor(result.error_code / 100) === 404
+        failures.push(`${url.origin}: ${result.message ?? 'no schema'} (${result.error_code ?? status})`)
       } catch (error) {
         failures.push(`${url.origin}: ${(error as Error).message || (error as NodeJS.ErrnoException).code}`)
       }

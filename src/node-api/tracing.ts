@@ -50,10 +50,10 @@ export async function traceSend<Given extends RecordInput<unknown>>(
   const headers = record?.headers ?? []
   if (typeof record !== 'object' || record === null || !Array.isArray(headers)) return send(record)
   const trace: SendTrace = { topic, headers: [...headers] }
-  return sendChannel.tracePromise(
-    () => send({ ...record, headers: trace.headers }),
-    trace,
-  ) as unknown as Promise<SentRecord>
+  // The record's class may have these as getters, which a spread leaves out.
+  const { key, value, timestamp } = record
+  const sendTraced = () => send({ ...record, key, value, timestamp, headers: trace.headers })
+  return sendChannel.tracePromise(sendTraced, trace) as unknown as Promise<SentRecord>
 }
 
 /** @internal */

@@ -14,10 +14,12 @@ import { Queue } from '../lib/queue.ts'
 import { realClock } from '../lib/real-env.ts'
 import { clearTimeout, setTimeout } from '../lib/timers.ts'
 import { AcknowledgeType, DELIVER_AT_HEADER } from '../model/acknowledge-type.ts'
-import { failureOf } from '../model/open-records.ts'
 import type { ConsumerContext, Driver, PartitionLag } from './consumer.ts'
+import { type DeliveryLimit, USUAL_DELIVERY_LIMIT } from './delivery-limit.ts'
+import { failureOf } from './failure-text.ts'
 import { type AcquiredJob, type Job, jobOf, type Verdict } from './job.ts'
 import type { Handler, MemberSettings } from './member-options.ts'
+import type { QueueStart } from './queue-start.ts'
 import type { Reports } from './reports.ts'
 import { handleChannel, traceHandler } from './tracing.ts'
 
@@ -27,16 +29,12 @@ const EARLY_MS = 1000
 const BACKOFF_FACTOR = 4
 const BACKOFF_MS_MAX = 300_000
 const REGISTRY_RETRY_MS = 1000
-/** This is the default of `share.delivery.count.limit`. */
-const USUAL_DELIVERY_LIMIT = 5
-/** An operator may change the limit, so it is read again this often while jobs fail. */
-const LIMIT_AGE_MS_MAX = 1000
 
 export interface WorkerSettings extends MemberSettings {
   readonly prefetch: number
   readonly backoffMs: number
-  /** The group's limit of deliveries. It is null if it cannot be read. */
-  readonly deliveryLimit: { readonly first: number | null; read(): Promise<number | null> }
+  readonly queueStart: QueueStart | null
+  readonly deliveryLimit: DeliveryLimit
 }
 
 export class Worker implements Driver, ShareTaker {
@@ -53,11 +51,12 @@ export class Worker implements Driver, ShareTaker {
   readonly #slice: TimeSlice
   readonly #cooling: Cooling
   readonly #stopping = new AbortController()
-  #deliveryLimit: number | null
-  #limitReadMs = realClock.nowMs()
+  readonly #limit: DeliveryLimit
   #isPaused = false
   /** No further handler begins, whatever that costs the waiting jobs. */
   #isHalted = false
+  /** The program waits for the group's start offsets, so even a paused worker fetches. It runs no job for that. */
+  #needsStart = false
   #hasReportedEarly = false
   #onDrained: (() => void) | null = null
 
@@ -73,7 +72,7 @@ export class Worker implements Driver, ShareTaker {
     this.#topics = topics
     this.#reports = reports
     this.#handler = handler
-    this.#deliveryLimit = settings.deliveryLimit.first
+    this.#limit = settings.deliveryLimit
     this.#slice = new TimeSlice(context.router)
     this.#cooling = new Cooling(settings.concurrency, () => this.#dispatch())
     this.#reading = new ShareReading(context.router, settings.group, topics, this)
@@ -90,7 +89,12 @@ export class Worker implements Driver, ShareTaker {
   /** A group without a start offset gets one with its first fetch. */
   async isReady(): Promise<boolean> {
     if (this.#topics.size === 0) return true
-    return this.#reading.isAssigned && (this.#isPaused || (await this.lag()).every(({ offset }) => offset !== null))
+    if (!this.#reading.isAssigned) return false
+    const lacksStart = (await this.lag()).some(({ offset }) => offset === null)
+    // A paused worker that holds a job cannot fetch again.
+    this.#needsStart = lacksStart && !(this.#isPaused && this.#waiting.length > 0)
+    this.#reading.wake()
+    return !this.#needsStart
   }
 
   async lag(): Promise<PartitionLag[]> {
@@ -133,7 +137,8 @@ export class Worker implements Driver, ShareTaker {
     const { concurrency, prefetch } = this.#settings
     const { usedBytes, bytesMax } = this.#context.budget
     const heldCount = this.#running.size + this.#waiting.length
-    if (this.#isPaused || (heldCount > 0 && usedBytes >= bytesMax)) return 0
+    if (this.#isPaused) return this.#needsStart && heldCount === 0 ? 1 : 0
+    if (heldCount > 0 && usedBytes >= bytesMax) return 0
     return concurrency + prefetch - heldCount - this.#cooling.count
   }
 
@@ -144,6 +149,10 @@ export class Worker implements Driver, ShareTaker {
     }
     this.#slice.begin()
     this.#dispatch()
+  }
+
+  startOf(topicId: string, partition: number): number | undefined {
+    return this.#settings.queueStart?.proposalFor(topicId, partition)
   }
 
   drain(): Promise<void> {
@@ -159,13 +168,13 @@ export class Worker implements Driver, ShareTaker {
 
   #dispatch(): void {
     const isStopping = this.#stopping.signal.aborted
-    const isHalted = this.#isHalted || (isStopping && this.#isPaused)
+    const isPaused = this.#isPaused && !isStopping
     const placeCount = this.#settings.concurrency - (isStopping ? 0 : this.#cooling.count)
     while (this.#waiting.length > 0) {
       const { isLost, mayBeUncounted } = this.#waiting.peek()!.lock
-      if (isLost || isHalted || (mayBeUncounted && (isStopping || this.#isPaused)))
+      if (isLost || this.#isHalted || (mayBeUncounted && (isStopping || isPaused)))
         this.#giveBack(this.#waiting.shift()!)
-      else if (!this.#isPaused && this.#running.size < placeCount) void this.#run(this.#waiting.shift()!)
+      else if (!isPaused && this.#running.size < placeCount) void this.#run(this.#waiting.shift()!)
       else break
     }
     if (this.#running.size === 0) this.#onDrained?.()
@@ -183,6 +192,7 @@ export class Worker implements Driver, ShareTaker {
       const job = this.#settings.schema ? await this.#decoded(given, signal) : given
       if (realClock.nowMs() > this.#slice.endMs) await this.#slice.next()
       if (job !== null && !signal.aborted) await this.#handle(job, acquired, signal)
+      if (verdict.type === AcknowledgeType.Release) await this.#limit.refresh()
       // A handler may return early when it is aborted.
       if (job === null || signal.aborted) this.#giveBack(acquired)
       else this.#onReturned(acquired, verdict)
@@ -232,6 +242,7 @@ export class Worker implements Driver, ShareTaker {
     const { topic, partition, record } = acquired
     this.#cooling.onFailure()
     await this.#report(error, { topic, partition, offset: record.offset })
+    await this.#limit.refresh()
     const { backoffMs } = this.#settings
     const waitMs = Math.min(
       backoffMs * BACKOFF_FACTOR ** (record.deliveryCount - 1),
@@ -279,26 +290,20 @@ export class Worker implements Driver, ShareTaker {
     const { topic, partition, record, lock } = acquired
     this.#context.budget.usedBytes -= bytesOf(acquired)
     lock.onLost = null
-    if (error !== undefined && lock.mayBeUncounted) lock.failure = failureOf(error)
+    if (lock.mayBeUncounted && (error !== undefined || delayMs > 0))
+      lock.report(error === undefined ? '' : failureOf(error))
     const isCounted = type === AcknowledgeType.Release && !lock.isLost && !(lock.isUnattempted && lock.mayBeUncounted)
-    const isLast = isCounted && this.#isLastDelivery(record.deliveryCount)
-    lock.settle(type, realClock.nowMs() + (isLast && this.#deliveryLimit !== null ? 0 : delayMs))
+    const isLast = isCounted && this.#limit.isReachedBy(record.deliveryCount)
+    lock.settle(type, realClock.nowMs() + (isLast && this.#limit.isKnown ? 0 : delayMs))
+    if (lock.isLost && this.#limit.isReachedBy(record.deliveryCount)) {
+      const job = `${topic}-${partition}: offset ${record.offset}`
+      this.#reports.notify(`${job} has lost its lock in its last delivery, so the broker may have given it up`)
+    }
     if (!isLast && type !== AcknowledgeType.Reject) return
 
-    const unless = this.#deliveryLimit === null ? `, unless the group allows more than ${USUAL_DELIVERY_LIMIT}` : ''
+    const unless = this.#limit.isKnown ? '' : `, unless the group allows more than ${USUAL_DELIVERY_LIMIT}`
     const fate = isLast ? `and is dropped if the group has no dead-letter topic${unless}` : null
     this.#reports.onGivenUp({ topic, partition, offset: record.offset, attempts: record.deliveryCount, error }, fate)
-  }
-
-  #isLastDelivery(deliveryCount: number): boolean {
-    if (realClock.nowMs() - this.#limitReadMs > LIMIT_AGE_MS_MAX) void this.#readLimit()
-    return deliveryCount >= (this.#deliveryLimit ?? USUAL_DELIVERY_LIMIT)
-  }
-
-  async #readLimit(): Promise<void> {
-    this.#limitReadMs = Number.POSITIVE_INFINITY
-    this.#deliveryLimit = await this.#settings.deliveryLimit.read().catch(() => this.#deliveryLimit)
-    this.#limitReadMs = realClock.nowMs()
   }
 
   #noteIfEarly({ headers }: Job<unknown>): void {

@@ -3,13 +3,13 @@ import { RefusedError } from '../client/client.ts'
 import { isTransient } from '../client/routing/retries.ts'
 import type { Topics } from '../client/routing/topic-leaders.ts'
 import { checkWholeNumber } from '../config/options.ts'
-import { realClock } from '../lib/real-env.ts'
 import { TIMER_MS_MAX } from '../lib/timers.ts'
 import { Consumer, type ConsumerContext } from './consumer.ts'
+import { DeliveryLimit } from './delivery-limit.ts'
 import type { Job } from './job.ts'
 import { type Handler, type MemberOptions, memberSettings } from './member-options.ts'
-import type { Opening } from './opening.ts'
-import { beginQueueAt } from './queue-start.ts'
+import { namedValues, type Opening } from './opening.ts'
+import { QueueStart } from './queue-start.ts'
 import type { Reports } from './reports.ts'
 import { Worker } from './worker.ts'
 
@@ -29,37 +29,36 @@ const DELIVERY_LIMIT = 'share.delivery.count.limit'
 
 /** @internal */
 export function work<Value>(context: ConsumerContext, options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
-  const calledMs = Math.floor(realClock.wallMs())
   const settings = memberSettings('work', context.schemas, options, WORK_OPTIONS, handler)
   const { prefetch = 0, backoffMs = 1000, config } = options
   checkWholeNumber('prefetch', prefetch, 0, 10_000)
   checkWholeNumber('backoffMs', backoffMs, 0, TIMER_MS_MAX)
   const { group } = settings
+  const queueStart = new QueueStart(context, settings)
 
   async function beginWithCall(reset: string | null | undefined, topics: Topics, opening: Opening, reports: Reports) {
-    if (reset === undefined) {
-      reports.notify(
-        'its configs cannot be read, so a new group may begin only with the jobs after ready(): allow DescribeConfigs on it',
-      )
-    }
-    if (reset !== 'latest') return
+    if (reset !== 'latest' && reset !== undefined) return null
+    // Where the config cannot be read, it may say `earliest`. A leader takes a mere proposal only if it does not.
     await opening
-      .retry(`group ${group}`, () => beginQueueAt(context.router, group, topics, calledMs))
-      .catch((error) => reports.notify(`if it is new, it begins only with the jobs after ready(): ${refusalOf(error)}`))
+      .retry(`group ${group}`, () => queueStart.prepare(topics, reset === 'latest'))
+      .catch((error) =>
+        reports.notify(`if it is new, it may begin only with the jobs after ready(): ${refusalOf(error)}`),
+      )
+    return queueStart
   }
 
   return new Consumer(context, settings, {
     isShared: true,
+    afterStart: () => queueStart.endWatch(),
     async start(topics, opening, reports) {
       if (config !== undefined) await opening.configureGroup(group, config, [...topics.values()])
       const readConfigs = () => opening.groupConfigs(group).catch((error) => void refusalOf(error))
       const configs = await readConfigs()
-      await beginWithCall(configs?.get(OFFSET_RESET), topics, opening, reports)
-      const deliveryLimit = {
-        first: limitIn(configs),
-        read: async () => limitIn(await readConfigs()),
-      }
-      const all = { ...settings, prefetch, backoffMs, deliveryLimit }
+      // The broker that has responded may not have the worker's own configs yet, and `latest` would then skip the backlog.
+      for (const { name, value } of namedValues(config ?? {})) configs?.set(name, value)
+      const start = await beginWithCall(configs?.get(OFFSET_RESET), topics, opening, reports)
+      const deliveryLimit = new DeliveryLimit(limitIn(configs), async () => limitIn(await readConfigs()))
+      const all = { ...settings, prefetch, backoffMs, deliveryLimit, queueStart: start }
       return new Worker(context, all, topics, reports, handler as Handler<Job<unknown>>)
     },
   })

@@ -165,8 +165,14 @@ function firstAcquirable(records: Records, fromOffset: number): number {
 }
 
 /** With backoff, delays, key order or dead letters, the window counts acquired records. Otherwise the waiting ones would stop the rest. */
-function canWait({ settings }: Records): boolean {
-  return settings.retryBackoffMs > 0 || settings.delayMsMax > 0 || settings.isOrderedByKey || settings.hasDeadLetters
+function canWait({ settings, hasMemberBackoff }: Records): boolean {
+  return (
+    hasMemberBackoff ||
+    settings.retryBackoffMs > 0 ||
+    settings.delayMsMax > 0 ||
+    settings.isOrderedByKey ||
+    settings.hasDeadLetters
+  )
 }
 
 function hasRoom(records: Records): boolean {

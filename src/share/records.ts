@@ -40,6 +40,8 @@ export class Records {
   deliveredCount = 0
   /** The number of offsets that have left the log before they were settled. */
   lostCount = 0
+  /** A member has renewed the lock of a record that it will release, so it waits out backoffs of its own. */
+  hasMemberBackoff = false
   /** The stored ranges from the window's end on. */
   readonly ahead: StateBatches
   readonly #keys: KeyOrder

@@ -127,7 +127,8 @@ export class SharePartition {
       return
     }
     let hasChanged = false
-    for (const { firstOffset, lastOffset, acknowledgeTypes: types, isUnattempted } of batches) {
+    for (const { firstOffset, lastOffset, acknowledgeTypes: types, isUnattempted, failure } of batches) {
+      if (typeof failure === 'string' && types[0] === AcknowledgeType.Renew) this.#records.hasMemberBackoff = true
       for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
         const slot = window.slotFrom(offset)
         const type = types[types.length === 1 ? 0 : offset - firstOffset]!

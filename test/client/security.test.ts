@@ -122,7 +122,7 @@ test.each<[string, Listener, ClientOptions, RegExp]>([
 test.each<[object, string]>([
   [{ tls: { ca: 'ca.pem' } }, 'pass the contents of the file'],
   [{ tls: { cert: '-----BEGIN CERTIFICATE-----' } }, 'both cert and key'],
-  [{ tls: { rejectUnauthorized: false } }, 'has no option rejectUnauthorized'],
+  [{ tls: { verify: false } }, 'has no option verify'],
   [{ ssl: true }, 'has no option ssl'],
   [{ sasl: { ...alice, mechanism: 'plain' } }, 'sasl.mechanism must be PLAIN'],
   [{ sasl: { mechanism: 'PLAIN', username: 'alice' } }, 'needs a username and a password'],

@@ -108,8 +108,11 @@ test.each([true, false])(
     })
 
     const retry = () => api('retry-job', { group: name, partition: 0, offset: 1 })
-    expect(await retry()).toEqual({ status: 200, partition: 0, offset: 3 })
-    expect(await retry()).toEqual({ status: 400, error: 'the job has been retried already' })
+    // The button is clicked twice.
+    expect((await Promise.all([retry(), retry()])).sort((a, b) => a.status - b.status)).toEqual([
+      { status: 200, partition: 0, offset: 3 },
+      { status: 400, error: 'the job has been retried already' },
+    ])
     expect((await jobsOf(name, 'dead')).map(({ message }) => message.offset)).toEqual([0, 2])
 
     expect(await millrace(`group redrive ${name}`, `127.0.0.1:${broker.port}`)).toContain('exit 0')

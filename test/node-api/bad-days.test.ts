@@ -8,7 +8,7 @@ import { afterAll, expect, onTestFinished, test } from 'vitest'
 import type { ConnectOptions, HandleTrace, SendTrace } from '../../src/node-api/index.ts'
 import { freePort } from '../kit/ports.ts'
 import { until } from '../kit/until.ts'
-import { Cluster, connect, EARLIEST, fill, gate, QUICK_GROUPS, SESSION_MS, upTo } from './package.ts'
+import { Cluster, connect, EARLIEST, fill, gate, QUICK_GROUPS, SESSION_MS, upTo, valuesIn } from './package.ts'
 
 const registryAddress = `127.0.0.1:${await freePort()}`
 const registry = `http://${registryAddress}`
@@ -42,6 +42,18 @@ test.each(['Fetch', 'ListOffsets', 'ShareFetch'] as const)(
     expect(fault.hits).toBe(1)
   },
 )
+
+test.each([
+  ['Metadata', 'LEADER_NOT_AVAILABLE'],
+  ['ConsumerGroupHeartbeat', 'GROUP_MAX_SIZE_REACHED'],
+] as const)('a consumer starts after %s has failed with %s', async (api, error) => {
+  const { log, topic, member } = await fresh()
+  await fill(topic, 3)
+  const fault = await cluster.failNext(api, error)
+  const consumer = log.consume(member, () => {})
+  await Promise.race([consumer.closed, until(() => consumer.stats().handled === 3)])
+  expect(fault.hits).toBe(1)
+})
 
 test('a topic that is created again is read from its first record', async () => {
   const { log, name, topic, member } = await fresh()
@@ -103,7 +115,8 @@ test('an outage of the registry uses up no delivery', async () => {
   let failuresLeft = 3
   const flaky = createServer(async (request, response) => {
     response.setHeader('content-type', 'application/json')
-    if (failuresLeft-- > 0) response.writeHead(503).end()
+    // A gateway has no route to the registry for a while.
+    if (failuresLeft-- > 0) response.writeHead([200, 404, 503][failuresLeft]!).end('{}')
     else response.end(await (await fetch(registry + request.url)).text())
   })
   await once(flaky.listen(0, '127.0.0.1'), 'listening')
@@ -185,4 +198,157 @@ test('a consumer of many partitions opens a new fetch session when the broker ha
   await cluster.restart(1)
   for (const partition of upTo(8)) await fill(topic, 1, partition)
   await until(() => consumer.stats().handled >= 16)
+})
+
+test('a worker with a pattern gets the first jobs of a later topic', async () => {
+  const { log, name } = await fresh()
+  const worker = log.work({ group: name, topics: [new RegExp(`^${name}($|-)`)] }, () => {})
+  await worker.ready()
+  await fill(await log.topic(`${name}-later`, { partitions: 1 }), 10)
+  await expect.poll(() => worker.stats().handled).toBe(10)
+})
+
+test('a worker that brings a new topic into a running group gets the jobs since its call, and no older one', async () => {
+  const { log, name, member } = await fresh()
+  await log.work(member, () => {}).ready()
+  const added = await log.topic(`${name}-added`, { partitions: 1 })
+  await added.send({ value: 'old', timestamp: Date.now() - 1000 })
+  const seen: string[] = []
+  log.work({ group: name, topics: [name, added.name] }, ({ value }) => seen.push(`${value}`))
+  await added.send({ value: 'new' })
+  await expect.poll(() => seen).toEqual(['new'])
+})
+
+test.each(['thrown', 'released'])('a job that waits after it was %s does not stop the jobs behind it', async (how) => {
+  const { log, topic, member } = await fresh()
+  await fill(topic, 3000)
+  let count = 0
+  log.work({ ...member, config: EARLIEST, prefetch: 200, backoffMs: 300_000 }, (job) => {
+    if (job.offset > 0) count++
+    else if (how === 'released') job.release({ delayMs: 300_000 })
+    else throw Object.create(null)
+  })
+  await expect.poll(() => count).toBe(2999)
+})
+
+test('the time limit of close aborts a handler, says so, and uses up no delivery', async () => {
+  const { log, topic, member } = await fresh()
+  await fill(topic, 1)
+  const options = { ...member, config: EARLIEST }
+  const worker = log.work(options, (_, signal) => once(signal, 'abort'))
+  await until(() => worker.stats().running === 1)
+  await expect(log.close({ timeoutMs: 3000 })).rejects.toThrow('handlers were aborted: 1')
+
+  const deliveries: number[] = []
+  const next = await fresh()
+  next.log.work(options, ({ deliveryCount }) => deliveries.push(deliveryCount))
+  await expect.poll(() => deliveries).toEqual([1])
+})
+
+test('a record that is too large for the dead-letter topic gets a letter without its copy', async () => {
+  const { log, name, topic, member } = await fresh()
+  const letters = await log.topic(`${name}.dead`, { partitions: 1, config: { 'max.message.bytes': 2000 } })
+  await topic.send({ value: 'x'.repeat(5000) })
+  const consumer = log.consume({ ...member, maxAttempts: 1, deadLetterTopic: letters.name }, () => {
+    throw new Error('it is malformed')
+  })
+  consumer.on('givenUp', () => Promise.reject(new Error('a listener fails too')))
+  await once(consumer, 'givenUp')
+  expect(await valuesIn(letters)).toEqual(['null'])
+})
+
+test('paused partitions that fill the memory do not stop another one', async () => {
+  const { log, name, topic, member } = await fresh({ memoryBytes: 8 << 20 }, 9)
+  const paused = upTo(8).map((partition) => ({ topic: name, partition }))
+  const value = Buffer.alloc(300_000)
+  for (const { partition } of paused) await topic.appendMany(partition, [{ value }, { value }, { value }])
+  const seen: number[] = []
+  const consumer = log.consume(member, ({ partition }) => {
+    seen.push(partition)
+    if (partition < 8) consumer.pausePartition({ topic: name, partition })
+  })
+  await until(() => seen.length === 8)
+  await fill(topic, 1, 8)
+  await expect.poll(() => seen.at(-1)).toBe(8)
+})
+
+test.each(['consumer', 'classic'] as const)('a seek outlasts a rebalance in the %s protocol', async (protocol) => {
+  const { log, name, topic, member } = await fresh({}, 2)
+  for (const partition of upTo(2)) await fill(topic, 3, partition)
+  const held = gate()
+  const again: number[] = []
+  const sought = new Set<number>()
+  const handler = async ({ partition, offset }: { partition: number; offset: number }) => {
+    if (sought.has(partition)) again.push(offset)
+    else if (offset === 2) {
+      sought.add(partition)
+      first.seek({ topic: name, partition }, 1)
+      await held.opened
+    }
+  }
+  const first = log.consume({ ...member, protocol, concurrency: 2 }, handler)
+  await until(() => sought.size === 2)
+  log.consume({ ...member, protocol }, handler)
+  await until(async () => (await log.admin.describeGroup(name)).members.length === 2)
+  held.open()
+  await expect.poll(() => [...again].sort()).toEqual([1, 1, 2, 2])
+})
+
+test('a record that is given up is committed, although transactions commit the others', async () => {
+  const { log, name, topic, member } = await fresh()
+  await fill(topic, 3)
+  const consumer = log.consume({ ...member, maxAttempts: 1 }, async (record) => {
+    if (record.offset === 2) throw new Error('it is malformed')
+    await log.transaction(name, (tx) => tx.consumed(record))
+  })
+  await once(consumer, 'givenUp')
+  await consumer.close()
+  expect((await log.admin.describeGroup(name)).offsets).toMatchObject([{ offset: 3 }])
+})
+
+test('ready() resolves only when the end at which a new group begins is committed', async () => {
+  const { log, name, topic, member } = await fresh()
+  await fill(topic, 3)
+  await log.consume({ ...member, from: 'end' }, () => {}).ready()
+  expect((await log.admin.describeGroup(name)).offsets).toMatchObject([{ offset: 3 }])
+})
+
+test('a batch that is given up repeats no record that a transaction has committed', async () => {
+  const { log, name, topic, member } = await fresh()
+  const output = await log.topic(`${name}.out`, { partitions: 1 })
+  await fill(topic, 5)
+  log.consumeBatches({ ...member, maxAttempts: 1 }, async ({ records }) => {
+    for (const record of records) {
+      await log.transaction(name, (tx) => {
+        tx.consumed(record)
+        if (record.offset === 2) throw new Error('it is malformed')
+        tx.send(output.name, { value: record.value })
+      })
+    }
+  })
+  await expect.poll(() => valuesIn(output)).toEqual(['0', '1', '3', '4'])
+})
+
+test("a pattern's topic that has come while no worker ran begins at its first job", async () => {
+  const { log, name } = await fresh()
+  const member = { group: name, topics: [new RegExp(`^${name}($|-)`)] }
+  const first = log.work(member, () => {})
+  await first.ready()
+  await first.close()
+  await (await log.topic(`${name}-later`, { partitions: 1 })).send({ value: 'a job', timestamp: Date.now() - 1000 })
+  const next = log.work(member, () => {})
+  await expect.poll(() => next.stats().handled).toBe(1)
+})
+
+test('of workers that start together, the earliest call decides where the group begins', async () => {
+  const { log, topic, member } = await fresh()
+  const other = await fresh()
+  const seen: string[] = []
+  const handler = ({ value }: { value: Buffer | null }) => seen.push(`${value}`)
+  // The worker that is called first is slower to start.
+  await cluster.delayNext('DescribeConfigs', 200)
+  other.log.work(member, handler)
+  await topic.send({ value: 'between the calls' })
+  log.work(member, handler)
+  await expect.poll(() => seen).toEqual(['between the calls'])
 })

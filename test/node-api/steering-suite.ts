@@ -47,6 +47,35 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await consumer.close()
     })
 
+    test('ready() waits for a seek, and close commits one', async () => {
+      const { log, name, topic, member } = await fresh()
+      await fill(topic, 5)
+      const partition = { topic: name, partition: 0 }
+      const seen: number[] = []
+      const consumer = log.consume(member, ({ offset }) => seen.push(offset))
+      await until(() => seen.length === 5)
+      consumer.seek(partition, 'end')
+      await consumer.ready()
+      await fill(topic, 1)
+      await until(() => seen.length === 6)
+      consumer.seek(partition, 4)
+      await consumer.close()
+
+      const next = log.consume(member, ({ offset }) => seen.push(offset))
+      await expect.poll(() => seen).toEqual([0, 1, 2, 3, 4, 5, 4, 5])
+      await next.close()
+    })
+
+    test('a job that is sent after the call of work may have an earlier timestamp', async () => {
+      const { log, topic, member } = await fresh()
+      await topic.send({ value: 'before', timestamp: Date.now() - 5000 })
+      const seen: string[] = []
+      const worker = log.work(member, ({ value }) => seen.push(`${value}`))
+      await topic.send({ value: 'after', timestamp: Date.now() - 10_000 })
+      await expect.poll(() => seen).toEqual(['after'])
+      await worker.close()
+    })
+
     test('seek goes back and forth, and the next member resumes there', async () => {
       const { log, name, topic, member } = await fresh()
       await fill(topic, 10)

@@ -53,3 +53,8 @@ test.each([
   await validator.refresh()
   expect(problems).toEqual([expect.stringContaining(words)])
 })
+
+test('a token function that never resolves fails like an issuer that is away', async () => {
+  const login = { mechanism: 'OAUTHBEARER', token: () => new Promise<string>(() => {}) } as const
+  await expect(bearerTokenOf(login, 10)).rejects.toMatchObject({ name: 'TokenUnavailableError' })
+})

@@ -44,6 +44,8 @@ export class ShareFetchCall extends ShareCall {
   readonly #routes = new Map<number, PartitionRoute>()
   /** The shard of each visit that may be waiting, by the id of its order. */
   readonly #waits = new Map<number, number>()
+  /** By handle, the start offsets that the member proposes. */
+  #starts: Record<number, number> | undefined
   #hasNews = false
   #isCancelled = false
 
@@ -53,6 +55,7 @@ export class ShareFetchCall extends ShareCall {
     this.#forgotten = listOf(request.forgottenTopicsData).flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => ({ topicId, partition })),
     )
+    this.#noteStarts(request)
     const bytesMax = Math.min(maxBytes, context.fetchBytesMax)
     // As in Kafka, a limit of 0 bytes means no records, while any other lets the first batch exceed it.
     this.#room = { recordsMax: maxBytes === 0 ? 0 : maxRecords, bytesMax, rowsMax: RESPONSE_ROWS_MAX, isEmpty: true }
@@ -104,6 +107,19 @@ export class ShareFetchCall extends ShareCall {
   override finish(): void {
     for (const { part } of this.rows.values()) if (part !== null) this.context.release(part)
     this.clearCall()
+  }
+
+  #noteStarts({ topics }: ShareFetchRequest): void {
+    for (let i = 0; i < topics.count; i++) {
+      const { topicId, partitions } = topics.at(i)
+      for (let j = 0; j < partitions.count; j++) {
+        const { partitionIndex, beginsAt } = partitions.at(j)
+        const route = beginsAt < 0 ? undefined : this.context.routes.topicById(topicId)?.partitions[partitionIndex]
+        if (route === undefined) continue
+        this.#starts ??= {}
+        this.#starts[route.handle] = beginsAt
+      }
+    }
   }
 
   async #serve(connection: SessionConnection): Promise<number> {
@@ -195,7 +211,7 @@ export class ShareFetchCall extends ShareCall {
     const id = this.context.nextWaitId()
     const handles = isFull(this.#room) ? [] : routes.map(({ handle }) => handle)
     this.#waits.set(id, shard)
-    const order = { id, handles, room, isExact: this.#isExact, bytesMin, waitMs }
+    const order = { id, handles, starts: this.#starts, room, isExact: this.#isExact, bytesMin, waitMs }
     const { parts, isInterrupted } = await this.visit(shard, acknowledging, order)
     this.#waits.delete(id)
     if (isInterrupted) this.#room.recordsMax = 0

@@ -28,6 +28,8 @@ export interface AcquireOrder {
   /** It names the wait for `endWait`, and is unique among all shards. */
   readonly id: number
   readonly handles: readonly number[]
+  /** By handle, where the member wants a group without a start offset to begin. */
+  readonly starts?: Readonly<Record<number, number>> | undefined
   /** With null nothing is acquired: the response only says that the wait is over. */
   readonly room: Room | null
   readonly isExact: boolean

@@ -53,6 +53,17 @@ export interface ShareRow extends PartitionId {
   part: AcquiredPart | null
 }
 
+type Listed<Row> = Parameters<typeof listOf<Row>>[0]
+
+/** Both requests have these fields. */
+interface AcknowledgedTopic {
+  readonly topicId: PartitionId['topicId']
+  readonly partitions: Listed<{
+    readonly partitionIndex: number
+    readonly acknowledgementBatches: Listed<AcknowledgementBatch>
+  }>
+}
+
 /** The acknowledgements for one shard. */
 export type Acknowledging = { readonly row: ShareRow; readonly route: PartitionRoute }[]
 
@@ -76,7 +87,7 @@ export abstract class ShareCall extends Call {
     this.member = { groupId: request.groupId ?? '', memberId: request.memberId ?? '' }
     this.epoch = request.shareSessionEpoch
     this.isRenewAck = request.isRenewAck
-    for (const { topicId, partitions } of listOf(request.topics)) {
+    for (const { topicId, partitions } of listOf<AcknowledgedTopic>(request.topics)) {
       for (const { partitionIndex, acknowledgementBatches } of listOf(partitions)) {
         this.rowOf({ topicId, partition: partitionIndex }).batches = listOf(acknowledgementBatches).map((batch) => ({
           ...batch,

@@ -22,12 +22,16 @@ export class AssignedPartition<Each extends Item> implements TopicPartition {
   committed = -1
   /** The offset that the program has stored, if it stores them. */
   stored: number | null = null
+  /** The group is to go on here, after a seek or a record that is given up. It is set only while the partition stops. */
+  resumeMark: Mark | null = null
   /** Transactions commit its offsets, so a commit of the member could only set them back. */
   isTransactional = false
   /** No further handler begins. */
   isStopping = false
   isLost = false
   isPaused = false
+  /** With the order `batch`, each record before this offset gets a call of its own, which shows the one that fails. */
+  aloneUntil = 0
   isQueued = false
   runningCount = 0
   /** Its part of the memory budget. */
@@ -58,6 +62,7 @@ export class AssignedPartition<Each extends Item> implements TopicPartition {
 
   /** Everything before it is finished. */
   get mark(): Mark | null {
+    if (this.resumeMark !== null) return this.resumeMark
     const offset = this.position?.committable ?? null
     return offset === null ? null : (this.work.mark ?? { offset, epoch: this.position!.lastEpoch })
   }
@@ -65,7 +70,8 @@ export class AssignedPartition<Each extends Item> implements TopicPartition {
   /** The member has to commit this mark. It is null if nothing is due. */
   get uncommitted(): Mark | null {
     const { mark } = this
-    return this.isTransactional || mark?.offset === this.committed ? null : mark
+    const isOwnToCommit = !this.isTransactional || this.resumeMark !== null
+    return isOwnToCommit && mark?.offset !== this.committed ? mark : null
   }
 
   lose(reason?: unknown): void {

@@ -53,7 +53,7 @@ export class ClassicMember implements Member {
   async #heartbeat(coordinator: Client): Promise<boolean> {
     const { errorCode } = await coordinator.request(heartbeat, { ...this.#self, generationId: this.epoch })
     const hasOtherTopics = `${[...this.#options.topics.keys()]}` !== `${this.#topics}`
-    if (!isCurrent(errorCode) || hasOtherTopics || (await this.#findsAddedPartitions(coordinator))) this.target = null
+    if (!isCurrent(errorCode) || hasOtherTopics || (await this.#findsOtherPartitions(coordinator))) this.target = null
     return errorCode === ErrorCode.None || errorCode === ErrorCode.RebalanceInProgress
   }
 
@@ -67,10 +67,10 @@ export class ClassicMember implements Member {
   }
 
   /** Resolves to whether partitions were added since this member assigned them. */
-  async #findsAddedPartitions(coordinator: Client): Promise<boolean> {
+  async #findsOtherPartitions(coordinator: Client): Promise<boolean> {
     if (this.#assigned === null) return false
     const { topics, partitionCount } = this.#assigned
-    return countOf(await partitionsOf(coordinator, topics)) > partitionCount
+    return countOf(await partitionsOf(coordinator, topics)) !== partitionCount
   }
 
   async leave(): Promise<void> {

@@ -65,7 +65,6 @@ export class Fetcher<Each extends Item> {
   /** By name. A partition that got records moves to the end, so that the others come first in the next response. */
   readonly #sources = new Map<string, Source<Each>>()
   readonly #loop: FetchLoop<Source<Each>>
-  #heldBytes = 0
 
   constructor(options: FetcherOptions<Each>) {
     this.#options = options
@@ -73,7 +72,7 @@ export class Fetcher<Each extends Item> {
     this.#loop = new FetchLoop<Source<Each>>({
       sources: () => [...this.#sources.values()].filter(isFetchable),
       leaderOf,
-      isDue: ({ of, retryAtMs }, nowMs) => of.work.heldBytes < this.#aheadBytes && retryAtMs <= nowMs,
+      isDue: ({ of, retryAtMs }, nowMs) => retryAtMs <= nowMs && this.#wantsMore(of),
       round: (lane, due, resting) => this.#round(lane, due, resting),
       onRoundEnded: (due) => options.onFetched(due.map(({ of }) => of)),
       onFailure: (error) => options.onFailure(error),
@@ -103,7 +102,6 @@ export class Fetcher<Each extends Item> {
   charge(of: AssignedPartition<Each>): boolean {
     const added = (of.isLost ? 0 : of.work.heldBytes) - of.chargedBytes
     of.chargedBytes += added
-    this.#heldBytes += added
     this.#options.budget.usedBytes += added
     return added < 0
   }
@@ -125,13 +123,19 @@ export class Fetcher<Each extends Item> {
   /** Sends the requests that are due. */
   run(): void {
     const { bytesMax, usedBytes } = this.#options.budget
-    // A consumer that holds nothing may always fetch, so that a stuck one cannot stop the others.
-    if (usedBytes < bytesMax || this.#heldBytes === 0) this.#loop.run()
+    // A consumer that has nothing to handle may always fetch, so that neither a stuck one nor a paused partition stops it.
+    if (usedBytes < bytesMax || !this.#holdsWork()) this.#loop.run()
   }
 
-  /** A partition is fetched until it holds this much. */
-  get #aheadBytes(): number {
-    return Math.min(PARTITION_BYTES, this.#options.budget.bytesMax / 4 / this.#sources.size)
+  #holdsWork(): boolean {
+    for (const { of } of this.#sources.values()) if (of.chargedBytes > 0 && !of.isPaused) return true
+    return false
+  }
+
+  /** A paused partition only has to learn where it begins. */
+  #wantsMore({ isPaused, position, work }: AssignedPartition<Each>): boolean {
+    const aheadBytes = Math.min(PARTITION_BYTES, this.#options.budget.bytesMax / 4 / this.#sources.size)
+    return (!isPaused || position!.needsBounds) && work.heldBytes < aheadBytes
   }
 
   async #round(lane: FetchLane<Source<Each>>, due: Source<Each>[], resting: Source<Each>[]): Promise<void> {
@@ -212,6 +216,8 @@ export class Fetcher<Each extends Item> {
       source.retryAtMs = realClock.nowMs() + BACKOFF_MS
     } else if (errorCode === ErrorCode.CorruptMessage) {
       this.#giveUp(source, new Error('it is corrupt on the broker, and no replica has it: see millrace status'))
+    } else if (errorCode === ErrorCode.TopicAuthorizationFailed) {
+      this.#backOff(source, new RefusedError(errorCode, source.of.topic))
     } else if (errorCode !== ErrorCode.None) this.#backOff(source, new RefusedError(errorCode, null))
     else {
       source.failures.clear()

@@ -16,9 +16,9 @@ import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
 import type { Member } from './member.ts'
 import { commitAsMember } from './member-commits.ts'
-import type { Origin } from './partition-position.ts'
+import { NO_EPOCH, type Origin } from './partition-position.ts'
 import type { Item, Mark } from './partition-work.ts'
-import type { Start } from './positions.ts'
+import { offsetWithinLog, type Start } from './positions.ts'
 import type { Reading } from './reading.ts'
 
 /** This bounds what is handled twice after a crash. */
@@ -107,8 +107,18 @@ export class GroupReading<Each extends Item> {
   async isReady(): Promise<boolean> {
     if (this.#options.topics.size === 0) return true
     const isLocated = () =>
+      this.#sought.size === 0 &&
       this.#owned.filter(({ position }) => position?.needsBounds === false).length === this.member.target?.length
-    return isLocated() && (await this.member.isSettled()) && isLocated()
+    if (!isLocated()) return false
+    // Until its start is committed, a group that begins at the end would begin at a later end after a crash.
+    if (
+      this.#owned.some(({ committed, uncommitted, stored }) => committed < 0 && uncommitted !== null && stored === null)
+    ) {
+      this.#commitAtMs = 0
+      this.#reading.alarm.ring()
+      return false
+    }
+    return (await this.member.isSettled()) && isLocated()
   }
 
   /** The partition goes on at `start` once its running handlers have ended. Returns false if it is not this member's. */
@@ -177,12 +187,36 @@ export class GroupReading<Each extends Item> {
     const drained = this.#reading.stopped.aborted ? [] : this.#owned.filter(({ isDrained }) => isDrained)
     if (drained.length === 0 && realClock.nowMs() < this.#commitAtMs) return
     this.#commitAtMs = realClock.nowMs() + COMMIT_MS
+    const staying = new Set(drained.length === 0 ? [] : this.member.target?.map(nameOf))
+    await this.#markSeeks(drained.filter(({ name }) => !staying.has(name)))
     const isCommitted = await this.#commit()
     if (!isCommitted || drained.length > 0) this.#heartbeatAtMs = 0
     // The next heartbeat brings a consumer member's new epoch. A classic one has to join for it.
     if (!isCommitted && this.member instanceof ConsumerMember) return
     for (const partition of drained) this.#release(partition)
     this.#reconcile()
+  }
+
+  /** Returns the place that the program has sought, if the partition has not begun there, and it is not committed either. */
+  #pendingSeekOf({ name, position, resumeMark, committed }: AssignedPartition<Each>): Start | undefined {
+    if (this.#sought.has(name)) return this.#sought.get(name)
+    if (resumeMark !== null) return resumeMark.offset === committed ? undefined : { offset: resumeMark.offset }
+    return position?.offset === null ? position.sought : undefined
+  }
+
+  /** The next owner learns of a seek only by the commit. One that cannot be looked up stays pending, and is reported as dropped. */
+  async #markSeeks(leaving: readonly AssignedPartition<Each>[]): Promise<void> {
+    const marking = leaving.map(async (partition) => {
+      const start = this.#pendingSeekOf(partition)
+      if (start === undefined) return
+      const { isolation } = this.#reading.options
+      const offset = await offsetWithinLog(partition.leaders, partition.partition, { start, isolation })
+      partition.resumeMark = { offset, epoch: NO_EPOCH }
+      // A transaction may have committed since this member last did.
+      partition.committed = -1
+      if (this.#sought.get(partition.name) === start) this.#sought.delete(partition.name)
+    })
+    await Promise.all(marking.map((each) => each.catch(ignoreTransient)))
   }
 
   async #heartbeat(): Promise<void> {
@@ -231,28 +265,26 @@ export class GroupReading<Each extends Item> {
 
   #announce(owned: readonly AssignedPartition<Each>[]): void {
     const names = new Set(owned.map(({ name }) => name))
-    const revoked = [...this.#announced].filter(([name]) => !names.has(name))
-    const assigned = owned.filter(({ name }) => !this.#announced.has(name))
-    for (const [name] of revoked) {
+    const revoked = [...this.#announced.values()].filter((each) => !names.has(nameOf(each)))
+    const assigned = owned
+      .filter(({ name }) => !this.#announced.has(name))
+      .map(({ topic, partition }) => ({ topic, partition }))
+    for (const name of revoked.map(nameOf)) {
       this.#announced.delete(name)
-      this.#sought.delete(name)
+      if (!this.#sought.delete(name)) continue
+      this.#reading.options.router.notify(`group ${this.groupId}: ${name} is revoked before its seek has taken effect`)
     }
-    for (const { name, topic, partition } of assigned) this.#announced.set(name, { topic, partition })
-    if (revoked.length > 0)
-      this.#options.onChange?.(
-        'revoked',
-        revoked.map(([, partition]) => partition),
-      )
-    if (assigned.length > 0)
-      this.#options.onChange?.(
-        'assigned',
-        assigned.map(({ topic, partition }) => ({ topic, partition })),
-      )
+    // The program gets objects that it may change.
+    for (const each of assigned) this.#announced.set(nameOf(each), { ...each })
+    if (revoked.length > 0) this.#options.onChange?.('revoked', revoked)
+    if (assigned.length > 0) this.#options.onChange?.('assigned', assigned)
   }
 
   #release(partition: AssignedPartition<Each>): void {
     const { name, topicId, committed, mark } = partition
+    const sought = this.#pendingSeekOf(partition)
     if (mark !== null) this.#carried.set(name, { topicId, committed, mark })
+    if (sought !== undefined) this.#sought.set(name, sought)
     this.#reading.remove(partition)
   }
 
@@ -312,7 +344,7 @@ export class GroupReading<Each extends Item> {
         if (OUTDATED.has(errorCode)) return false
         // A deleted topic must not hold up the commits of the others.
         if (TOPIC_GONE.has(errorCode)) owner.leaders.refreshSoon()
-        else throwIfError(errorCode)
+        else throwIfError(errorCode, errorCode === ErrorCode.TopicAuthorizationFailed ? owner.topic : null)
         if (errorCode === ErrorCode.None) owner.committed = offset
       }
       return true
@@ -324,6 +356,7 @@ export class GroupReading<Each extends Item> {
   async #commitAndLeave(givingUp: AbortSignal): Promise<void> {
     const subject = `group ${this.groupId}`
     let reason = 'the group has rebalanced, or their topic is deleted'
+    await this.#markSeeks(this.#owned)
     const commit = async () =>
       (await this.#commit()) ||
       (this.member.target !== null && (await this.member.heartbeat(this.#owned)) && this.#commit())

@@ -3,6 +3,7 @@ import type { Cooling } from '../cooling.ts'
 import { type EngineError, RegistryUnavailableError, UndecodableError } from '../log/errors.ts'
 import { BACKOFF_MS, pause } from '../routing/retries.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
+import { NO_EPOCH } from './partition-position.ts'
 import type { Item, Task } from './partition-work.ts'
 
 const BACKOFF_MS_MAX = 10_000
@@ -22,13 +23,24 @@ export interface HandlerFailuresOptions<Each extends Item> {
   report(error: unknown, partition: AssignedPartition<Each>, offset: number): Promise<boolean>
 }
 
+interface Restart {
+  readonly offset: number
+  readonly failureCount: number
+  readonly aloneUntil: number
+}
+
 export class HandlerFailures<Each extends Item> {
   readonly #options: HandlerFailuresOptions<Each>
   /** By partition name, the record for which the partition has last begun again. Its task has not survived that. */
-  readonly #restarts = new Map<string, { readonly offset: number; readonly failureCount: number }>()
+  readonly #restarts = new Map<string, Restart>()
 
   constructor(options: HandlerFailuresOptions<Each>) {
     this.#options = options
+  }
+
+  /** A partition that begins again goes on with the search for its failing record. */
+  aloneUntilOf(name: string): number {
+    return this.#restarts.get(name)?.aloneUntil ?? 0
   }
 
   /** Resolves when the task may go on, at the same record or at the next. */
@@ -62,26 +74,41 @@ export class HandlerFailures<Each extends Item> {
       partition.signal,
     )
     if (!isRestart) return
-    this.#restarts.set(partition.name, { offset: records[index]!.offset, failureCount })
+    this.#restarts.set(partition.name, {
+      offset: records[index]!.offset,
+      failureCount,
+      aloneUntil: partition.aloneUntil,
+    })
     partition.isStopping = true
   }
 
   async #giveUp(task: Task<Each>, partition: AssignedPartition<Each>, error: unknown): Promise<void> {
     const { isBulk, givingUp, report } = this.#options
     if (isBulk && task.end - task.index > 1) {
-      task.aloneUntil = task.end
+      partition.aloneUntil = task.records[task.end - 1]!.offset + 1
+      // Transactions may have committed some records of the batch, which must not come again.
+      if (partition.isTransactional) await this.#backOff(task, partition)
       return
     }
     const record = task.records[task.index]!
     while (!partition.isStopping) {
       try {
-        await givingUp!.giveUp(record, error, task.failureCount)
+        // The partition is not released meanwhile, or its next owner would write the dead letter again.
+        partition.runningCount++
+        await givingUp!.giveUp(record, error, task.failureCount).finally(() => partition.runningCount--)
         task.index++
         task.failureCount = 0
+        if (partition.isTransactional) resumeAfter(partition, record)
         return
       } catch (failure) {
         if (await report(failure, partition, record.offset)) await pause(RESTART_MS, partition.signal)
       }
     }
   }
+}
+
+/** No transaction commits a record that is given up. The member may, but only while no handler runs. */
+function resumeAfter<Each extends Item>(partition: AssignedPartition<Each>, { offset }: Each): void {
+  partition.resumeMark = { offset: offset + 1, epoch: NO_EPOCH }
+  partition.isStopping = true
 }

@@ -21,7 +21,7 @@ export type Origin =
       readonly storedFor?: string
     }
 
-const NO_EPOCH = -1
+export const NO_EPOCH = -1
 
 export class PartitionPosition {
   /** It takes the place of the range's start. */

@@ -48,8 +48,6 @@ export class Task<Each> {
   next = 0
   /** With the order `batch`, the present call of the handler has the records before this one. */
   end = 0
-  /** With the order `batch`, each record before this one gets a call of its own, which shows the one that fails. */
-  aloneUntil = 0
   failureCount = 0
   /** It aborts the present call of the handler, if that has a signal of its own. */
   aborting: AbortController | null = null

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import type { Client } from '../client.ts'
+import { type Client, throwIfError } from '../client.ts'
 import { offsetsAt } from '../offset-requests.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'
 
@@ -71,6 +71,15 @@ export async function boundsOf(
       until: offsetOf(until, logStart, end, timedUntil[i]!.offset),
     }
   })
+}
+
+/** Makes one attempt to find the offset that the range starts at, or else the nearer end of the log. */
+export async function offsetWithinLog(leaders: TopicLeaders, partition: number, range: Range): Promise<number> {
+  const { leaderId } = leaders.leadershipOf(partition)
+  const [bounds] = await leaders.atLeader(leaderId, (leader) => boundsOf(leader, leaders, [partition], range), 'any')
+  const { errorCode, logStart, highWatermark, start } = bounds!
+  throwIfError(errorCode)
+  return Math.max(logStart, Math.min(start, highWatermark))
 }
 
 /** `timed` is the first offset at or after the time, or -1. */

@@ -113,6 +113,7 @@ export class Reading<Each extends Item> {
     const partition = new AssignedPartition(leaders, index, this.options.order, this.options.decoderOf)
     partition.isStopping = this.stopped.aborted
     partition.isPaused = this.#pausedNames.has(partition.name)
+    partition.aloneUntil = this.#failures.aloneUntilOf(partition.name)
     this.partitions.set(partition.name, partition)
     return partition
   }

@@ -183,7 +183,8 @@ export function appendError(code: number, partition: string): EngineError {
     case ErrorCode.InvalidTimestamp:
       return new AppendRefusedError(`${partition} takes no record with such a timestamp`)
     case ErrorCode.KafkaStorageError:
-      return new DiskFullError(`${partition} takes no records: the disk is full`)
+      // A batch that the log has taken before its write met the full disk is stored once there is space.
+      return inDoubt(new DiskFullError(`${partition} takes no records: the disk is full`))
     case ErrorCode.InvalidRecord:
       return new AppendRefusedError(`${partition} is compacted and takes no record without a key`)
   }

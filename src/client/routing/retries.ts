@@ -15,9 +15,18 @@ const BACKOFF_MS_MAX = 1000
 /** Takes a notice for the user. */
 export type Notify = (message: string) => void
 
-/** A broker responds with UNKNOWN_SERVER_ERROR for a fault of its own, which says nothing about the next attempt. */
+/**
+ * The protocol does not call these retriable. But a broker's own fault says nothing about the next attempt, and a group is full only
+ * until a member leaves, as in a rolling deployment.
+ */
+const PASSING: ReadonlySet<number> = new Set([
+  ErrorCode.UnknownServerError,
+  ErrorCode.BrokerNotAvailable,
+  ErrorCode.GroupMaxSizeReached,
+])
+
 export function mayPass(errorCode: number): boolean {
-  return isRetriable(errorCode) || errorCode === ErrorCode.UnknownServerError
+  return isRetriable(errorCode) || PASSING.has(errorCode)
 }
 
 export function isTransient(error: unknown): error is Error {

@@ -50,7 +50,7 @@ export class Router {
   /** By node id. A broker stays when it is fenced: it may be the first one to return. */
   readonly #addresses = new Map<number, Address>()
   /** It is undefined until a broker has responded. */
-  #clusterId: string | null | undefined
+  #clusterId: string | null = null
 
   constructor(bootstrap: readonly SecuredAddress[], options: RouterOptions) {
     const { clientId, notify, closedMessage, dial = connectTo, isService = false } = options
@@ -77,13 +77,13 @@ export class Router {
   }
 
   requireSameCluster({ clusterId }: MetadataResponse): void {
-    if (this.#clusterId !== undefined && clusterId !== this.#clusterId)
+    if (this.#isOtherCluster(clusterId))
       throw new RefusedError(ErrorCode.InconsistentClusterId, 'a broker of another cluster responds')
   }
 
   /** The only broker of a cluster is reached at `from`, where it has responded, whatever address it advertises. */
   learn(response: MetadataResponse, from: Address): void {
-    this.#clusterId = response.clusterId
+    this.#clusterId ??= response.clusterId
     const advertised = addressesIn(response)
     const isAlone = new Set([...this.#addresses.keys(), ...advertised.keys()]).size === 1
     for (const [nodeId, address] of advertised) this.#addresses.set(nodeId, isAlone ? from : address)
@@ -148,15 +148,20 @@ export class Router {
     this.#connections.close()
   }
 
+  /** A response that has failed as a whole names no cluster. */
+  #isOtherCluster(clusterId: string | null): boolean {
+    return this.#clusterId !== null && clusterId !== null && clusterId !== this.#clusterId
+  }
+
   #isBootstrap(address: Address): boolean {
     return this.#bootstrap.some((each) => formatAddress(each) === formatAddress(address))
   }
 
   async #checked(broker: Client): Promise<Client> {
-    if (this.#clusterId === undefined) return broker
+    if (this.#clusterId === null) return broker
     try {
       const { clusterId } = await metadataOf(broker, [])
-      if (clusterId === this.#clusterId) return broker
+      if (!this.#isOtherCluster(clusterId)) return broker
       throw new OtherClusterError(`a broker of another cluster responds at ${formatAddress(broker.address)}`)
     } catch (error) {
       broker.close()

@@ -22,7 +22,7 @@ export class Lock {
   isUnattempted = false
   /** Its broker can leave a release uncounted. */
   mayBeUncounted = false
-  /** The error of its handler. It goes to the broker with the next renewal or acknowledgement. */
+  /** The error of its handler. */
   failure: string | null = null
   /** The broker may have given the record to another member. */
   isLost = false
@@ -33,6 +33,12 @@ export class Lock {
     this.partition = partition
     this.firstOffset = this.lastOffset = offset
     this.lockedMs = lockedMs
+  }
+
+  /** The broker gets the error, which may be empty, with the acknowledgement. If that waits, a renewal tells it so at once. */
+  report(failure: string): void {
+    this.failure = failure
+    this.lockedMs = Number.NEGATIVE_INFINITY
   }
 
   settle(type: number, dueMs: number): void {

@@ -27,6 +27,8 @@ export interface ShareTaker {
   take(topic: string, partition: number, acquired: readonly Acquired[]): void
   /** It also takes what a fetch brings after the stop. Otherwise those records are released. */
   readonly takesLate?: boolean
+  /** Returns where a group without a start offset is to begin, if not where its config says. */
+  startOf?(topicId: string, partition: number): number | undefined
   /** Resolves when it will settle nothing more. */
   drain(): Promise<void>
   /** An acknowledgement has failed, so finished records may be delivered again. */
@@ -123,7 +125,10 @@ export class ShareReading {
     const assigned = [...this.#topics.values()].flatMap((leaders) => {
       const { topicId } = leaders
       const partitions = this.member.assignment.find((each) => each.topicId === topicId)?.partitions ?? []
-      return partitions.map((partition) => ({ topicId, partition, ...leaders.leadershipOf(partition) }))
+      return partitions.map((partition) => {
+        const beginsAt = this.#taker.startOf?.(topicId, partition)
+        return { topicId, partition, beginsAt, ...leaders.leadershipOf(partition) }
+      })
     })
     const byLeader = groupBy(assigned, ({ leaderId }) => leaderId)
     if (byLeader.delete(NO_LEADER)) this.#refreshSoon()

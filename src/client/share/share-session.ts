@@ -45,6 +45,7 @@ export class ShareSession {
   #lockMs = Number.POSITIVE_INFINITY
   #renews = true
   #servesUnattemptedRelease = false
+  #hasReportedStart = false
 
   constructor(
     { groupId, memberId }: ShareMember,
@@ -67,6 +68,7 @@ export class ShareSession {
     return this.#send(async (leader, epoch) => {
       const response = await leader.request(shareFetch, { ...this.#member, ...options, epoch, partitions, forgotten })
       this.#servesUnattemptedRelease = leader.servesUnattemptedRelease
+      if (!leader.servesUnattemptedRelease) this.#noteIgnoredStart(partitions)
       if (response.lockMs > 0) this.#learnLock(response.lockMs, leader)
       return response
     })
@@ -122,6 +124,14 @@ export class ShareSession {
   /** A session also ends with its connection. */
   abandon(): void {
     this.#router.drop(this.#lane, 'the request was abandoned')
+  }
+
+  #noteIgnoredStart(partitions: readonly SharePartitionRequest[]): void {
+    if (this.#hasReportedStart || partitions.every(({ beginsAt }) => beginsAt === undefined)) return
+    this.#hasReportedStart = true
+    this.#router.notify(
+      `group ${this.#member.groupId}: broker ${this.#leaderId} may skip the first jobs of a topic that is new to the group: set share.auto.offset.reset to earliest`,
+    )
   }
 
   #learnLock(lockMs: number, leader: Client): void {

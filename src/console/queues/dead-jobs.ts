@@ -57,11 +57,20 @@ export async function deadJobsOf(link: Link, group: string, page: JobPage): Prom
   })
 }
 
+/** A retry reads the group's place and writes it back, so two at once would forget one another. */
+let lastRetry: Promise<unknown> = Promise.resolve()
+
+export function retryJob(link: Link, body: Body): Promise<{ value: Written; errors: [] }> {
+  const retrying = lastRetry.then(() => returnLetter(link, body))
+  lastRetry = retrying.catch(() => undefined)
+  return retrying
+}
+
 /**
  * Appends a letter's record to the partition that it came from. The letter is marked as returned only afterwards, so a failure
  * may double a job, and loses none.
  */
-export async function retryJob(given: Link, body: Body): Promise<{ value: Written; errors: [] }> {
+async function returnLetter(given: Link, body: Body): Promise<{ value: Written; errors: [] }> {
   const link = { ...given, registry: undefined }
   const { cluster } = link
   const group = body.text('group')

@@ -41,13 +41,20 @@ export class Admin {
   readonly #router: Router
   readonly #dial: Dial
   readonly #options: ClientOptions
+  readonly #onPartitionsChanged: (topic: string) => Promise<void>
   #turn = 0
 
   /** @internal */
-  constructor(router: Router, dial: Dial, options: ClientOptions) {
+  constructor(
+    router: Router,
+    dial: Dial,
+    options: ClientOptions,
+    onPartitionsChanged: (topic: string) => Promise<void>,
+  ) {
     this.#router = router
     this.#dial = dial
     this.#options = options
+    this.#onPartitionsChanged = onPartitionsChanged
   }
 
   /** Resolves to the names of all topics but the internal ones, in order. */
@@ -70,6 +77,7 @@ export class Admin {
     resultOf(outcome)
     this.#router.createdTopics.add(topic)
     await this.#retry(async (_, broker) => throwIfError((await topicsOf(broker, [topic]))[0]!.errorCode))
+    await this.#onPartitionsChanged(topic)
     return true
   }
 
@@ -103,6 +111,12 @@ export class Admin {
     checkName('growTopic', topic)
     checkWholeNumber('count', count, 1, 100_000)
     resultOf(await this.#once((_, broker) => addPartitions(broker, topic, count, false)))
+    await this.#retry(async (_, broker) => {
+      const isShown = (await partitionsOf(broker, topic)).length >= count
+      if (!isShown)
+        throw new RefusedError(ErrorCode.LeaderNotAvailable, `${topic} does not show its new partitions yet`)
+    })
+    await this.#onPartitionsChanged(topic)
   }
 
   /** Deletes a topic and its records. */
@@ -140,7 +154,9 @@ export class Admin {
     config: Readonly<Record<string, string | number | boolean>>,
   ): Promise<void> {
     checkResource('setConfig', resource)
-    checkOptions('setConfig', { config }, { config: ['object'] })
+    if (typeof config !== 'object' || config === null) {
+      throw new TypeError('setConfig takes an object of configs as its second argument')
+    }
     resultOf(await this.#retry((_, broker) => setConfigs(broker, resource, namedValues(config))))
   }
 
@@ -192,9 +208,11 @@ export class Admin {
     checkName('resetOffsets', group)
     const choice = choiceOf('resetOffsets', selection)
     const place = newOffsetOf(to)
-    const { partitions } = resultOf(
-      await this.#retry((cluster) => resetOffsets(cluster, group, [choice], place, false)),
-    )
+    const reset = async (isDryRun: boolean) =>
+      resultOf(await this.#retry((cluster) => resetOffsets(cluster, group, [choice], place, isDryRun)))
+    // A wrong partition must not leave the others moved.
+    await reset(true)
+    const { partitions } = await reset(false)
     return partitions.map(({ topic, partition, newOffset }) => ({ topic, partition, offset: newOffset }))
   }
 

@@ -136,6 +136,12 @@ function union(branches: readonly Type[], value: unknown, place: Place): Buffer 
   // A text stays a text if the union has a branch for that, although it may look like a time.
   const isTime = ({ index }: { index: number }) => Number(logicalNumberOf(branches[index]!) !== undefined)
   if (typeof value === 'string') attempts.sort((a, b) => isTime(a) - isTime(b))
+  // A number is rounded to a float only if no other branch takes it.
+  const isRounding = ({ index }: { index: number }) => Number(branches[index]!.kind === 'float')
+  const number = floatOf(value)
+  if (typeof value !== 'string' && number !== null && Math.fround(number) !== number) {
+    attempts.sort((a, b) => isRounding(a) - isRounding(b))
+  }
   const entries = isObject(value) && !place.isLoose ? entriesOf(value) : []
   const named = entries.length === 1 ? branches.findIndex((branch) => nameOf(branch) === entries[0]![0]) : -1
   if (named >= 0) attempts.unshift({ index: named, value: entries[0]![1] })

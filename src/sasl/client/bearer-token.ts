@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import type { LoginSettings } from '../../config/security/security-settings.ts'
 import { boundedBytes } from '../../lib/bounded-bytes.ts'
 import { realClock } from '../../lib/real-env.ts'
+import { clearTimeout, setTimeout } from '../../lib/timers.ts'
 import { askIssuer } from '../issuer-request.ts'
 
 export interface GivenToken {
@@ -39,7 +40,10 @@ const inFlight = new WeakMap<object, Promise<Issued>>()
 
 export async function bearerTokenOf(login: GivenToken | TokenUrl, timeoutMs = ENDPOINT_TIMEOUT_MS): Promise<string> {
   if ('token' in login) {
-    return checked(typeof login.token === 'string' ? login.token : await callForToken(login.token), 'the token option')
+    return checked(
+      typeof login.token === 'string' ? login.token : await callForToken(login.token, timeoutMs),
+      'the token option',
+    )
   }
   if (/^file:/i.test(login.tokenUrl)) return readToken(fileURLToPath(login.tokenUrl))
   const last = issued.get(login)
@@ -58,11 +62,17 @@ export function forgetBearerToken(login: object): void {
 }
 
 /** The function usually asks a service, which may be back for the next login. */
-async function callForToken(token: () => Promise<string>): Promise<string> {
+async function callForToken(token: () => Promise<string>, timeoutMs: number): Promise<string> {
+  let timer: NodeJS.Timeout | undefined
+  const overdue = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(`the token function has not resolved in ${timeoutMs} ms`)), timeoutMs)
+  })
   try {
-    return await token()
+    return await Promise.race([token(), overdue])
   } catch (cause) {
     throw new TokenUnavailableError(`${(cause as Error)?.message ?? cause}`, { cause })
+  } finally {
+    clearTimeout(timer)
   }
 }
 

@@ -97,6 +97,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   #nowMs = 0
   #usedMs = 0
   #listedUntilMs = 0
+  /** The lowest start offset that a member has proposed before the state was loaded. */
+  #proposedStart = Number.POSITIVE_INFINITY
   /** Nothing is loaded or acquired before this time. */
   #pausedUntilMs = 0
   #openCount = 0
@@ -156,6 +158,10 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
     return { inFlightCount: machine?.acquiredCount ?? 0, waitingCount: machine?.waitingCount ?? -1 }
   }
 
+  get #proposedStartInLog(): number {
+    return Math.max(this.#proposedStart, this.#log.logStartOffset)
+  }
+
   get #isCrowdedOut(): boolean {
     return (this.#machine?.openCount ?? 0) >= WIDE_RECORDS && this.#owner.isCrowded
   }
@@ -190,7 +196,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   }
 
   /** The member fetches, and the driver stays until `release`. */
-  join(memberId: string): void {
+  join(memberId: string, proposedStart = Number.POSITIVE_INFINITY): void {
+    if (this.#machine === null) this.#proposedStart = Math.min(this.#proposedStart, proposedStart)
     this.#usedMs = this.#options.clock.nowMs()
     if (this.#members.has(memberId) && (this.#usedMs < this.#trustedUntilMs || this.#doubtCount > 0)) return
     this.#members.add(memberId)
@@ -316,8 +323,9 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   }
 
   async #load(): Promise<boolean> {
-    const state = await this.#store.load(this.settings.autoOffsetReset)
+    const state = await this.#store.load(this.settings.autoOffsetReset, () => this.#proposedStartInLog)
     if (state === ErrorCode.CoordinatorNotAvailable) return false
+    this.#proposedStart = Number.POSITIVE_INFINITY
     if (typeof state === 'number') this.end(state)
     else this.#machine = new SharePartition(state, this.settings)
     this.#loadedSettings = this.settings

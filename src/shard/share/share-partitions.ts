@@ -180,7 +180,7 @@ export class SharePartitions implements DriverOwner {
       const driver = route === undefined ? ErrorCode.UnknownTopicId : this.#driverOf(member.groupId, route)
       if (typeof driver === 'number') failed.push(failedPart(handle, driver))
       else {
-        driver.join(member.memberId)
+        driver.join(member.memberId, order.starts?.[handle])
         drivers.push(driver)
       }
     }

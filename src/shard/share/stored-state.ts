@@ -42,9 +42,9 @@ export class StateStore {
 
   /**
    * Resolves to the state, or to the error for a client. A start that `reset` decides is stored first: otherwise the records between two
-   * idle sessions would be skipped.
+   * idle sessions would be skipped. An earlier offset that a member proposes takes the place of `latest`.
    */
-  async load(reset: ShareGroupConfigs['autoOffsetReset']): Promise<LoadedState | number> {
+  async load(reset: ShareGroupConfigs['autoOffsetReset'], proposed: () => number): Promise<LoadedState | number> {
     let page = await this.#read(0)
     if (page.errorCode !== ErrorCode.None) return this.#errorOf(page)
     this.#stateEpoch = page.stateEpoch
@@ -58,8 +58,9 @@ export class StateStore {
     }
     const state = { startOffset: page.startOffset, batches, isExtended: page.createdMs >= 0 }
     if (state.startOffset >= 0) return state
-    const { error, offset: startOffset } = await this.#resolve(reset)
+    const { error, offset } = await this.#resolve(reset)
     if (error !== ErrorCode.None) return clientError(error)
+    const startOffset = reset === 'latest' ? Math.min(offset, proposed()) : offset
     return (await this.write({ startOffset, stateBatches: [], deliveryCompleteCount: 0 })) || { ...state, startOffset }
   }
 

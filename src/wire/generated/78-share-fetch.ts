@@ -1,5 +1,8 @@
 // Generated from schema/78-share-fetch.schema by scripts/generate-codecs.mjs: change that.
 // ShareFetch (KIP-932): acknowledges records, and acquires more, in a share session.
+//
+// `beginsAt` is millrace's own. A group that has no start offset there, and would begin at the end,
+// begins at this offset.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -129,7 +132,7 @@ export class FetchTopic implements Row {
 
 function readFetchTopic(reader: Reader, version: number, into: FetchTopic): void {
   into.topicId = reader.readUuid()
-  for (let count = reader.readArrayCount(true, 6, 88); count > 0; count--) {
+  for (let count = reader.readArrayCount(true, 6, 112); count > 0; count--) {
     readFetchPartition(reader, version, into.partitions.add())
   }
   reader.skipTaggedFields()
@@ -147,6 +150,7 @@ function writeFetchTopic(writer: Writer, version: number, value: FetchTopic): vo
 export class FetchPartition implements Row {
   partitionIndex = 0
   readonly acknowledgementBatches: Rows<AcknowledgementBatch>
+  beginsAt = -1
 
   constructor(stores: ShareFetchRequestStores) {
     this.acknowledgementBatches = new Rows(stores.acknowledgementBatch)
@@ -155,15 +159,25 @@ export class FetchPartition implements Row {
   reset(): void {
     this.partitionIndex = 0
     this.acknowledgementBatches.clear()
+    this.beginsAt = -1
   }
 }
 
 function readFetchPartition(reader: Reader, version: number, into: FetchPartition): void {
+  const { view } = reader
   into.partitionIndex = reader.readInt32()
   for (let count = reader.readArrayCount(true, 18, 128); count > 0; count--) {
     readAcknowledgementBatch(reader, version, into.acknowledgementBatches.add())
   }
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.beginsAt = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
 }
 
 function writeFetchPartition(writer: Writer, version: number, value: FetchPartition): void {
@@ -172,7 +186,17 @@ function writeFetchPartition(writer: Writer, version: number, value: FetchPartit
   for (let i = 0; i < value.acknowledgementBatches.count; i++) {
     writeAcknowledgementBatch(writer, version, value.acknowledgementBatches.at(i))
   }
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.beginsAt !== -1) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    writer.view.setInt32(at, Math.min(Math.floor(value.beginsAt / TWO_32), 0x7fffffff))
+    writer.view.setUint32(at + 4, value.beginsAt)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export class AcknowledgementBatch implements Row {

@@ -39,7 +39,14 @@ export async function frameworks({ directory, check }: Report): Promise<void> {
   const order = 'nest-orders customer-7 a kettle'
   await expectOutput(
     'nest.mjs',
-    { seen: [order, order], price: { cents: 300 }, refusal: 'no such count', members: [], lags: [0, 0] },
+    {
+      seen: [order, order],
+      price: { cents: 300 },
+      retried: { cents: 100 },
+      refusal: 'no such count',
+      members: [],
+      lags: [0, 0],
+    },
     'NestJS gets a failed event again, replies to requests, and commits when it closes',
   )
   const needed = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies })

@@ -4,12 +4,22 @@
 import 'reflect-metadata'
 import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
-import { ClientKafka, Ctx, EventPattern, MessagePattern, Payload, RpcException, Transport } from '@nestjs/microservices'
+import {
+  ClientKafka,
+  Ctx,
+  EventPattern,
+  KafkaRetriableException,
+  MessagePattern,
+  Payload,
+  RpcException,
+  Transport,
+} from '@nestjs/microservices'
 import { connect, NestTransport } from 'millrace/client'
 import { lastValueFrom } from 'rxjs'
 
 const bootstrap = process.argv[2]
 const seen = []
+let hasRetried = false
 let onHandled
 const handled = new Promise((resolve) => {
   onHandled = resolve
@@ -24,7 +34,12 @@ class Orders {
 
   onPrice({ count }) {
     if (count < 0) throw new RpcException('no such count')
-    return { cents: 100 * count }
+    if (count === 1 && !hasRetried) {
+      hasRetried = true
+      throw new KafkaRetriableException('not now')
+    }
+    const price = { cents: 100 * count }
+    return count === 1 ? { key: 'price', value: price, headers: { unit: 'cents' } } : price
   }
 }
 for (const [method, pattern] of [
@@ -56,10 +71,11 @@ await client.connect()
 await lastValueFrom(client.emit('nest-orders', { key: 'customer-7', value: { item: 'a kettle' } }))
 await handled
 const price = await lastValueFrom(client.send('nest-prices', { count: 3 }))
+const retried = await lastValueFrom(client.send('nest-prices', { count: 1 }))
 const refusal = await lastValueFrom(client.send('nest-prices', { count: -1 })).catch((error) => error.message)
 await client.close()
 await app.close()
 
 const { members, offsets } = await log.admin.describeGroup('nest')
 await log.close()
-console.log(JSON.stringify({ seen, price, refusal, members, lags: offsets.map(({ lag }) => lag) }))
+console.log(JSON.stringify({ seen, price, retried, refusal, members, lags: offsets.map(({ lag }) => lag) }))
