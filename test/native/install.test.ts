@@ -58,8 +58,8 @@ describe('the install', () => {
       cpSync(join(repository, path), join(folder, path), { recursive: true })
     }
     cpSync(join(repository, 'binding.gyp'), join(folder, 'binding.gyp'))
-    cpSync(join(repository, 'dist/esm/addon-path.js'), join(folder, 'dist/esm/addon-path.js'))
-    put(join(folder, 'package.json'), '{ "type": "module" }')
+    cpSync(join(repository, 'dist/esm'), join(folder, 'dist/esm'), { recursive: true })
+    put(join(folder, 'package.json'), '{ "name": "millrace", "type": "module" }')
     // A node-gyp that fails, as on a machine without a compiler.
     const nodeGyp = put(join(folder, 'node-gyp.js'), 'console.log("compiles"); process.exit(1)')
     const program = [join(folder, 'scripts/build-native.mjs')]
