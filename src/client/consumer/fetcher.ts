@@ -9,6 +9,7 @@ import { listOf } from '../../wire/rows.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { type FetchLane, FetchLoop } from '../fetch/fetch-loop.ts'
 import type { Wanted } from '../fetch/fetch-session.ts'
+import { keepHeapSlackFor } from '../fetch/heap-slack.ts'
 import { scanBatches } from '../fetched-batches.ts'
 import { SIZE_BYTES } from '../frames.ts'
 import { NO_LEADER } from '../routing/metadata.ts'
@@ -194,6 +195,7 @@ export class Fetcher<Each extends Item> {
     const responded = this.#at(lane.leaderId, (leader) => lane.fetch(leader, wanted, bounds))
     const { bytes, results } = await responded.finally(() => (budget.usedBytes -= maxBytes))
 
+    keepHeapSlackFor(bytes.length)
     let isKept = false
     for (const { wanted, data } of results) {
       const { source } = wanted
