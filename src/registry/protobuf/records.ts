@@ -76,7 +76,8 @@ export class ProtobufRecords {
   }
 
   #decode(positions: readonly number[], bytes: Buffer): Decoded {
-    const [{ fromBinary, toJson }, registry] = [protobuf(), this.#registry]
+    const { fromBinary, toJson } = protobuf()
+    const registry = this.#registry
     const names = this.#namesAt(positions)
     if (names.length === 0) invalid(`there is none at the position ${positions.join('.')}`)
     const fitting = names.length === 1 ? names : names.filter((name) => this.#fits(name, bytes))
