@@ -208,7 +208,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
 
   /**
    * Copies a topic's records to a cluster, at least once, and resumes after outages and restarts. Given the options of
-   * `connect`, it also begins while the cluster is down. A record that the cluster can never take is passed, and
+   * `connect`, it also begins while the cluster is down. A record that the cluster refuses for what it is gets passed, and
    * counted as given up.
    */
   forward(topic: string, remote: Log | ConnectOptions, options: ForwardOptions = {}): Consumer {
