@@ -29,7 +29,7 @@ export interface NestMessage {
   readonly headers: Readonly<Record<string, unknown>>
 }
 
-/** What `@Ctx()` gives to a handler. Its first three methods are those of Nest's `KafkaContext`. */
+/** A handler gets this context through `@Ctx()`. Its first three methods are those of Nest's `KafkaContext`. */
 export interface NestContext {
   /** Returns the record. */
   getMessage(): NestMessage

@@ -20,7 +20,7 @@ export interface GivenUp extends PartitionName {
   readonly offset: number
   /** How often it was tried. */
   readonly attempts: number
-  /** What the last attempt has thrown. It is undefined if the handler has released or rejected its job. */
+  /** The last attempt has thrown this error. It is undefined if the handler has released or rejected its job. */
   readonly error: unknown
 }
 

@@ -31,7 +31,7 @@ export interface HandleTrace {
   }[]
   /** Calls the handler. A subscriber of `start` may wrap it, for example to make a span the active one. */
   run: () => unknown
-  /** What the handler has thrown, if it has. */
+  /** The handler has thrown this error, if it has failed. */
   readonly error?: unknown
 }
 

@@ -1,4 +1,4 @@
-// What a service meets in production, and must get through without a restart and without a lost record.
+// A service must get through these faults without a restart and without a lost record.
 import { tracingChannel } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer } from 'node:http'

@@ -1,5 +1,5 @@
-// What `millrace group redrive` and the console's retry share: which dead letters of a share group have been returned, and
-// the record that a letter stands for.
+// Tracks which dead letters of a share group have been returned, and finds the record that a letter stands for. Both
+// `millrace group redrive` and the console's retry use this.
 //
 // The consumer group GROUP.redrive has an offset for each partition of the dead-letter topic, before which all letters are
 // returned. The offset's metadata lists the later ones that were returned singly.

@@ -12,7 +12,7 @@ import { type FetchBounds, fetchRequest } from '../record-requests.ts'
 /** A session saves some 70 bytes for each idle partition. For fewer than these, that is not worth one of a broker's 1,000 slots. */
 const SESSION_PARTITIONS_MIN = 4
 
-/** What is wanted of one partition. `source` is the reader's own object for it. */
+/** This is one partition's part of a Fetch request. `source` is the reader's own object for it. */
 export interface Wanted<Source> extends TopicPartition {
   readonly source: Source
   readonly topicId: string
@@ -27,7 +27,7 @@ export interface RequestBounds extends FetchBounds {
   readonly isolationLevel?: number
 }
 
-/** What the leader has said about one partition. */
+/** This is one partition's part of a Fetch response. */
 export interface PartitionResult<Source> {
   readonly wanted: Wanted<Source>
   /** It is null if the partition has no new records, no error, and the same offsets as before. */
