@@ -6,7 +6,7 @@ import { fill } from './package.ts'
 
 export function testAdmin(logOf: () => RemoteLog): void {
   describe.concurrent('admin calls', () => {
-    test('a topic is created, configured, grown, trimmed and deleted', async () => {
+    test('a topic is created, configured, grown, trimmed and deleted', async ({ expect }) => {
       const log = logOf()
       const { admin } = log
       const topic = 'administered'

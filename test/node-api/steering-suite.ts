@@ -14,7 +14,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
   }
 
   describe.concurrent('steering a consumer', () => {
-    test('a partition that is paused shows its lag, while the others go on', async () => {
+    test('a partition that is paused shows its lag, while the others go on', async ({ expect }) => {
       const { log, name, topic, member } = await fresh(2)
       for (const partition of upTo(2)) await fill(topic, 5, partition)
       const events: [string, PartitionName[]][] = []
@@ -36,7 +36,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       ])
     })
 
-    test('a consumer that begins at the end gets every record after ready()', async () => {
+    test('a consumer that begins at the end gets every record after ready()', async ({ expect }) => {
       const { log, topic, member } = await fresh()
       await fill(topic, 3)
       const seen: number[] = []
@@ -47,7 +47,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await consumer.close()
     })
 
-    test('ready() waits for a seek, and close commits one', async () => {
+    test('ready() waits for a seek, and close commits one', async ({ expect }) => {
       const { log, name, topic, member } = await fresh()
       await fill(topic, 5)
       const partition = { topic: name, partition: 0 }
@@ -66,7 +66,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await next.close()
     })
 
-    test('a job that is sent after the call of work may have an earlier timestamp', async () => {
+    test('a job that is sent after the call of work may have an earlier timestamp', async ({ expect }) => {
       const { log, topic, member } = await fresh()
       await topic.send({ value: 'before', timestamp: Date.now() - 5000 })
       const seen: string[] = []
@@ -76,7 +76,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await worker.close()
     })
 
-    test('seek goes back and forth, and the next member resumes there', async () => {
+    test('seek goes back and forth, and the next member resumes there', async ({ expect }) => {
       const { log, name, topic, member } = await fresh()
       await fill(topic, 10)
       const partition = { topic: name, partition: 0 }
@@ -99,7 +99,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       expect(seen[6]).toBe(4)
     })
 
-    test('a record that keeps failing goes to the dead-letter topic, with its error', async () => {
+    test('a record that keeps failing goes to the dead-letter topic, with its error', async ({ expect }) => {
       const { log, name, topic, member } = await fresh()
       const { topic: letters } = await fresh()
       await fill(topic, 3)
@@ -139,7 +139,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       expect(batches).toEqual([upTo(4), [2, 3, 4, 5], [6, 7, 8, 9]])
     })
 
-    test('of a batch that keeps failing only the bad record is skipped', async () => {
+    test('of a batch that keeps failing only the bad record is skipped', async ({ expect }) => {
       const { log, topic, member } = await fresh()
       await fill(topic, 6)
       const stored: number[] = []
@@ -152,7 +152,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
       await consumer.close()
     })
 
-    test('a pattern takes a topic that is created later, from its first record', async () => {
+    test('a pattern takes a topic that is created later, from its first record', async ({ expect }) => {
       const { log, name, topic, member } = await fresh()
       await fill(topic, 1)
       const seen: string[] = []
@@ -208,7 +208,7 @@ export function testSteering(logOf: () => Log, { isKafka = false } = {}): void {
   })
 
   describe.concurrent('a worker', () => {
-    test('gets the jobs that are sent after the call, and no earlier one', async () => {
+    test('gets the jobs that are sent after the call, and no earlier one', async ({ expect }) => {
       const { log, topic, member } = await fresh()
       await topic.send({ value: 'before', timestamp: Date.now() - 1000 })
       const seen: string[] = []
