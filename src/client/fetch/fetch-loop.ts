@@ -10,6 +10,7 @@ import { FetchSession, type PartitionResult, type RequestBounds, type Wanted } f
 
 /** Version 17 adds only what followers need. */
 const FETCH_BY_ID = { ...fetch, minVersion: 13, maxVersion: 16 }
+const FETCH_OF_ANY_VERSION = { ...FETCH_BY_ID, minVersion: 0 }
 
 export interface FetchReader<Source> {
   /** Returns the partitions that are to be fetched now or later. A response may have no room for the last. */
@@ -48,7 +49,7 @@ export class FetchLane<Source> {
     if (client !== this.#client) session.reset()
     this.#client = client
     const hasIds = wanted.every(({ topicId }) => topicId !== ZERO_UUID)
-    const isById = hasIds && client.versionOf({ ...FETCH_BY_ID, minVersion: 0 }) >= FETCH_BY_ID.minVersion
+    const isById = hasIds && client.versionOf(FETCH_OF_ANY_VERSION) >= FETCH_BY_ID.minVersion
     const send = () => client.request(isById ? FETCH_BY_ID : fetch, session.request(wanted, bounds, isById))
     try {
       const first = await send()
@@ -83,10 +84,14 @@ export class FetchLoop<Source> {
     for (const [leaderId, sources] of groupBy(reader.sources(), (source) => reader.leaderOf(source))) {
       const lane = this.#laneOf(leaderId)
       if (lane.isBusy) continue
-      const byDue = groupBy(sources, (source) => reader.isDue(source, nowMs))
-      const due = byDue.get(true)
-      if (due === undefined) hasIdleLeader = true
-      else this.#runRound(lane, due, byDue.get(false) ?? []).catch((error) => reader.onFailure(error))
+      const due: Source[] = []
+      const resting: Source[] = []
+      for (const source of sources) {
+        if (reader.isDue(source, nowMs)) due.push(source)
+        else resting.push(source)
+      }
+      if (due.length === 0) hasIdleLeader = true
+      else this.#runRound(lane, due, resting).catch((error) => reader.onFailure(error))
     }
     return hasIdleLeader
   }

@@ -40,26 +40,44 @@ interface Entry<Source> {
   wanted: Wanted<Source>
   /** The offsets of the last response that had the partition; null before the first. */
   known: { readonly highWatermark: number; readonly logStartOffset: number } | null
+  /** The number of the last request that wanted the partition. Requests count from 1. */
+  wantedIn: number
+  /** The number of the last request whose response had the partition. */
+  answeredIn: number
 }
 
 export class FetchSession<Source> {
   readonly #epoch = new FetchSessionEpoch()
-  #entries = new Map<string, Entry<Source>>()
+  /** By the topic's id or name, and then by partition. Entries outlast requests, because an idle reader's round trip waits for this work. */
+  readonly #entries = new Map<string, Map<number, Entry<Source>>>()
+  /** The entries of the last request, in its order. */
+  #lastWanted: Entry<Source>[] = []
+  #requestNumber = 0
   #isById = false
 
   /** `isById` says whether the request's version names topics by their ids. */
   request(all: readonly Wanted<Source>[], bounds: RequestBounds, isById: boolean): FetchRequest {
-    if (isById !== this.#isById) this.reset()
-    this.#isById = isById
-    const before = this.#epoch.isFull ? new Map<string, Entry<Source>>() : this.#entries
+    if (isById !== this.#isById) this.#switchKeys(isById)
+    const { isFull } = this.#epoch
+    const requestNumber = ++this.#requestNumber
+    const before = this.#lastWanted
     const changed: Wanted<Source>[] = []
-    this.#entries = new Map()
+    this.#lastWanted = []
     for (const wanted of all) {
-      const key = this.#keyOf(wanted, wanted.partition)
-      const entry = before.get(key)
-      if (entry === undefined || !isSame(entry.wanted, wanted)) changed.push(wanted)
-      this.#entries.set(key, { wanted, known: entry?.known ?? null })
-      before.delete(key)
+      const entry = this.#entryOf(wanted)
+      const isNew = isFull || entry.wantedIn === 0
+      if (isNew) entry.known = null
+      if (isNew || !isSame(entry.wanted, wanted)) changed.push(wanted)
+      entry.wanted = wanted
+      entry.wantedIn = requestNumber
+      this.#lastWanted.push(entry)
+    }
+
+    const forgotten: Wanted<Source>[] = []
+    for (const { wanted, wantedIn } of before) {
+      if (wantedIn === requestNumber) continue
+      this.#remove(wanted)
+      if (!isFull) forgotten.push(wanted)
     }
 
     const request = fetchRequest('', [], bounds)
@@ -68,11 +86,8 @@ export class FetchSession<Source> {
       request.sessionId = this.#epoch.id
       request.sessionEpoch = this.#epoch.epoch
     }
-    addWanted(request, changed)
-    addForgotten(
-      request,
-      Array.from(before.values(), ({ wanted }) => wanted),
-    )
+    this.#addWanted(request, changed)
+    if (forgotten.length > 0) this.#addForgotten(request, forgotten)
     return request
   }
 
@@ -84,14 +99,16 @@ export class FetchSession<Source> {
   /** `response` is that to the last request, and has no error of its own. */
   resultsOf(response: FetchResponse): PartitionResult<Source>[] {
     const wasFull = this.#epoch.isFull
+    const requestNumber = this.#requestNumber
     const results: PartitionResult<Source>[] = []
-    const unchanged = new Set(this.#entries.values())
     this.#epoch.onResponse(response.sessionId)
     for (const topic of listOf(response.responses)) {
+      const entries = this.#entries.get(this.#keyOf(topic))
       for (const data of listOf(topic.partitions)) {
-        const entry = this.#entries.get(this.#keyOf(topic, data.partitionIndex))
-        if (entry === undefined || !unchanged.delete(entry)) continue
+        const entry = entries?.get(data.partitionIndex)
+        if (entry === undefined || entry.answeredIn === requestNumber) continue
         const { highWatermark, logStartOffset } = data
+        entry.answeredIn = requestNumber
         entry.known = data.errorCode === 0 ? { highWatermark, logStartOffset } : null
         results.push({ wanted: entry.wanted, data, highWatermark, logStartOffset })
       }
@@ -99,7 +116,10 @@ export class FetchSession<Source> {
 
     // A throttled response is empty, whatever has changed.
     if (wasFull || response.throttleTimeMs > 0) return results
-    for (const { wanted, known } of unchanged) if (known !== null) results.push({ wanted, data: null, ...known })
+    for (const { wanted, known, answeredIn } of this.#lastWanted) {
+      if (known === null || answeredIn === requestNumber) continue
+      results.push({ wanted, data: null, highWatermark: known.highWatermark, logStartOffset: known.logStartOffset })
+    }
     return results
   }
 
@@ -108,8 +128,63 @@ export class FetchSession<Source> {
     this.#epoch.onDisconnected()
   }
 
-  #keyOf({ topic, topicId }: { readonly topic: string; readonly topicId: string }, partition: number): string {
-    return `${this.#isById ? topicId : topic} ${partition}`
+  /** A session names its topics either by id or by name, for all its life. */
+  #switchKeys(isById: boolean): void {
+    this.reset()
+    this.#entries.clear()
+    this.#lastWanted = []
+    this.#isById = isById
+  }
+
+  #keyOf({ topic, topicId }: { readonly topic: string; readonly topicId: string }): string {
+    return this.#isById ? topicId : topic
+  }
+
+  #entryOf(wanted: Wanted<Source>): Entry<Source> {
+    const key = this.#keyOf(wanted)
+    let entries = this.#entries.get(key)
+    if (entries === undefined) {
+      entries = new Map()
+      this.#entries.set(key, entries)
+    }
+    let entry = entries.get(wanted.partition)
+    if (entry === undefined) {
+      entry = { wanted, known: null, wantedIn: 0, answeredIn: 0 }
+      entries.set(wanted.partition, entry)
+    }
+    return entry
+  }
+
+  #remove(wanted: Wanted<Source>): void {
+    const key = this.#keyOf(wanted)
+    const entries = this.#entries.get(key)!
+    entries.delete(wanted.partition)
+    if (entries.size === 0) this.#entries.delete(key)
+  }
+
+  #addWanted(request: FetchRequest, all: readonly Wanted<Source>[]): void {
+    for (const ofTopic of groupBy(all, (wanted) => this.#keyOf(wanted)).values()) {
+      const topic = request.topics.add()
+      topic.topic = ofTopic[0]!.topic
+      topic.topicId = ofTopic[0]!.topicId
+      for (const wanted of ofTopic) {
+        const row = topic.partitions.add()
+        row.partition = wanted.partition
+        row.currentLeaderEpoch = wanted.leaderEpoch
+        row.fetchOffset = wanted.offset
+        row.lastFetchedEpoch = wanted.lastEpoch
+        row.partitionMaxBytes = wanted.maxBytes
+      }
+    }
+  }
+
+  #addForgotten(request: FetchRequest, all: readonly Wanted<Source>[]): void {
+    for (const ofTopic of groupBy(all, (wanted) => this.#keyOf(wanted)).values()) {
+      const topic = request.forgottenTopicsData.add()
+      topic.topic = ofTopic[0]!.topic
+      topic.topicId = ofTopic[0]!.topicId
+      topic.partitions = ofTopic.map(({ partition }) => partition)
+    }
   }
 }
 
@@ -117,33 +192,4 @@ function isSame(a: Wanted<unknown>, b: Wanted<unknown>): boolean {
   return (
     a.offset === b.offset && a.lastEpoch === b.lastEpoch && a.leaderEpoch === b.leaderEpoch && a.maxBytes === b.maxBytes
   )
-}
-
-function addWanted(request: FetchRequest, all: readonly Wanted<unknown>[]): void {
-  for (const ofTopic of byTopic(all)) {
-    const topic = request.topics.add()
-    topic.topic = ofTopic[0]!.topic
-    topic.topicId = ofTopic[0]!.topicId
-    for (const wanted of ofTopic) {
-      const row = topic.partitions.add()
-      row.partition = wanted.partition
-      row.currentLeaderEpoch = wanted.leaderEpoch
-      row.fetchOffset = wanted.offset
-      row.lastFetchedEpoch = wanted.lastEpoch
-      row.partitionMaxBytes = wanted.maxBytes
-    }
-  }
-}
-
-function addForgotten(request: FetchRequest, all: readonly Wanted<unknown>[]): void {
-  for (const ofTopic of byTopic(all)) {
-    const topic = request.forgottenTopicsData.add()
-    topic.topic = ofTopic[0]!.topic
-    topic.topicId = ofTopic[0]!.topicId
-    topic.partitions = ofTopic.map(({ partition }) => partition)
-  }
-}
-
-function byTopic(all: readonly Wanted<unknown>[]): Iterable<Wanted<unknown>[]> {
-  return groupBy(all, ({ topic, topicId }) => `${topic} ${topicId}`).values()
 }
