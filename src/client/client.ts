@@ -106,8 +106,8 @@ export class Client {
   readonly address: Address
   /** @internal */
   readonly servesConditionalAppend: boolean
-  /** @internal */
-  readonly servesUnattemptedRelease: boolean
+  /** @internal The broker releases jobs without counting a delivery, begins a share group at a given place, and lists jobs. */
+  readonly servesShareExtensions: boolean
   readonly #connection: Connection
   readonly #security: ClientSecurity
   /** It is null without SASL. */
@@ -147,7 +147,7 @@ export class Client {
   ) {
     this.address = address
     this.servesConditionalAppend = conditionalAppend
-    this.servesUnattemptedRelease = unattemptedRelease
+    this.servesShareExtensions = unattemptedRelease
     this.#connection = connection
     this.#security = security
     this.#session = security.login && new Session(security.login, formatAddress(address))

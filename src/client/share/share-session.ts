@@ -44,7 +44,7 @@ export class ShareSession {
   #partitions: readonly SharePartitionRequest[] = []
   #lockMs = Number.POSITIVE_INFINITY
   #renews = true
-  #servesUnattemptedRelease = false
+  #servesShareExtensions = false
   #hasReportedStart = false
 
   constructor(
@@ -67,8 +67,8 @@ export class ShareSession {
     this.#partitions = partitions
     return this.#send(async (leader, epoch) => {
       const response = await leader.request(shareFetch, { ...this.#member, ...options, epoch, partitions, forgotten })
-      this.#servesUnattemptedRelease = leader.servesUnattemptedRelease
-      if (!leader.servesUnattemptedRelease) this.#noteIgnoredStart(partitions)
+      this.#servesShareExtensions = leader.servesShareExtensions
+      if (!leader.servesShareExtensions) this.#noteIgnoredStart(partitions)
       if (response.lockMs > 0) this.#learnLock(response.lockMs, leader)
       return response
     })
@@ -82,7 +82,7 @@ export class ShareSession {
     for (const { firstOffset, lastOffset } of fetched.acquired) {
       for (let offset = firstOffset; offset <= lastOffset; ) {
         const lock = this.held.add(new Lock(fetched, offset, nowMs))
-        lock.mayBeUncounted = this.#servesUnattemptedRelease
+        lock.mayBeUncounted = this.#servesShareExtensions
         const record = records[acquired.length]
         if (record?.offset === offset) acquired.push({ record, lock })
         else {

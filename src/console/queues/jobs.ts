@@ -58,7 +58,7 @@ async function openRecordsAt(
   { topicId, partition, offset }: Place & { readonly topicId: Uuid },
   kind: OpenKind,
 ): Promise<readonly OpenRecords[]> {
-  if (!leader.servesUnattemptedRelease) {
+  if (!leader.servesShareExtensions) {
     throw new RefusedError(
       ErrorCode.UnsupportedVersion,
       'its leader is Apache Kafka or an earlier release, and lists no jobs',
