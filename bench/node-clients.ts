@@ -2,9 +2,9 @@
 //
 //   node --import ./scripts/typescript.mjs bench/node-clients.ts [--samples 3] [--seconds 2] [--clients A,B] [--before DIR] [--keep]
 //
-// With --before, the client of another built checkout takes turns with the others.
+// With --before, a second table compares the client with that of another built checkout.
 // The broker's directory is in memory, so that the clients are the limit and not the disk. All run on Node 24.
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { CONFLUENT_PACKAGE, linkingLibrdkafka } from '../scripts/clients/lib/librdkafka.ts'
 import { node24, npmPackages } from '../scripts/clients/lib/node-programs.ts'
@@ -15,9 +15,17 @@ import { runToEnd } from '../test/kit/run.ts'
 import { describeMachine } from './compare/machine.ts'
 import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
+import { ClientProcess } from './node-clients/client-process.ts'
 
 const PEERS = { kafkajs: '2.2.4', '@platformatic/kafka': '2.15.0', '@confluentinc/kafka-javascript': '1.11.1' }
 const PARTITIONS = 6
+/**
+ * A shared machine drifts by a fifth within seconds, and two builds differ by a few per cent. So both stay alive and take
+ * short turns, and each pair of turns gives a ratio.
+ */
+const TURN_SECONDS = 0.2
+const TURNS = 8
+const WARM_UP_TURNS = 2
 const LOADS = [
   { rows: ['produce 100 B, records/s'], recordBytes: 100 },
   { rows: ['produce 1 KB, records/s'], recordBytes: 1000 },
@@ -36,7 +44,7 @@ const { values: given } = parseArgs({
   },
 })
 const before = given.before === undefined ? null : resolve(given.before)
-const names = [...given.clients.split(','), ...(before === null ? [] : ['before'])]
+const names = given.clients.split(',')
 const packages = installPeers()
 const directory = temporaryDirectory('node-clients', '/dev/shm')
 const settings = { 'group.initial.rebalance.delay.ms': 0, 'log.segment.delete.delay.ms': 0 }
@@ -47,16 +55,9 @@ let topicCount = 0
 
 say('# Node clients\n', `Keyed records in ${PARTITIONS} partitions, acks=all, on Node 24. Samples: ${given.samples}.\n`)
 say(...machineLines(describeMachine(directory)), ...Object.entries(PEERS).map((peer) => `- ${peer.join(': ')}`), '')
-say(tableHead('load', ...names))
 try {
-  for (const { rows, ...load } of LOADS) {
-    const backlog = load.count === undefined ? null : await newTopic(load.count, load.recordBytes)
-    const samples = names.map((): number[][] => [])
-    for (let round = 0; round < Number(given.samples); round++)
-      for (const [i, name] of names.entries()) samples[i]!.push(await sample({ ...load, name }, backlog))
-    for (const [i, row] of rows.entries())
-      say(tableRow(row, ...samples.map((all) => spreadText(spreadOf(all.map((each) => each[i]!))))))
-  }
+  await compareClients()
+  if (before !== null) await compareBuilds()
   if (given.keep) keepPage('node-clients')
 } finally {
   await log.close()
@@ -64,14 +65,78 @@ try {
   await removeDirectory(directory)
 }
 
-async function sample(load: object, backlog: string | null): Promise<number[]> {
+async function compareClients(): Promise<void> {
+  say(tableHead('load', ...names))
+  for (const { rows, ...load } of LOADS) {
+    const backlog = load.count === undefined ? null : await newTopic(load.count, load.recordBytes)
+    const samples = names.map((): number[][] => [])
+    for (let round = 0; round < Number(given.samples); round++) {
+      for (const [i, name] of names.entries()) {
+        const order = { ...load, name, seconds: Number(given.seconds) }
+        samples[i]!.push(await withClient(order, backlog, (client) => client.sample()))
+      }
+    }
+    for (const [i, row] of rows.entries())
+      say(tableRow(row, ...samples.map((all) => spreadText(spreadOf(all.map((each) => each[i]!))))))
+    if (backlog !== null) await deleteTopic(backlog)
+  }
+}
+
+async function compareBuilds(): Promise<void> {
+  say(
+    `\nBeside ${basename(before!)}, in ${Number(given.samples) * TURNS} pairs of turns. A ratio above 1 favours this build.\n`,
+  )
+  say(tableHead('load', 'median ratio', 'middle half of the ratios'))
+  for (const { rows, ...load } of LOADS) {
+    const backlog = load.count === undefined ? null : await newTopic(load.count, load.recordBytes)
+    const order = { ...load, seconds: TURN_SECONDS }
+    const pairs: number[][] = []
+    for (let round = 0; round < Number(given.samples); round++) {
+      await withClient({ ...order, name: 'millrace' }, backlog, (ours) =>
+        withClient({ ...order, name: 'before' }, backlog, async (theirs) =>
+          pairs.push(...(await takeTurns(ours, theirs))),
+        ),
+      )
+    }
+    for (const [i, row] of rows.entries()) {
+      const ratios = pairs.map((pair) => (load.isLone ? 1 / pair[i]! : pair[i]!)).sort((a, b) => a - b)
+      const middleHalf = [0.25, 0.75].map((share) => ratios[Math.floor(ratios.length * share)]!.toFixed(2))
+      say(tableRow(row, spreadOf(ratios).median.toFixed(3), middleHalf.join('–')))
+    }
+    if (backlog !== null) await deleteTopic(backlog)
+  }
+}
+
+/** Resolves to our figures divided by theirs, for each pair of turns. The order is A B B A, so that neither always goes first. */
+async function takeTurns(ours: ClientProcess, theirs: ClientProcess): Promise<number[][]> {
+  const pairs: number[][] = []
+  for (let turn = 0; turn < WARM_UP_TURNS + TURNS; turn++) {
+    const early = turn % 2 === 0 ? null : await theirs.sample()
+    const ourFigures = await ours.sample()
+    const theirFigures = early ?? (await theirs.sample())
+    pairs.push(ourFigures.map((figure, i) => figure / theirFigures[i]!))
+  }
+  return pairs.slice(WARM_UP_TURNS)
+}
+
+/** Without a backlog, the client gets a topic of its own. */
+async function withClient<Result>(
+  order: object,
+  backlog: string | null,
+  use: (client: ClientProcess) => Promise<Result>,
+): Promise<Result> {
   const topic = backlog ?? (await newTopic(0, 0))
-  const order = JSON.stringify({ ...load, topic, bootstrap, packages, before, seconds: Number(given.seconds) })
-  const output = await runToEnd([node24(), join(import.meta.dirname, 'node-clients/sample.mjs'), order], {
-    timeoutSeconds: 60,
-  })
-  if (backlog === null) await runToEnd(millraceCommand(['topic', 'delete', topic, '-b', bootstrap]))
-  return JSON.parse(output.trim().split('\n').at(-1)!)
+  const client = await ClientProcess.start({ ...order, topic, bootstrap, packages, before })
+  try {
+    return await use(client)
+  } finally {
+    await client.kill()
+    if (backlog === null) await deleteTopic(topic)
+  }
+}
+
+async function deleteTopic(topic: string): Promise<void> {
+  await runToEnd(millraceCommand(['topic', 'delete', topic, '-b', bootstrap]))
 }
 
 /** The batches have about 16 KB, as those of a default producer do. */

@@ -15,9 +15,11 @@ export const clients = {
 async function millrace({ bootstrap, topic }, entry = 'millrace/client') {
   const log = await (await import(entry)).connect({ bootstrap })
   const opened = await log.topic(topic)
+  let groupCount = 0
   return {
     send: (records) => Promise.all(records.map((record) => opened.send(record))),
-    consume: (onValue) => log.consume({ group, topics: [topic] }, ({ value }) => onValue(value)),
+    consume: (onValue) =>
+      log.consume({ group: `${group}-${groupCount++}`, topics: [topic] }, ({ value }) => onValue(value)),
   }
 }
 

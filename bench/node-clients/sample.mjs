@@ -1,9 +1,10 @@
-// One sample of one client, in a process of its own. Its argument and its last line are JSON.
+// One client in a process of its own. Its argument is JSON. It takes a sample for each message of its parent, and sends the figures.
 import { createRequire } from 'node:module'
 import { timed } from '../timed.mjs'
 import { clients } from './clients.mjs'
 
-const [CALL_RECORDS, CALLS_IN_FLIGHT] = [1000, 5]
+const CALL_RECORDS = 1000
+const CALLS_IN_FLIGHT = 5
 const { name, packages, recordBytes, count, seconds, ...options } = JSON.parse(process.argv[2])
 const client = await clients[name]({ ...options, require: createRequire(`${packages}/`) })
 const value = Buffer.alloc(recordBytes, 'x')
@@ -13,17 +14,26 @@ const records = Array.from({ length: CALL_RECORDS }, (_, i) => ({
   value,
 }))
 
-console.log(JSON.stringify(await (options.isLone ? latencies() : rates())))
-process.exit(0)
+let consumer = null
+let sampleCount = 0
+
+process.on('disconnect', () => process.exit(0))
+process.on('message', async () => {
+  // Only millrace's builds take several samples in one process.
+  if (sampleCount++ > 0) await consumer?.close()
+  process.send(await (options.isLone ? latencies() : rates()))
+})
+process.send('ready')
 
 async function latencies() {
   const send = () => client.send([records[0]])
   const sends = await timed(seconds, send)
   let onValue
-  await client.send([{ ...records[0], value: Buffer.alloc(1) }])
+  // The consumer has caught up when it gets this value, whose length no other has.
+  await client.send([{ ...records[0], value: Buffer.alloc(sampleCount) }])
   await new Promise((resolve) => {
-    onValue = ({ length }) => length === 1 && resolve()
-    client.consume((each) => onValue(each))
+    onValue = ({ length }) => length === sampleCount && resolve()
+    consumer = client.consume((each) => onValue(each))
   })
   const trips = await timed(seconds, () => Promise.all([new Promise((resolve) => (onValue = resolve)), send()]))
   return [sends.p50, sends.p99, trips.p50, trips.p99].map((nanoseconds) => nanoseconds / 1e6)
@@ -33,14 +43,15 @@ async function latencies() {
 async function rates() {
   if (count > 0) {
     const first = Math.floor(count / 3)
-    let [seen, beganMs] = [0, 0]
-    return new Promise((resolve) =>
-      client.consume(({ length }) => {
+    let seen = 0
+    let beganMs = 0
+    return new Promise((resolve) => {
+      consumer = client.consume(({ length }) => {
         if (length !== recordBytes) throw new Error(`a value has ${length} bytes`)
         if (++seen === first) beganMs = performance.now()
         if (seen === count) resolve([((count - first) / (performance.now() - beganMs)) * 1000])
-      }),
-    )
+      })
+    })
   }
   const lane = async () => {
     for (let i = 0; i < 4; i++) await client.send(records)
