@@ -1,43 +1,44 @@
-// All of dist/ that the package has. What tsc made of the other modules is for the project's own scripts.
+// Builds all of dist/ that the package has. The other modules that tsc writes there are for the project's own scripts.
 //
-// Programs are one file each, in place of what tsc has made of their entries: the command, the broker that it starts, and what
-// its threads run. Node finds, reads and compiles one file much faster than two hundred, and each thread does so for itself.
+// Each program is one file: the command, the broker that it starts, and what its threads run. Node finds, reads and compiles
+// one file much faster than two hundred, and each thread does so for itself.
 //
-// Whoever imports the package gets dist/esm/. For those who can only require it, as a test in Jest does, it is there as CommonJS,
-// too: Node itself takes the ES modules for both.
+// A program that imports the package gets dist/esm/. One that can only require it, as a test in Jest does, gets dist/cjs/.
+// Node itself takes the ES modules in both cases.
 //
-// All lie one folder below dist/, as all that asks for its own place (import.meta.url) does.
+// Every bundle lies one folder below dist/, because src/base/lib/package-folder.ts finds the package's root from there.
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { defineConfig, type Plugin } from 'rolldown'
+import { builtNameOf } from './src/base/lib/package-folder.ts'
 
 const PROGRAMS = [
-  'cli/millrace',
-  'cli/broker',
-  'broker/shard-worker',
-  'cleaner/cleaner-thread',
-  'raft/snapshot-thread-driver',
-  'shard/background-thread',
-  'console/console-worker',
-  'registry/registry-worker',
-  'tier/tier-worker',
-  'mirror/mirror-worker',
-  'testing/node-worker',
+  'apps/cli/millrace',
+  'apps/cli/broker',
+  'server/broker/shard-worker',
+  'storage/cleaner/cleaner-thread',
+  'cluster/raft/snapshot-thread-driver',
+  'server/shard/background-thread',
+  'apps/console/console-worker',
+  'services/registry/registry-worker',
+  'services/tier/tier-worker',
+  'services/mirror/mirror-worker',
+  'apps/testing/node-worker',
 ]
 /** What programs load when they need it, from dist/esm/ if it is no program. */
 const LOADED_APART = [
-  'broker/directories/formatting',
-  'cli/offline/check',
-  'cli/offline/dump',
-  'cli/offline/rescuing',
-  'native/load',
-  'registry/record-codecs',
-  'broker/threads/shard-thread',
-  'shard/mirror/mirror-leader',
+  'server/broker/directories/formatting',
+  'apps/cli/offline/check',
+  'apps/cli/offline/dump',
+  'apps/cli/offline/rescuing',
+  'base/native/load',
+  'services/registry/record-codecs',
+  'server/broker/threads/shard-thread',
+  'server/shard/mirror/mirror-leader',
 ]
 
 /** What the package exports, by its name in dist/esm/ and dist/cjs/. */
-const EXPORTED = { index: 'index', client: 'node-api/index', pino: 'engine/pino' }
+const EXPORTED = { index: 'index', client: 'apps/node-api/index', pino: 'apps/engine/pino' }
 
 const loadedApart: Plugin = {
   name: 'loaded apart',
@@ -45,7 +46,7 @@ const loadedApart: Plugin = {
     if (kind !== 'dynamic-import') return null
     const named = (module: string) => source.endsWith(`/${basename(module)}.ts`)
     const program = PROGRAMS.find(named)
-    if (program !== undefined) return { id: `../${program}.js`, external: true }
+    if (program !== undefined) return { id: `../${builtNameOf(program)}.js`, external: true }
     const module = LOADED_APART.find(named)
     return module === undefined ? null : { id: `../esm/${basename(module)}.js`, external: true }
   },
@@ -72,8 +73,8 @@ const programs = PROGRAMS.map((program) =>
     // piscina finds its own worker beside itself. jose is loaded only for OAUTHBEARER, and yaml only for `millrace apply`.
     external: ['piscina', 'jose', 'yaml'],
     // A test's node starts sooner with its shard in the same file.
-    plugins: program === 'testing/node-worker' ? [ascii] : [loadedApart, ascii],
-    output: { file: `dist/${program}.js`, codeSplitting: false, comments: false },
+    plugins: program === 'apps/testing/node-worker' ? [ascii] : [loadedApart, ascii],
+    output: { file: `dist/${builtNameOf(program)}.js`, codeSplitting: false, comments: false },
   }),
 )
 
@@ -103,7 +104,9 @@ const imported = defineConfig({
   // The install asks for the add-on's path.
   input: {
     ...exported,
-    ...Object.fromEntries([...LOADED_APART, 'native/addon-path'].map((path) => [basename(path), `src/${path}.ts`])),
+    ...Object.fromEntries(
+      [...LOADED_APART, 'base/native/addon-path'].map((path) => [basename(path), `src/${path}.ts`]),
+    ),
   },
   platform: 'node',
   external: /^[^./]/,
@@ -129,7 +132,7 @@ const required = defineConfig({
 })
 
 /** What browsers get from the console. */
-const PAGE = 'src/console/page'
+const PAGE = 'src/apps/console/page'
 const PAGE_FILES = {
   'index.html': ['index.html'],
   'console.css': ['console.css', 'plot.css', 'records/records.css', 'schemas/schemas.css'],

@@ -6,9 +6,9 @@ import { join, relative } from 'node:path'
 
 /** No installation can make these tests run. */
 const EXPECTED_SKIPS = [
-  { start: 'test/native/disk-ring.test.ts: disk ring ', reason: 'the kernel forbids io_uring' },
+  { start: 'test/base/native/disk-ring.test.ts: disk ring ', reason: 'the kernel forbids io_uring' },
   {
-    start: 'test/native/tls.test.ts: with MILLRACE_NATIVE=off a connection moves',
+    start: 'test/base/native/tls.test.ts: with MILLRACE_NATIVE=off a connection moves',
     reason: 'the stand-in moves no TLS connection',
   },
 ]

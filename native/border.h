@@ -30,7 +30,7 @@ struct Constant {
   int32_t value;
 };
 
-/** Sets each constant on `exports.constants`, where src/native/load.ts compares it with src/native/contract.ts. */
+/** Sets each constant on `exports.constants`, where src/base/native/load.ts compares it with src/base/native/contract.ts. */
 inline void export_constants(Napi::Object exports, std::initializer_list<Constant> constants) {
   Napi::Object table = exports.Get("constants").As<Napi::Object>();
   if (table.IsEmpty()) return;

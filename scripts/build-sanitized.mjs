@@ -32,7 +32,7 @@ run([find('cmake-js/bin/cmake-js'), 'compile', '--out', out, `--CDNODE_HEADERS=$
 const tests = process.argv.indexOf('--test')
 if (tests !== -1) {
   const vitest = join(dirname(find('vitest/package.json')), 'vitest.mjs')
-  run([vitest, 'run', 'test/native', ...process.argv.slice(tests + 1)], {
+  run([vitest, 'run', 'test/base/native', ...process.argv.slice(tests + 1)], {
     MILLRACE_ADDON: join(out, 'millrace.node'),
     MILLRACE_NATIVE: 'on',
     LD_PRELOAD: `${runtimeLibrary('libasan.so')} ${runtimeLibrary('libubsan.so')}`,

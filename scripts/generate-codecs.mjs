@@ -1,4 +1,4 @@
-// Generates src/wire/generated from src/wire/schema. With --check it writes nothing and exits 1 if they differ.
+// Generates src/base/wire/generated from src/base/wire/schema. With --check it writes nothing and exits 1 if they differ.
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { emitApis, emitFile } from './codecs/emit.mjs'
 import { parseSchema } from './codecs/schema.mjs'
 
-const wire = join(dirname(fileURLToPath(import.meta.url)), '..', 'src', 'wire')
+const wire = join(dirname(fileURLToPath(import.meta.url)), '..', 'src', 'base', 'wire')
 const schemaFolder = join(wire, 'schema')
 const generatedFolder = join(wire, 'generated')
 
@@ -25,7 +25,7 @@ const differing = [...new Set([...wanted.keys(), ...present])]
   .sort()
 
 if (process.argv.includes('--check')) {
-  for (const name of differing) process.stderr.write(`src/wire/generated/${name} is not what the schemas say\n`)
+  for (const name of differing) process.stderr.write(`src/base/wire/generated/${name} is not what the schemas say\n`)
   process.exit(differing.length > 0 ? 1 : 0)
 }
 for (const name of differing) {

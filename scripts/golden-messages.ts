@@ -1,4 +1,4 @@
-// Adds the messages and versions that test/wire/golden lacks. Apache Kafka's classes encode each of them with random values.
+// Adds the messages and versions that test/base/wire/golden lacks. Apache Kafka's classes encode each of them with random values.
 // Needs a JDK, and Maven once.
 //
 //   node --import ./scripts/typescript.mjs scripts/golden-messages.ts
@@ -6,14 +6,14 @@
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { loadCodecs, type Plain, versionsOf } from '../test/base/wire/support/messages.ts'
 import { kafkaClassPath } from '../test/kit/kafka.ts'
 import { Random } from '../test/kit/random.ts'
-import { loadCodecs, type Plain, versionsOf } from '../test/wire/support/messages.ts'
 import type { Struct } from './codecs/schema.mjs'
 
 /** The tags from this one on are millrace's own, so Kafka cannot encode them. */
 const OWN_TAGS_FROM = 10_000
-const goldens = fileURLToPath(new URL('../test/wire/golden/messages.jsonl', import.meta.url))
+const goldens = fileURLToPath(new URL('../test/base/wire/golden/messages.jsonl', import.meta.url))
 const encoder = fileURLToPath(new URL('./codecs/GoldenMessages.java', import.meta.url))
 
 const known = new Set(

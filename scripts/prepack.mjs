@@ -22,7 +22,7 @@ for (const name of existsSync('prebuilds') ? readdirSync('prebuilds') : []) {
 }
 if (process.platform === 'linux' && process.env.MILLRACE_NATIVE !== 'off') {
   await import('./typescript.mjs')
-  const { prebuiltPath } = await import('../src/native/addon-path.ts')
+  const { prebuiltPath } = await import('../src/base/native/addon-path.ts')
   if (!existsSync(prebuiltPath())) {
     run(process.execPath, 'scripts/build-native.mjs')
     mkdirSync(dirname(prebuiltPath()), { recursive: true })

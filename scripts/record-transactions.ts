@@ -1,4 +1,4 @@
-// Runs the cases of test/coordinator/transactions/recorded against Apache Kafka, and saves its responses and the records of its transaction
+// Runs the cases of test/groups/coordinator/transactions/recorded against Apache Kafka, and saves its responses and the records of its transaction
 // log there. Needs a JDK, and Maven once.
 //
 //   node --import ./scripts/typescript.mjs scripts/record-transactions.ts [--keep]
@@ -6,8 +6,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ErrorCode } from '../src/base/model/error-codes.ts'
 import { fetchRecords, produceRecords } from '../src/client/records.ts'
-import { ErrorCode } from '../src/model/error-codes.ts'
+import { loadCodecs } from '../test/base/wire/support/messages.ts'
 import {
   atLastEpoch,
   type Case,
@@ -18,22 +19,21 @@ import {
   type Response,
   TOPIC,
   table,
-} from '../test/coordinator/transactions/recorded/cases.ts'
+} from '../test/groups/coordinator/transactions/recorded/cases.ts'
 import {
   moves,
   stories,
   storiesAtLastEpoch,
   twoPhaseStories,
-} from '../test/coordinator/transactions/recorded/stories.ts'
+} from '../test/groups/coordinator/transactions/recorded/stories.ts'
 import { withClient } from '../test/kit/admin.ts'
 import { Client } from '../test/kit/client.ts'
 import { KAFKA_VERSION } from '../test/kit/kafka.ts'
 import { startKafka } from '../test/kit/kafka-process.ts'
 import { createTopic } from '../test/verify/lib/records.ts'
 import { verify } from '../test/verify/lib/verify.ts'
-import { loadCodecs } from '../test/wire/support/messages.ts'
 
-const RECORDING = new URL('../test/coordinator/transactions/recorded/responses.jsonl', import.meta.url)
+const RECORDING = new URL('../test/groups/coordinator/transactions/recorded/responses.jsonl', import.meta.url)
 const STATE_TOPIC = '__transaction_state'
 const SETTINGS = {
   'transaction.state.log.num.partitions': 1,

@@ -9,7 +9,7 @@ import { compileFunction, createContext, runInContext } from 'node:vm'
 import { afterAll, expect, test } from 'vitest'
 
 type Package = typeof import('../src/index.ts')
-type ClientPackage = typeof import('../src/node-api/index.ts')
+type ClientPackage = typeof import('../src/apps/node-api/index.ts')
 
 /** All that is no part of the language comes from outside. */
 const realm = createContext({})

@@ -2,8 +2,8 @@
 // three.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { compressedBatch } from '../../src/compression/record-batches.ts'
-import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { compressedBatch } from '../../src/base/compression/record-batches.ts'
+import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import { batchOf } from '../../test/kit/batches.ts'
 import { seededFractions } from '../../test/kit/random.ts'
 import type { Shape } from './peer.ts'

@@ -3,8 +3,8 @@
 //   npm run build:ts && node bench/coordinator/groups.bench.mjs [--small]
 //
 // Only the machine runs: requests are already decoded, and appends are durable at once without being written.
-import { GroupMachine } from '../../dist/coordinator/groups/group-machine.js'
-import { CoordinatorMemory } from '../../dist/coordinator/memory.js'
+import { GroupMachine } from '../../dist/groups/coordinator/groups/group-machine.js'
+import { CoordinatorMemory } from '../../dist/groups/coordinator/memory.js'
 import { heading, isSmall, row } from '../micro.mjs'
 
 const JOIN_GROUP = 11

@@ -5,17 +5,18 @@
 //
 // A write is durable as soon as it is submitted; bench/native/disk-queue.bench.mjs measures real ones. The checksum is
 // the add-on's.
-import { Journal } from '../../dist/journal/journal.js'
+
+import { Arena, createArenaMemory } from '../../dist/base/memory/arena.js'
+import { PROGRESS_DONE, PROGRESS_WORDS, PROGRESS_WRITTEN } from '../../dist/base/native/disk-contract.js'
+import { loadNative } from '../../dist/base/native/load.js'
+import { Journal } from '../../dist/storage/journal/journal.js'
 import {
   encodeEntry,
   encodeWriteHeader,
   JOURNAL_ENTRY_BYTES,
   WRITE_HEADER_BYTES,
-} from '../../dist/journal/write-format.js'
-import { Batch } from '../../dist/log/batch.js'
-import { Arena, createArenaMemory } from '../../dist/memory/arena.js'
-import { PROGRESS_DONE, PROGRESS_WORDS, PROGRESS_WRITTEN } from '../../dist/native/disk-contract.js'
-import { loadNative } from '../../dist/native/load.js'
+} from '../../dist/storage/journal/write-format.js'
+import { Batch } from '../../dist/storage/log/batch.js'
 import { heading, row } from '../micro.mjs'
 
 const BLOCK = 1 << 20

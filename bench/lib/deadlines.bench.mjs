@@ -2,7 +2,7 @@
 // expires.
 //
 //   npm run build:ts && node bench/lib/deadlines.bench.mjs [--small]
-import { Deadlines } from '../../dist/lib/deadlines.js'
+import { Deadlines } from '../../dist/base/lib/deadlines.js'
 import { heading, row } from '../micro.mjs'
 
 heading('A heap of deadlines, by how many wait')

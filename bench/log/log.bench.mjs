@@ -4,13 +4,13 @@
 //
 // The bytes of batches are not touched here: bench/native measures validation and copies.
 
-import { Batch } from '../../dist/log/batch.js'
-import { PartitionLog } from '../../dist/log/partition-log.js'
-import { ProducerState } from '../../dist/log/producers/producer-state.js'
-import { OffsetIndex } from '../../dist/log/segment/offset-index.js'
-import { Segment } from '../../dist/log/segment/segment.js'
-import { TimeIndex } from '../../dist/log/segment/time-index.js'
-import { LeaderEpochs } from '../../dist/replication/leader-epochs.js'
+import { LeaderEpochs } from '../../dist/cluster/replication/leader-epochs.js'
+import { Batch } from '../../dist/storage/log/batch.js'
+import { PartitionLog } from '../../dist/storage/log/partition-log.js'
+import { ProducerState } from '../../dist/storage/log/producers/producer-state.js'
+import { OffsetIndex } from '../../dist/storage/log/segment/offset-index.js'
+import { Segment } from '../../dist/storage/log/segment/segment.js'
+import { TimeIndex } from '../../dist/storage/log/segment/time-index.js'
 import { heading, row } from '../micro.mjs'
 
 const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }

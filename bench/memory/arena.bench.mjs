@@ -4,9 +4,9 @@
 //
 // An allocation takes the lowest free run, so it looks at every block that is held below it.
 
-import { LIMITS } from '../../dist/config/limits.js'
-import { Arena, ArenaView, createArenaMemory } from '../../dist/memory/arena.js'
-import { Pieces } from '../../dist/memory/pieces.js'
+import { LIMITS } from '../../dist/base/config/limits.js'
+import { Arena, ArenaView, createArenaMemory } from '../../dist/base/memory/arena.js'
+import { Pieces } from '../../dist/base/memory/pieces.js'
 import { heading, row } from '../micro.mjs'
 
 const BLOCK = LIMITS.arenaBlockBytes

@@ -1,13 +1,14 @@
 // Measures the metadata of 10,000 partitions: applying it, looking up a topic, and a Metadata response with all of it.
 //
 //   npm run build:ts && node bench/metadata/image.bench.mjs [--small]
-import { metadata } from '../../dist/api/03-metadata.js'
-import { MetadataImage } from '../../dist/metadata/image.js'
-import { ANONYMOUS } from '../../dist/model/caller.js'
-import { allowAll } from '../../dist/security/authorizer.js'
-import { Routes } from '../../dist/storage/routes.js'
-import { writeMetadataResponse } from '../../dist/wire/generated/03-metadata.js'
-import { Writer } from '../../dist/wire/writer.js'
+
+import { ANONYMOUS } from '../../dist/base/model/caller.js'
+import { writeMetadataResponse } from '../../dist/base/wire/generated/03-metadata.js'
+import { Writer } from '../../dist/base/wire/writer.js'
+import { MetadataImage } from '../../dist/cluster/metadata/image.js'
+import { allowAll } from '../../dist/cluster/security/authorizer.js'
+import { metadata } from '../../dist/server/api/03-metadata.js'
+import { Routes } from '../../dist/storage/shard-storage/routes.js'
 import { heading, isSmall, row } from '../micro.mjs'
 import { topicRecords } from '../topic-records.mjs'
 

@@ -5,11 +5,12 @@
 //
 // There are no sockets (see hand-driven.mjs). bench/native/reactor.bench.mjs measures those, and the splitting of
 // frames.
+
+import { produceApi, writeProduceRequest } from '../../dist/base/wire/generated/00-produce.js'
+import { fetchApi, writeFetchRequest } from '../../dist/base/wire/generated/01-fetch.js'
+import { metadataApi, writeMetadataRequest } from '../../dist/base/wire/generated/03-metadata.js'
+import { apiVersionsApi, writeApiVersionsRequest } from '../../dist/base/wire/generated/18-api-versions.js'
 import { fetchRequest, produceRequest } from '../../dist/client/record-requests.js'
-import { produceApi, writeProduceRequest } from '../../dist/wire/generated/00-produce.js'
-import { fetchApi, writeFetchRequest } from '../../dist/wire/generated/01-fetch.js'
-import { metadataApi, writeMetadataRequest } from '../../dist/wire/generated/03-metadata.js'
-import { apiVersionsApi, writeApiVersionsRequest } from '../../dist/wire/generated/18-api-versions.js'
 import { frameOf, HandDriven } from '../hand-driven.mjs'
 import { heading, row } from '../micro.mjs'
 

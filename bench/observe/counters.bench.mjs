@@ -1,8 +1,8 @@
 // Measures counters and histograms. A request adds to four counters and observes three durations.
 //
 //   npm run build:ts && node bench/observe/counters.bench.mjs [--small]
-import { COUNTER, Counters, createCountersMemory } from '../../dist/observe/counters.js'
-import { createHistogramsMemory, HISTOGRAM, Histograms, sumOf, TickClock } from '../../dist/observe/histograms.js'
+import { COUNTER, Counters, createCountersMemory } from '../../dist/base/observe/counters.js'
+import { createHistogramsMemory, HISTOGRAM, Histograms, sumOf, TickClock } from '../../dist/base/observe/histograms.js'
 import { heading, row } from '../micro.mjs'
 
 const SHARDS = 4

@@ -2,9 +2,9 @@
 //
 //   npm run build:ts && node bench/raft/quorum.bench.mjs [--small]
 
-import { ZERO_UUID } from '../../dist/model/uuid.js'
-import { LogOutline } from '../../dist/raft/machine/log-outline.js'
-import { QuorumMachine } from '../../dist/raft/machine/quorum-machine.js'
+import { ZERO_UUID } from '../../dist/base/model/uuid.js'
+import { LogOutline } from '../../dist/cluster/raft/machine/log-outline.js'
+import { QuorumMachine } from '../../dist/cluster/raft/machine/quorum-machine.js'
 import { heading, row } from '../micro.mjs'
 
 heading('The quorum machine, one voter')

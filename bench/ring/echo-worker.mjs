@@ -1,9 +1,9 @@
 // The other thread of ring.bench.mjs, which echoes each message and publishes the results together. It spins, or it
 // sleeps as a shard does: it sets its flag, checks once more, and waits for its bell.
 import { workerData } from 'node:worker_threads'
-import { RingReader } from '../../dist/ring/reader.js'
-import { SleepFlags } from '../../dist/ring/sleep.js'
-import { RingWriter } from '../../dist/ring/writer.js'
+import { RingReader } from '../../dist/base/ring/reader.js'
+import { SleepFlags } from '../../dist/base/ring/sleep.js'
+import { RingWriter } from '../../dist/base/ring/writer.js'
 
 const { requests, results, sleep, bell, sleeps } = workerData
 const flags = new SleepFlags(sleep)

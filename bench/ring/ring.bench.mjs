@@ -7,10 +7,10 @@
 // cores. The sleeper's bell is Atomics.notify; a real doorbell adds a write to an eventfd and a turn of libuv.
 
 import { Worker } from 'node:worker_threads'
-import { createRingMemory, MESSAGE_WORDS } from '../../dist/ring/descriptor.js'
-import { RingReader } from '../../dist/ring/reader.js'
-import { createSleepMemory, SleepFlags } from '../../dist/ring/sleep.js'
-import { RingWriter } from '../../dist/ring/writer.js'
+import { createRingMemory, MESSAGE_WORDS } from '../../dist/base/ring/descriptor.js'
+import { RingReader } from '../../dist/base/ring/reader.js'
+import { createSleepMemory, SleepFlags } from '../../dist/base/ring/sleep.js'
+import { RingWriter } from '../../dist/base/ring/writer.js'
 import { heading, row } from '../micro.mjs'
 
 const SLOTS = 1024

@@ -6,11 +6,12 @@
 // There are no sockets and no disk (see hand-driven.mjs), so a journal write is durable in the next tick. The figures
 // include the copy of the frame into the arena, validation and the journal's checksum. A batch holds an object of 160
 // bytes until its partition drains, after a megabyte; the object is then reused.
+
+import { loadNative } from '../../dist/base/native/load.js'
+import { produceApi, writeProduceRequest } from '../../dist/base/wire/generated/00-produce.js'
+import { fetchApi, writeFetchRequest } from '../../dist/base/wire/generated/01-fetch.js'
+import { RecordBatchBuilder } from '../../dist/base/wire/record-batch-builder.js'
 import { fetchRequest, produceRequest } from '../../dist/client/record-requests.js'
-import { loadNative } from '../../dist/native/load.js'
-import { produceApi, writeProduceRequest } from '../../dist/wire/generated/00-produce.js'
-import { fetchApi, writeFetchRequest } from '../../dist/wire/generated/01-fetch.js'
-import { RecordBatchBuilder } from '../../dist/wire/record-batch-builder.js'
 import { frameOf, HandDriven } from '../hand-driven.mjs'
 import { heading, row } from '../micro.mjs'
 

@@ -9,21 +9,21 @@ import {
   readProduceRequest,
   writeProduceRequest,
   writeProduceResponse,
-} from '../../dist/wire/generated/00-produce.js'
+} from '../../dist/base/wire/generated/00-produce.js'
 import {
   FetchRequest,
   FetchResponse,
   readFetchRequest,
   writeFetchRequest,
   writeFetchResponse,
-} from '../../dist/wire/generated/01-fetch.js'
-import { readMetadataResponse, writeMetadataResponse } from '../../dist/wire/generated/03-metadata.js'
-import { nameTable, uuidTable } from '../../dist/wire/intern.js'
-import { Reader } from '../../dist/wire/reader.js'
-import { RecordBatchBuilder } from '../../dist/wire/record-batch-builder.js'
-import { RecordCursor } from '../../dist/wire/record-cursor.js'
-import { RequestHeader, readRequestHeader, writeRequestHeader } from '../../dist/wire/request-header.js'
-import { Writer } from '../../dist/wire/writer.js'
+} from '../../dist/base/wire/generated/01-fetch.js'
+import { readMetadataResponse, writeMetadataResponse } from '../../dist/base/wire/generated/03-metadata.js'
+import { nameTable, uuidTable } from '../../dist/base/wire/intern.js'
+import { Reader } from '../../dist/base/wire/reader.js'
+import { RecordBatchBuilder } from '../../dist/base/wire/record-batch-builder.js'
+import { RecordCursor } from '../../dist/base/wire/record-cursor.js'
+import { RequestHeader, readRequestHeader, writeRequestHeader } from '../../dist/base/wire/request-header.js'
+import { Writer } from '../../dist/base/wire/writer.js'
 import { isSmall } from '../micro.mjs'
 
 const topicId = 'AAECAwQFBgcICQoLDA0ODw'

@@ -1,4 +1,4 @@
-// Listening sockets. The contract is in src/native/contract.ts.
+// Listening sockets. The contract is in src/base/native/contract.ts.
 //
 // Owned by the thread that made it (the control thread). Each listener is one uv_poll on the loop. Teardown is as in
 // reactor.h: close() or the end of the environment, and no call to JavaScript after it.

@@ -1,4 +1,4 @@
-// The rows that a reactor writes for JavaScript: EVENT_… of src/native/contract.ts.
+// The rows that a reactor writes for JavaScript: EVENT_… of src/base/native/contract.ts.
 //
 // Rows that find the table full are held back, and come first next time. Once one is held all later ones are, so that
 // events keep their order. FRAME rows are never held, because room for them is checked before their bytes are received.

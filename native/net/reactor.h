@@ -1,4 +1,4 @@
-// One shard's sockets. The contract is in src/native/contract.ts.
+// One shard's sockets. The contract is in src/base/native/contract.ts.
 //
 // Owned by the thread that created it. One epoll set holds the sockets, the doorbell and the deadline timer. libuv
 // watches that set's file descriptor, so a poll costs the event loop one wake-up however many sockets are ready. Each

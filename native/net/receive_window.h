@@ -1,4 +1,4 @@
-// The two blocks of a shard's arena that the next receives go to: WINDOW_… of src/native/contract.ts.
+// The two blocks of a shard's arena that the next receives go to: WINDOW_… of src/base/native/contract.ts.
 //
 // Owned by the shard's reactor, on its thread. JavaScript puts blocks in where the table says -1; all else in the table
 // is this class's copy of its own state. Receives go to the front of `current`; `spare` takes frames that do not fit

@@ -13,7 +13,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { forEachLimited } from '../../src/lib/limited.ts'
+import { forEachLimited } from '../../src/base/lib/limited.ts'
 import { temporaryDirectory } from '../../test/kit/directories.ts'
 import { run } from '../../test/kit/run.ts'
 import type { OpenBroker } from './lib/brokers.ts'

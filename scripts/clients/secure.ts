@@ -6,7 +6,7 @@
 // It needs what all.ts needs, and openssl. `--small` tries one way to authenticate. `--markdown` replaces the table of that page.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LOGIN_MODULES } from '../../src/config/security/classes.ts'
+import { LOGIN_MODULES } from '../../src/base/config/security/classes.ts'
 import { forEachLine, numberLines, readCorpus } from '../../test/verify/lib/corpus.ts'
 import { requirePrograms, verify } from '../../test/verify/lib/verify.ts'
 import { CLIENT_KEYS, type InstalledClient, installClient } from './lib/client.ts'

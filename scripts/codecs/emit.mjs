@@ -45,7 +45,7 @@ function apiFields(api) {
   return fields.join(', ')
 }
 
-/** Produce and Fetch decode into pooled objects, so they get no codec: see src/wire/codec.ts for the others. */
+/** Produce and Fetch decode into pooled objects, so they get no codec: see src/base/wire/codec.ts for the others. */
 function emitApi({ api }) {
   if (!api) return undefined
   const name = camelCase(api.name)

@@ -1,4 +1,4 @@
-// Reads the schema notation of src/wire/schema into plain objects.
+// Reads the schema notation of src/base/wire/schema into plain objects.
 //
 // A file is made of blocks; a block is a head line and fields indented below it:
 //

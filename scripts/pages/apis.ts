@@ -1,6 +1,7 @@
 // The table of docs/apis.md, from the tables that the listeners dispatch by.
-import { type ApiTable, brokerApis, controllerApis } from '../../src/api/table.ts'
-import { apis } from '../../src/wire/generated/apis.ts'
+
+import { apis } from '../../src/base/wire/generated/apis.ts'
+import { type ApiTable, brokerApis, controllerApis } from '../../src/server/api/table.ts'
 import { table } from './markdown.ts'
 
 export function apiTables(): Record<string, string> {

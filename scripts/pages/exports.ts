@@ -13,8 +13,8 @@ interface Export {
 /** The file in src/ behind each name that a program can import. */
 export const ENTRIES = {
   millrace: 'index.ts',
-  'millrace/client': 'node-api/index.ts',
-  'millrace/pino': 'engine/pino.ts',
+  'millrace/client': 'apps/node-api/index.ts',
+  'millrace/pino': 'apps/engine/pino.ts',
 }
 
 export function exportTables(): Record<string, string> {

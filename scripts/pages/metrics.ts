@@ -1,16 +1,16 @@
 // The tables of docs/metrics.md, from the families of a staged node on which every metric has a sample.
 
-import type { BalanceDriver } from '../../src/broker/control/balance-driver.ts'
-import type { ControlPlane } from '../../src/broker/control/control-plane.ts'
-import { quorumMetrics } from '../../src/broker/http/quorum-metrics.ts'
-import { securityMetrics } from '../../src/broker/http/security-metrics.ts'
-import { tierMetrics } from '../../src/broker/http/tier-metrics.ts'
-import { MetadataImage } from '../../src/metadata/image.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { HISTOGRAM } from '../../src/observe/histograms.ts'
-import type { Family } from '../../src/observe/prometheus.ts'
-import { totalOf } from '../../src/tier/contract.ts'
-import { STATE, shardWith, stage, stagedMirror } from '../../test/broker/staged-metrics.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { HISTOGRAM } from '../../src/base/observe/histograms.ts'
+import type { Family } from '../../src/base/observe/prometheus.ts'
+import { MetadataImage } from '../../src/cluster/metadata/image.ts'
+import type { BalanceDriver } from '../../src/server/broker/control/balance-driver.ts'
+import type { ControlPlane } from '../../src/server/broker/control/control-plane.ts'
+import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
+import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
+import { tierMetrics } from '../../src/server/broker/http/tier-metrics.ts'
+import { totalOf } from '../../src/services/tier/contract.ts'
+import { STATE, shardWith, stage, stagedMirror } from '../../test/server/broker/staged-metrics.ts'
 import { code, sections } from './markdown.ts'
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [

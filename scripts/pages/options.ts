@@ -1,6 +1,6 @@
 // The tables of docs/options.md, from the definitions that `--help` prints.
 import { Command, type Option } from 'commander'
-import { addCommands } from '../../src/cli/commands.ts'
+import { addCommands } from '../../src/apps/cli/commands.ts'
 import { code, table } from './markdown.ts'
 
 /** Returns every command but `millrace start` that has no subcommands, by its full name. */

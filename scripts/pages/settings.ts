@@ -1,9 +1,9 @@
-// The tables of docs/settings.md, from the definitions in src/config/.
-import { DEFINITIONS, type Definition } from '../../src/config/definitions.ts'
-import { GROUP_CONFIGS } from '../../src/config/groups/group-configs.ts'
-import { HARMLESS_SETTINGS } from '../../src/config/harmless-settings.ts'
-import { PROTECTIVE_SETTINGS } from '../../src/config/protective-settings.ts'
-import { topicConfigs } from '../../src/config/topic-configs.ts'
+// The tables of docs/settings.md, from the definitions in src/base/config/.
+import { DEFINITIONS, type Definition } from '../../src/base/config/definitions.ts'
+import { GROUP_CONFIGS } from '../../src/base/config/groups/group-configs.ts'
+import { HARMLESS_SETTINGS } from '../../src/base/config/harmless-settings.ts'
+import { PROTECTIVE_SETTINGS } from '../../src/base/config/protective-settings.ts'
+import { topicConfigs } from '../../src/base/config/topic-configs.ts'
 import { code, sections, table } from './markdown.ts'
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [

@@ -1,8 +1,8 @@
 // The client's CRC-32C. It uses the processor's instruction where a prebuilt library exists, and tables elsewhere.
 
-import type { Crc32c } from '../lib/crc32c.ts'
-import { optionalLibrary } from '../lib/libraries.ts'
-import { crc32c as byTables } from '../native/stand-in/crc32c.ts'
+import type { Crc32c } from '../base/lib/crc32c.ts'
+import { optionalLibrary } from '../base/lib/libraries.ts'
+import { crc32c as byTables } from '../base/native/stand-in/crc32c.ts'
 
 /** Below this length the call costs more than it saves. */
 const LIBRARY_BYTES_MIN = 512

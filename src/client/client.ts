@@ -1,17 +1,17 @@
 // A small Kafka client for the command and for tests. It has one connection to one broker and negotiates versions. It neither retries nor
 // joins groups.
-import { formatAddress } from '../config/listeners.ts'
-import { checkOptions, type OptionKinds } from '../config/options.ts'
-import { realClock } from '../lib/real-env.ts'
-import { ErrorCode, errorName } from '../model/error-codes.ts'
-import { DecodeError } from '../wire/errors.ts'
+import { formatAddress } from '../base/config/listeners.ts'
+import { checkOptions, type OptionKinds } from '../base/config/options.ts'
+import { realClock } from '../base/lib/real-env.ts'
+import { ErrorCode, errorName } from '../base/model/error-codes.ts'
+import { DecodeError } from '../base/wire/errors.ts'
 import {
   type ApiVersionsResponse,
   apiVersionsApi,
   readApiVersionsResponse,
   writeApiVersionsRequest,
-} from '../wire/generated/18-api-versions.ts'
-import type { Api } from '../wire/generated/apis.ts'
+} from '../base/wire/generated/18-api-versions.ts'
+import type { Api } from '../base/wire/generated/apis.ts'
 import type { ClientApi } from './apis.ts'
 import { type Address, Connection, ConnectionError, type Send } from './connection.ts'
 import { Session } from './login.ts'

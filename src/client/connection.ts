@@ -4,8 +4,8 @@
 // requests. A broker's responses are bounded and validated like a client's requests.
 import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { realClock } from '../lib/real-env.ts'
-import type { Reader } from '../wire/reader.ts'
+import { realClock } from '../base/lib/real-env.ts'
+import type { Reader } from '../base/wire/reader.ts'
 import { Frames, requestPieces, responseReader, type WriteBody } from './frames.ts'
 import { type ClientSecurity, PLAINTEXT } from './security.ts'
 import { startTimeout, Throttle } from './throttle.ts'

@@ -2,7 +2,7 @@
 // place for the next record, and the whole backlog would fail within moments.
 //
 // A failed handler's place stays empty for a time that doubles with each round of failures. One success ends that.
-import { setTimeout } from '../lib/timers.ts'
+import { setTimeout } from '../base/lib/timers.ts'
 import { BACKOFF_MS } from './routing/retries.ts'
 
 /** This bounds how long one record that keeps failing can delay the records of other partitions and keys. */

@@ -1,6 +1,6 @@
 // Reads where a dead letter comes from. Pure.
 
-import { DEAD_LETTER_HEADER } from '../config/groups/dead-letter-topics.ts'
+import { DEAD_LETTER_HEADER } from '../base/config/groups/dead-letter-topics.ts'
 import type { RecordToProduce } from './records.ts'
 
 type NumberName = 'partition' | 'offset' | 'delivery.count'

@@ -10,8 +10,8 @@ import {
   batchProducerId,
   ControlType,
   isBatchIntactAt,
-} from '../wire/record-batch.ts'
-import { RecordCursor } from '../wire/record-cursor.ts'
+} from '../base/wire/record-batch.ts'
+import { RecordCursor } from '../base/wire/record-cursor.ts'
 import { crc32c } from './checksum.ts'
 import { addRecords, batchesIn, type FetchedRecord } from './records.ts'
 

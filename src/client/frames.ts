@@ -1,9 +1,9 @@
 // The framing of requests and responses on a client's connection: a 4-byte length, followed by that many bytes.
-import { joinAndFree } from '../lib/free-now.ts'
-import { requestHeaderVersion, responseHeaderVersion } from '../wire/generated/apis.ts'
-import { Reader } from '../wire/reader.ts'
-import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../wire/request-header.ts'
-import { type RecordsSource, Writer } from '../wire/writer.ts'
+import { joinAndFree } from '../base/lib/free-now.ts'
+import { requestHeaderVersion, responseHeaderVersion } from '../base/wire/generated/apis.ts'
+import { Reader } from '../base/wire/reader.ts'
+import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../base/wire/request-header.ts'
+import { type RecordsSource, Writer } from '../base/wire/writer.ts'
 
 export const SIZE_BYTES = 4
 /** The limit for a response frame, and for its decoded size. */

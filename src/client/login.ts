@@ -2,13 +2,13 @@
 //
 // There is no timer. A broker keeps an idle connection whose session has ended, so the first request that is due re-authenticates.
 
-import { realClock } from '../lib/real-env.ts'
-import { setTimeout } from '../lib/timers.ts'
-import { ErrorCode, errorName } from '../model/error-codes.ts'
-import { TokenUnavailableError } from '../sasl/client/bearer-token.ts'
-import { type Login, saslExchange } from '../sasl/client/exchange.ts'
-import { saslHandshakeApi } from '../wire/generated/17-sasl-handshake.ts'
-import { saslAuthenticateApi } from '../wire/generated/36-sasl-authenticate.ts'
+import { realClock } from '../base/lib/real-env.ts'
+import { setTimeout } from '../base/lib/timers.ts'
+import { ErrorCode, errorName } from '../base/model/error-codes.ts'
+import { TokenUnavailableError } from '../base/sasl/client/bearer-token.ts'
+import { type Login, saslExchange } from '../base/sasl/client/exchange.ts'
+import { saslHandshakeApi } from '../base/wire/generated/17-sasl-handshake.ts'
+import { saslAuthenticateApi } from '../base/wire/generated/36-sasl-authenticate.ts'
 import type { ClientApi } from './apis.ts'
 import { AuthenticationError, ConnectionError } from './connection.ts'
 import { printableText } from './tls-socket.ts'

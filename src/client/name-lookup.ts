@@ -2,8 +2,8 @@
 //
 // Node's own look-ups share two threads, and the process does not exit before they return. A dead node's name would hold up the others.
 import { isIP, type LookupFunction, type Socket } from 'node:net'
-import { setTimeout } from '../lib/timers.ts'
-import type { ResolvedName, ResolveName } from '../native/contract.ts'
+import { setTimeout } from '../base/lib/timers.ts'
+import type { ResolvedName, ResolveName } from '../base/native/contract.ts'
 
 const POLL_MS = 2
 

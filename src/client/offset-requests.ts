@@ -1,5 +1,5 @@
-import { ErrorCode } from '../model/error-codes.ts'
-import { ZERO_UUID } from '../model/uuid.ts'
+import { ErrorCode } from '../base/model/error-codes.ts'
+import { ZERO_UUID } from '../base/model/uuid.ts'
 import { listOffsets, offsetCommit, offsetFetch } from './apis.ts'
 import { type Client, throwIfError } from './client.ts'
 import { byTopic, type TopicPartition, topicRows } from './partitions.ts'

@@ -1,5 +1,5 @@
 // Maps a key to a partition like Kafka's Java client, so that all producers agree.
-import { assert } from '../lib/assert.ts'
+import { assert } from '../base/lib/assert.ts'
 
 const SEED = 0x9747b28c
 const MULTIPLIER = 0x5bd1e995

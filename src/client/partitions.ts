@@ -1,5 +1,5 @@
 // Names, orders and groups topic partitions. Pure.
-import { groupBy } from '../lib/group-by.ts'
+import { groupBy } from '../base/lib/group-by.ts'
 
 export interface TopicPartition {
   readonly topic: string

@@ -1,6 +1,6 @@
 // Builds Produce and Fetch requests for partitions of one topic. A caller may change other fields of the returned request.
-import { ProduceRequest } from '../wire/generated/00-produce.ts'
-import { FetchRequest } from '../wire/generated/01-fetch.ts'
+import { ProduceRequest } from '../base/wire/generated/00-produce.ts'
+import { FetchRequest } from '../base/wire/generated/01-fetch.ts'
 
 const ACKS_ALL = -1
 const ACKS_TIMEOUT_MS = 30_000

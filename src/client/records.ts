@@ -1,9 +1,9 @@
 // Produces and fetches records through the client, encoding and decoding their batches.
 import { isUtf8 } from 'node:buffer'
 import { isUint8Array } from 'node:util/types'
-import { decompressedBatch } from '../compression/record-batches.ts'
-import { checkValueless } from '../config/options.ts'
-import { realClock } from '../lib/real-env.ts'
+import { decompressedBatch } from '../base/compression/record-batches.ts'
+import { checkValueless } from '../base/config/options.ts'
+import { realClock } from '../base/lib/real-env.ts'
 import {
   BATCH_HEADER_BYTES,
   batchAttributes,
@@ -15,10 +15,10 @@ import {
   batchLastOffset,
   batchMaxTimestamp,
   LOG_APPEND_TIME,
-} from '../wire/record-batch.ts'
-import { type BatchOptions, RecordBatchBuilder } from '../wire/record-batch-builder.ts'
-import { RecordCursor } from '../wire/record-cursor.ts'
-import { encodeText } from '../wire/text.ts'
+} from '../base/wire/record-batch.ts'
+import { type BatchOptions, RecordBatchBuilder } from '../base/wire/record-batch-builder.ts'
+import { RecordCursor } from '../base/wire/record-cursor.ts'
+import { encodeText } from '../base/wire/text.ts'
 import { produce } from './apis.ts'
 import { crc32c } from './checksum.ts'
 import { type Client, throwIfError } from './client.ts'

@@ -2,10 +2,10 @@
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { RequestOptions } from 'node:https'
-import { isLoopback } from '../config/listeners.ts'
-import { boundedBytes } from '../lib/bounded-bytes.ts'
-import { contextOptionsOf } from '../native/node-tls-options.ts'
-import { bearerTokenOf } from '../sasl/client/bearer-token.ts'
+import { isLoopback } from '../base/config/listeners.ts'
+import { boundedBytes } from '../base/lib/bounded-bytes.ts'
+import { contextOptionsOf } from '../base/native/node-tls-options.ts'
+import { bearerTokenOf } from '../base/sasl/client/bearer-token.ts'
 import type { ClientSecurity } from './security.ts'
 
 const TIMEOUT_MS = 40_000

@@ -1,12 +1,12 @@
 // How a client secures its connections: its certificates and its login, from settings or from the options of `Client.connect`.
 import type { ConnectionOptions, PeerCertificate } from 'node:tls'
-import { checkOptions } from '../config/options.ts'
-import type { ConnectionSecurity, StoreSettings, TlsSettings } from '../config/security/security-settings.ts'
-import { contextOptionsOf } from '../native/node-tls-options.ts'
-import type { TlsOptions } from '../native/tls-contract.ts'
-import type { Login } from '../sasl/client/exchange.ts'
-import { nodeTls } from '../tls/node-tls.ts'
-import { loadTlsOptions } from '../tls/options.ts'
+import { checkOptions } from '../base/config/options.ts'
+import type { ConnectionSecurity, StoreSettings, TlsSettings } from '../base/config/security/security-settings.ts'
+import { contextOptionsOf } from '../base/native/node-tls-options.ts'
+import type { TlsOptions } from '../base/native/tls-contract.ts'
+import type { Login } from '../base/sasl/client/exchange.ts'
+import { nodeTls } from '../base/tls/node-tls.ts'
+import { loadTlsOptions } from '../base/tls/options.ts'
 
 /** The TLS of a connection. Certificates and keys are the contents of PEM files, not their paths. */
 export interface ClientTlsOptions {

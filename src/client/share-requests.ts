@@ -1,22 +1,22 @@
 // Builds ShareFetch and ShareAcknowledge requests (KIP-932), and turns their responses into plain objects.
-import { groupBy } from '../lib/group-by.ts'
-import { OPEN_KINDS, type OpenKind, type OpenRecords } from '../model/open-records.ts'
-import type { Uuid } from '../model/uuid.ts'
+import { groupBy } from '../base/lib/group-by.ts'
+import { OPEN_KINDS, type OpenKind, type OpenRecords } from '../base/model/open-records.ts'
+import type { Uuid } from '../base/model/uuid.ts'
 import {
   readShareFetchResponse,
   ShareFetchRequest,
   ShareFetchResponse,
   shareFetchApi,
   writeShareFetchRequest,
-} from '../wire/generated/78-share-fetch.ts'
+} from '../base/wire/generated/78-share-fetch.ts'
 import {
   readShareAcknowledgeResponse,
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
   shareAcknowledgeApi,
   writeShareAcknowledgeRequest,
-} from '../wire/generated/79-share-acknowledge.ts'
-import { listOf } from '../wire/rows.ts'
+} from '../base/wire/generated/79-share-acknowledge.ts'
+import { listOf } from '../base/wire/rows.ts'
 import type { ClientApi } from './apis.ts'
 import { readBatches } from './fetched-batches.ts'
 import { FETCH_BYTES_MAX } from './record-requests.ts'

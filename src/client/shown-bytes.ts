@@ -1,6 +1,6 @@
 // Truncates keys, values and headers for people, as text if they are text and as hex otherwise. Pure.
 import { isUtf8 } from 'node:buffer'
-import type { ShownBytes } from '../model/shown-bytes.ts'
+import type { ShownBytes } from '../base/model/shown-bytes.ts'
 
 /** Text has tabs and line ends, and logs have escapes for their colours. */
 const TEXT_CONTROLS: readonly number[] = [0x09, 0x0a, 0x0d, 0x1b]

@@ -2,9 +2,9 @@
 //
 // No CRC covers a base offset, and a broker sends its files unread. A flipped bit there makes a batch overlap a neighbour
 // in the response, or leaves a gap. Compaction leaves gaps too, so only the broker can tell which it is.
-import { ErrorCode } from '../model/error-codes.ts'
-import { verifyMark } from '../model/offset-marks.ts'
-import { BATCH_HEADER_BYTES, batchBaseOffset, batchBytes, batchLastOffset } from '../wire/record-batch.ts'
+import { ErrorCode } from '../base/model/error-codes.ts'
+import { verifyMark } from '../base/model/offset-marks.ts'
+import { BATCH_HEADER_BYTES, batchBaseOffset, batchBytes, batchLastOffset } from '../base/wire/record-batch.ts'
 import { listOffsets } from './apis.ts'
 import { type Client, throwIfError } from './client.ts'
 import type { TopicPartition } from './partitions.ts'

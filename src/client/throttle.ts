@@ -1,8 +1,8 @@
 // The pauses that a broker's quotas impose on one connection (KIP-219). A timeout begins only when the last pause has ended.
 //
 // Requests are not held back. The broker reads none during a pause, and so it can end the pause early when its quota is raised.
-import { realClock } from '../lib/real-env.ts'
-import { TIMER_MS_MAX } from '../lib/timers.ts'
+import { realClock } from '../base/lib/real-env.ts'
+import { TIMER_MS_MAX } from '../base/lib/timers.ts'
 
 /** A timer that is this late has waited for synchronous code, and not merely for the processor. */
 const BLOCKED_MS = 200

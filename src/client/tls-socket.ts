@@ -1,7 +1,7 @@
 // Starts TLS on a client's socket, and explains why a handshake has failed.
 import { isIP, type Socket } from 'node:net'
 import type { PeerCertificate, TLSSocket } from 'node:tls'
-import { nodeTls, secureContextOf } from '../tls/node-tls.ts'
+import { nodeTls, secureContextOf } from '../base/tls/node-tls.ts'
 import type { ClientSecurity } from './security.ts'
 
 const UNTRUSTED =

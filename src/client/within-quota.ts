@@ -1,7 +1,7 @@
 // Repeats the requests that a broker turns away while their quota is used up.
-import { setTimeout } from '../lib/timers.ts'
-import { ErrorCode } from '../model/error-codes.ts'
-import type { FetchRequest } from '../wire/generated/01-fetch.ts'
+import { setTimeout } from '../base/lib/timers.ts'
+import { ErrorCode } from '../base/model/error-codes.ts'
+import type { FetchRequest } from '../base/wire/generated/01-fetch.ts'
 import { fetch } from './apis.ts'
 import { type Client, throwIfError } from './client.ts'
 import { ConnectionError } from './connection.ts'

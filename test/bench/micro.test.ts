@@ -5,7 +5,7 @@ import { runSmall } from './run-small.ts'
 
 const bench = fileURLToPath(new URL('../../bench/', import.meta.url))
 
-/** The number of figures that each micro-benchmark must print. Those of bench/native are tested in test/native. */
+/** The number of figures that each micro-benchmark must print. Those of bench/native are tested in test/base/native. */
 const FIGURES: Record<string, number> = {
   'coordinator/groups': 10,
   'engine/appends': 2,

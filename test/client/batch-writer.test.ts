@@ -1,7 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { RecordInput } from '../../src/client/log/records.ts'
-import { BatchWriter } from '../../src/client/producer/batch-writer.ts'
-import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import {
   BATCH_CRC_FROM,
   batchBaseOffset,
@@ -14,9 +12,11 @@ import {
   batchProducerId,
   batchRecordCount,
   sealBatch,
-} from '../../src/wire/record-batch.ts'
-import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
-import { RecordCursor } from '../../src/wire/record-cursor.ts'
+} from '../../src/base/wire/record-batch.ts'
+import { RecordBatchBuilder } from '../../src/base/wire/record-batch-builder.ts'
+import { RecordCursor } from '../../src/base/wire/record-cursor.ts'
+import type { RecordInput } from '../../src/client/log/records.ts'
+import { BatchWriter } from '../../src/client/producer/batch-writer.ts'
 
 const MEBIBYTE = 1 << 20
 

@@ -1,10 +1,10 @@
 // A client's fetch session: what its requests list, and what it makes of the responses.
 import { expect, test } from 'vitest'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { type FetchRequest, FetchResponse } from '../../src/base/wire/generated/01-fetch.ts'
+import { listOf } from '../../src/base/wire/rows.ts'
 import { FetchSession, type Wanted } from '../../src/client/fetch/fetch-session.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { type FetchRequest, FetchResponse } from '../../src/wire/generated/01-fetch.ts'
-import { listOf } from '../../src/wire/rows.ts'
-import { uuid } from '../metadata/records.ts'
+import { uuid } from '../cluster/metadata/records.ts'
 
 const SESSION_ID = 77
 

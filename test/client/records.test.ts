@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { Broker } from '../../src/broker/embedded-broker.ts'
 import { Client } from '../../src/client/client.ts'
 import { fetchRecords, produceRecords } from '../../src/client/records.ts'
-import { millrace } from '../cli/millrace.ts'
+import { Broker } from '../../src/server/broker/embedded-broker.ts'
+import { millrace } from '../apps/cli/millrace.ts'
 
 test('records are fetched up to the end, from a segment file and from memory', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'millrace-records-'))

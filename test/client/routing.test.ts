@@ -1,6 +1,7 @@
-// The mechanisms under all routing. The failovers of whole commands are in test/cli.
+// The mechanisms under all routing. The failovers of whole commands are in test/apps/cli.
 import { getEventListeners } from 'node:events'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { Client, isRequestFailure, RefusedError } from '../../src/client/client.ts'
 import { ConnectionError } from '../../src/client/connection.ts'
 import { firstToRespond } from '../../src/client/routing/connections.ts'
@@ -9,9 +10,8 @@ import { NodeLink } from '../../src/client/routing/node-link.ts'
 import { pause, retrying } from '../../src/client/routing/retries.ts'
 import { Router } from '../../src/client/routing/router.ts'
 import { TopicLeaders } from '../../src/client/routing/topic-leaders.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { SavedStates } from '../../src/tier/cluster/saved-states.ts'
-import { MemoryStore } from '../../src/tier/stores/memory-store.ts'
+import { SavedStates } from '../../src/services/tier/cluster/saved-states.ts'
+import { MemoryStore } from '../../src/services/tier/stores/memory-store.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 
 const HOUR_MS = 3_600_000

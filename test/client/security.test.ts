@@ -1,9 +1,9 @@
 // The client's TLS and SASL against a real broker, which has a listener for each protocol.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { AuthenticationError, Client, type ClientOptions } from '../../src/apps/node-api/index.ts'
 import { createDelegationToken, fetch, metadata } from '../../src/client/apis.ts'
 import { fetchRequest } from '../../src/client/record-requests.ts'
 import { metadataRequest } from '../../src/client/routing/metadata.ts'
-import { AuthenticationError, Client, type ClientOptions } from '../../src/node-api/index.ts'
 import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { PASSWORDS, saslSettings, TestAuthority } from '../kit/certificates.ts'
 import { freePort } from '../kit/ports.ts'

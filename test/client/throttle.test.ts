@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
+import { realClock } from '../../src/base/lib/real-env.ts'
 import { startTimeout, Throttle } from '../../src/client/throttle.ts'
-import { realClock } from '../../src/lib/real-env.ts'
 
 afterEach(() => vi.useRealTimers().restoreAllMocks())
 

@@ -1,7 +1,7 @@
 // Runs every line of docs/command.md in order, and compares the output with the page.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { leafCommands } from '../../scripts/pages/options.ts'
-import { millrace } from '../cli/millrace.ts'
+import { millrace } from '../apps/cli/millrace.ts'
 import { Client } from '../kit/client.ts'
 import { removeDirectory } from '../kit/directories.ts'
 import { killNodes } from '../kit/node-process.ts'

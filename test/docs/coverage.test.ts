@@ -3,18 +3,18 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { leafCommands } from '../../scripts/pages/options.ts'
-import { BROKER_STATE } from '../../src/config/balance-definitions.ts'
-import { DEFINITIONS } from '../../src/config/definitions.ts'
-import { isSetterConfig } from '../../src/config/groups/dead-letter-topics.ts'
-import { topicConfigs } from '../../src/config/topic-configs.ts'
-import { REMOVED_PREFIX } from '../../src/controller/balance/removed-brokers.ts'
-import { GENERATION } from '../../src/controller/features.ts'
-import { DEFAULT_MODE, SLOW_BROKER } from '../../src/metadata/balance-state.ts'
-import { GROUP_COPY_PREFIX, TOPIC_COPY_PREFIX } from '../../src/metadata/config-copies.ts'
-import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
-import { LEASE_PREFIX } from '../../src/metadata/leader-leases.ts'
-import { DELETED_PREFIX, LINK_PREFIX, TOPIC_PREFIX } from '../../src/metadata/mirrors.ts'
-import { MOVE_PREFIX } from '../../src/metadata/move-notes.ts'
+import { BROKER_STATE } from '../../src/base/config/balance-definitions.ts'
+import { DEFINITIONS } from '../../src/base/config/definitions.ts'
+import { isSetterConfig } from '../../src/base/config/groups/dead-letter-topics.ts'
+import { topicConfigs } from '../../src/base/config/topic-configs.ts'
+import { REMOVED_PREFIX } from '../../src/cluster/controller/balance/removed-brokers.ts'
+import { GENERATION } from '../../src/cluster/controller/features.ts'
+import { DEFAULT_MODE, SLOW_BROKER } from '../../src/cluster/metadata/balance-state.ts'
+import { GROUP_COPY_PREFIX, TOPIC_COPY_PREFIX } from '../../src/cluster/metadata/config-copies.ts'
+import { decoyKeyRecord } from '../../src/cluster/metadata/decoy-key.ts'
+import { LEASE_PREFIX } from '../../src/cluster/metadata/leader-leases.ts'
+import { DELETED_PREFIX, LINK_PREFIX, TOPIC_PREFIX } from '../../src/cluster/metadata/mirrors.ts'
+import { MOVE_PREFIX } from '../../src/cluster/metadata/move-notes.ts'
 import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
 /** sessions.test.ts and command.test.ts run all of their blocks. A script must name each of its own. */
@@ -65,8 +65,8 @@ test('commands in the prose exist, with their options', () => {
 test('npm scripts, settings and metrics in the prose exist', () => {
   const { scripts } = JSON.parse(readPage('package.json')) as { scripts: object }
   const metrics = readPage('docs/metrics.md')
-  const stateFiles = readdirSync(`${ROOT}src/broker/directories`).map((name) =>
-    readPage(`src/broker/directories/${name}`),
+  const stateFiles = readdirSync(`${ROOT}src/server/broker/directories`).map((name) =>
+    readPage(`src/server/broker/directories/${name}`),
   )
   const unknown = spans.filter(({ span }) => {
     const [, script, setting, metric] = /^(?:npm run ([\w:]+)|(millrace\.[a-z\d.-]+)|(millrace_\w+))/.exec(span) ?? []

@@ -2,9 +2,9 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parseSchema, type Struct } from '../../scripts/codecs/schema.mjs'
-import { SETTER_CONFIGS } from '../../src/config/groups/dead-letter-topics.ts'
-import { decoyKeyRecord } from '../../src/metadata/decoy-key.ts'
-import * as marks from '../../src/model/offset-marks.ts'
+import { SETTER_CONFIGS } from '../../src/base/config/groups/dead-letter-topics.ts'
+import * as marks from '../../src/base/model/offset-marks.ts'
+import { decoyKeyRecord } from '../../src/cluster/metadata/decoy-key.ts'
 import { ROOT, readPage } from './manual.ts'
 
 /** Kafka counts its tags and its special timestamps from 0, and stays far below this. */
@@ -21,8 +21,8 @@ function privateTags({ fields }: Struct, path: string): string[] {
 }
 
 test('the page has exactly the private tags of the schemas, with their numbers and types', () => {
-  const defined = readdirSync(`${ROOT}src/wire/schema`)
-    .flatMap((file) => parseSchema(file, readPage(`src/wire/schema/${file}`)).messages)
+  const defined = readdirSync(`${ROOT}src/base/wire/schema`)
+    .flatMap((file) => parseSchema(file, readPage(`src/base/wire/schema/${file}`)).messages)
     .flatMap((message) => privateTags(message, message.name))
   const listed = Array.from(page.matchAll(/^\| (\w+) \| `([^|]+)` \| (\d+) \| (\S+) \|/gm)).flatMap(
     ([, message, fields, tag, type]) => fields!.split('`, `').map((field) => `${message}.${field} ${tag} ${type}`),

@@ -1,8 +1,8 @@
 // Runs the `tls`, `user`, `acl` and `quota` commands of the manual, page by page, as the admin of a secured node.
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { millrace } from '../cli/millrace.ts'
-import { type SecuredNode, startSecuredNode } from '../cli/security/secured-node.ts'
+import { millrace } from '../apps/cli/millrace.ts'
+import { type SecuredNode, startSecuredNode } from '../apps/cli/security/secured-node.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { PAGES, parseBlocks, runnerOf } from './manual.ts'
 

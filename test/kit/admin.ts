@@ -1,12 +1,12 @@
 // Admin requests over the project's own client, which negotiates versions and so also serves Apache Kafka and earlier releases.
 
+import { ZERO_UUID } from '../../src/base/model/uuid.ts'
+import { electLeadersApi } from '../../src/base/wire/generated/43-elect-leaders.ts'
+import { alterPartitionReassignmentsApi } from '../../src/base/wire/generated/45-alter-partition-reassignments.ts'
+import { listPartitionReassignmentsApi } from '../../src/base/wire/generated/46-list-partition-reassignments.ts'
 import * as apis from '../../src/client/apis.ts'
 import { Client, type ClientOptions, throwIfError } from '../../src/client/client.ts'
 import { fetchRecords } from '../../src/client/records.ts'
-import { ZERO_UUID } from '../../src/model/uuid.ts'
-import { electLeadersApi } from '../../src/wire/generated/43-elect-leaders.ts'
-import { alterPartitionReassignmentsApi } from '../../src/wire/generated/45-alter-partition-reassignments.ts'
-import { listPartitionReassignmentsApi } from '../../src/wire/generated/46-list-partition-reassignments.ts'
 import type { NodeSettings } from './settings.ts'
 
 const TIMEOUT_MS = 20_000

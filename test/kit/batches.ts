@@ -1,14 +1,14 @@
 // Builds and reads uncompressed record batches. The CRC is computed in JavaScript, independently of the add-on.
-import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import {
   BATCH_CRC_FROM,
   BATCH_OVERHEAD_BYTES,
   batchBaseOffset,
   batchBytes,
   batchCrc,
-} from '../../src/wire/record-batch.ts'
-import { type BatchOptions, RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
-import { RecordCursor } from '../../src/wire/record-cursor.ts'
+} from '../../src/base/wire/record-batch.ts'
+import { type BatchOptions, RecordBatchBuilder } from '../../src/base/wire/record-batch-builder.ts'
+import { RecordCursor } from '../../src/base/wire/record-cursor.ts'
 
 const BASE_TIMESTAMP_AT = 27
 

@@ -1,10 +1,10 @@
 // An authority with throwaway keys, its PEM files, and the settings of secured brokers and of their clients.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { SecurityProtocol } from '../../src/config/listeners.ts'
-import { LOGIN_MODULES, STANDARD_AUTHORIZER } from '../../src/config/security/classes.ts'
-import type { SaslMechanism } from '../../src/config/security/security-settings.ts'
-import { type CertificateRequest, createAuthority, type Issued, issueCertificate } from '../../src/tls/issue.ts'
+import type { SecurityProtocol } from '../../src/base/config/listeners.ts'
+import { LOGIN_MODULES, STANDARD_AUTHORIZER } from '../../src/base/config/security/classes.ts'
+import type { SaslMechanism } from '../../src/base/config/security/security-settings.ts'
+import { type CertificateRequest, createAuthority, type Issued, issueCertificate } from '../../src/base/tls/issue.ts'
 import { removeDirectory, temporaryDirectory } from './directories.ts'
 import type { NodeSettings } from './settings.ts'
 

@@ -3,26 +3,31 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
-import type { ClientApi } from '../../src/client/apis.ts'
-import { Frames, requestFrame, responseReader, type WriteBody } from '../../src/client/frames.ts'
-import { type FetchBounds, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
-import { ZERO_UUID } from '../../src/model/uuid.ts'
+import { ZERO_UUID } from '../../src/base/model/uuid.ts'
 import {
   type PartitionProduceResponse,
   ProduceResponse,
   produceApi,
   readProduceResponse,
   writeProduceRequest,
-} from '../../src/wire/generated/00-produce.ts'
-import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../src/wire/generated/01-fetch.ts'
-import { listOffsetsApi } from '../../src/wire/generated/02-list-offsets.ts'
-import { metadataApi } from '../../src/wire/generated/03-metadata.ts'
-import { createTopicsApi } from '../../src/wire/generated/19-create-topics.ts'
-import { deleteTopicsApi } from '../../src/wire/generated/20-delete-topics.ts'
-import { deleteRecordsApi } from '../../src/wire/generated/21-delete-records.ts'
-import { offsetForLeaderEpochApi } from '../../src/wire/generated/23-offset-for-leader-epoch.ts'
-import { incrementalAlterConfigsApi } from '../../src/wire/generated/44-incremental-alter-configs.ts'
-import type { Reader } from '../../src/wire/reader.ts'
+} from '../../src/base/wire/generated/00-produce.ts'
+import {
+  FetchResponse,
+  fetchApi,
+  readFetchResponse,
+  writeFetchRequest,
+} from '../../src/base/wire/generated/01-fetch.ts'
+import { listOffsetsApi } from '../../src/base/wire/generated/02-list-offsets.ts'
+import { metadataApi } from '../../src/base/wire/generated/03-metadata.ts'
+import { createTopicsApi } from '../../src/base/wire/generated/19-create-topics.ts'
+import { deleteTopicsApi } from '../../src/base/wire/generated/20-delete-topics.ts'
+import { deleteRecordsApi } from '../../src/base/wire/generated/21-delete-records.ts'
+import { offsetForLeaderEpochApi } from '../../src/base/wire/generated/23-offset-for-leader-epoch.ts'
+import { incrementalAlterConfigsApi } from '../../src/base/wire/generated/44-incremental-alter-configs.ts'
+import type { Reader } from '../../src/base/wire/reader.ts'
+import type { ClientApi } from '../../src/client/apis.ts'
+import { Frames, requestFrame, responseReader, type WriteBody } from '../../src/client/frames.ts'
+import { type FetchBounds, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
 import { recordsIn } from './batches.ts'
 
 /** The last versions that address topics by name (KIP-516). */

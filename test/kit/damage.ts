@@ -1,7 +1,7 @@
 // Damages segment files as a disk does: in place, and without changing their modification time.
 import { closeSync, fstatSync, futimesSync, openSync, readdirSync, readFileSync, readSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { batchBaseOffset, batchLastOffset } from '../../src/wire/record-batch.ts'
+import { batchBaseOffset, batchLastOffset } from '../../src/base/wire/record-batch.ts'
 import { forEachBatch } from './batches.ts'
 
 export const SECTOR_BYTES = 4096

@@ -1,13 +1,13 @@
 // A member of a consumer group or a streams group without a client library. It obeys each heartbeat interval, and applies an assignment at once.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ErrorCode, errorName } from '../../src/model/error-codes.ts'
+import { ErrorCode, errorName } from '../../src/base/model/error-codes.ts'
 import {
   type ConsumerGroupHeartbeatRequest,
   type ConsumerGroupHeartbeatResponse,
   consumerGroupHeartbeatApi,
   type TopicPartitions,
-} from '../../src/wire/generated/68-consumer-group-heartbeat.ts'
-import { streamsGroupHeartbeatApi, type Topology } from '../../src/wire/generated/88-streams-group-heartbeat.ts'
+} from '../../src/base/wire/generated/68-consumer-group-heartbeat.ts'
+import { streamsGroupHeartbeatApi, type Topology } from '../../src/base/wire/generated/88-streams-group-heartbeat.ts'
 import { type Client, ConnectionEnded } from './client.ts'
 import { joining, STREAMS_UNCHANGED } from './streams-requests.ts'
 

@@ -1,14 +1,17 @@
 // ACLs, users, quotas and logins for tests, over the kit's raw client.
 import { pbkdf2Sync } from 'node:crypto'
-import { type Acl, PatternType, Permission } from '../../src/model/acl.ts'
-import { scramMechanism } from '../../src/model/scram.ts'
-import { type Login, saslExchange } from '../../src/sasl/client/exchange.ts'
-import { saslHandshakeApi } from '../../src/wire/generated/17-sasl-handshake.ts'
-import { createAclsApi } from '../../src/wire/generated/30-create-acls.ts'
-import { deleteAclsApi } from '../../src/wire/generated/31-delete-acls.ts'
-import { type SaslAuthenticateResponse, saslAuthenticateApi } from '../../src/wire/generated/36-sasl-authenticate.ts'
-import { alterClientQuotasApi } from '../../src/wire/generated/49-alter-client-quotas.ts'
-import { alterUserScramCredentialsApi } from '../../src/wire/generated/51-alter-user-scram-credentials.ts'
+import { type Acl, PatternType, Permission } from '../../src/base/model/acl.ts'
+import { scramMechanism } from '../../src/base/model/scram.ts'
+import { type Login, saslExchange } from '../../src/base/sasl/client/exchange.ts'
+import { saslHandshakeApi } from '../../src/base/wire/generated/17-sasl-handshake.ts'
+import { createAclsApi } from '../../src/base/wire/generated/30-create-acls.ts'
+import { deleteAclsApi } from '../../src/base/wire/generated/31-delete-acls.ts'
+import {
+  type SaslAuthenticateResponse,
+  saslAuthenticateApi,
+} from '../../src/base/wire/generated/36-sasl-authenticate.ts'
+import { alterClientQuotasApi } from '../../src/base/wire/generated/49-alter-client-quotas.ts'
+import { alterUserScramCredentialsApi } from '../../src/base/wire/generated/51-alter-user-scram-credentials.ts'
 import type { Client } from './client.ts'
 
 /** Returns a literal allow from any host, unless `change` says otherwise. */

@@ -1,5 +1,5 @@
 // The parts of StreamsGroupHeartbeat requests.
-import type { Subtopology, TopicInfo, Topology } from '../../src/wire/generated/88-streams-group-heartbeat.ts'
+import type { Subtopology, TopicInfo, Topology } from '../../src/base/wire/generated/88-streams-group-heartbeat.ts'
 
 /** A heartbeat that changes nothing, without the member's group, id and epoch. */
 export const STREAMS_UNCHANGED = {

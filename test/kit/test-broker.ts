@@ -2,13 +2,13 @@
 
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { loadSettings } from '../../src/config/settings.ts'
+import { loadSettings } from '../../src/base/config/settings.ts'
 import { Client } from './client.ts'
 import { removeDirectory, temporaryDirectory } from './directories.ts'
 import { type NodeSettings, propertiesOf } from './settings.ts'
 
-type BrokerModule = typeof import('../../src/broker/broker.ts')
-type LogModule = typeof import('../../src/observe/log.ts')
+type BrokerModule = typeof import('../../src/server/broker/broker.ts')
+type LogModule = typeof import('../../src/base/observe/log.ts')
 type Running = Awaited<ReturnType<BrokerModule['startBroker']>>
 
 export async function fromDist<Module>(path: string): Promise<Module> {
@@ -34,8 +34,8 @@ export class TestBroker {
   }
 
   async start(options: NodeSettings = {}): Promise<void> {
-    const { startBroker } = await fromDist<BrokerModule>('broker/broker.js')
-    const { createLog } = await fromDist<LogModule>('observe/log.js')
+    const { startBroker } = await fromDist<BrokerModule>('server/broker/broker.js')
+    const { createLog } = await fromDist<LogModule>('base/observe/log.js')
     const { settings } = loadSettings({
       overrides: propertiesOf({
         'log.dir': this.directory,

@@ -1,13 +1,18 @@
 // Requests of a transactional producer over a test client's connection. Retriable errors are retried, as clients do.
-import { fetchRequest } from '../../src/client/record-requests.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../src/wire/generated/01-fetch.ts'
-import { initProducerIdApi } from '../../src/wire/generated/22-init-producer-id.ts'
-import { addPartitionsToTxnApi } from '../../src/wire/generated/24-add-partitions-to-txn.ts'
-import { addOffsetsToTxnApi } from '../../src/wire/generated/25-add-offsets-to-txn.ts'
-import { endTxnApi } from '../../src/wire/generated/26-end-txn.ts'
-import { describeTransactionsApi } from '../../src/wire/generated/65-describe-transactions.ts'
-import { listTransactionsApi } from '../../src/wire/generated/66-list-transactions.ts'
+
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import {
+  FetchResponse,
+  fetchApi,
+  readFetchResponse,
+  writeFetchRequest,
+} from '../../src/base/wire/generated/01-fetch.ts'
+import { initProducerIdApi } from '../../src/base/wire/generated/22-init-producer-id.ts'
+import { addPartitionsToTxnApi } from '../../src/base/wire/generated/24-add-partitions-to-txn.ts'
+import { addOffsetsToTxnApi } from '../../src/base/wire/generated/25-add-offsets-to-txn.ts'
+import { endTxnApi } from '../../src/base/wire/generated/26-end-txn.ts'
+import { describeTransactionsApi } from '../../src/base/wire/generated/65-describe-transactions.ts'
+import { listTransactionsApi } from '../../src/base/wire/generated/66-list-transactions.ts'
 import {
   batchBaseOffset,
   batchBytes,
@@ -15,7 +20,8 @@ import {
   batchLastOffset,
   batchProducerId,
   TRANSACTIONAL,
-} from '../../src/wire/record-batch.ts'
+} from '../../src/base/wire/record-batch.ts'
+import { fetchRequest } from '../../src/client/record-requests.ts'
 import { batchOf, recordsIn } from './batches.ts'
 import { type Client, FETCH_BY_NAME, produceAll, rows } from './client.ts'
 import { findCoordinators } from './group-client.ts'

@@ -3,7 +3,7 @@
 
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { millrace } from '../cli/millrace.ts'
+import { millrace } from '../apps/cli/millrace.ts'
 import type { BrokerProcess } from '../kit/broker-process.ts'
 import { startNode } from '../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'

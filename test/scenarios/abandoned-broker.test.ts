@@ -4,7 +4,7 @@ import { createTopic } from '../kit/client.ts'
 import { fromDist, TestBroker } from '../kit/test-broker.ts'
 
 test('a write that fails while the broker is abandoned is no failure, and ends before the directory is unlocked', async () => {
-  const { realDisk } = await fromDist<typeof import('../../src/lib/real-env.ts')>('lib/real-env.js')
+  const { realDisk } = await fromDist<typeof import('../../src/base/lib/real-env.ts')>('base/lib/real-env.js')
   const { rename } = realDisk
   let failWrite: ((error: Error) => void) | undefined
   const spy = vi.spyOn(realDisk, 'rename').mockImplementation((from, to) => {

@@ -1,16 +1,16 @@
 // The requests of admin tools, over sockets, in every world.
 import { expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import {
   describeLogDirsApi,
   readDescribeLogDirsResponse,
   writeDescribeLogDirsRequest,
-} from '../../src/wire/generated/35-describe-log-dirs.ts'
+} from '../../src/base/wire/generated/35-describe-log-dirs.ts'
 import {
   describeProducersApi,
   readDescribeProducersResponse,
   writeDescribeProducersRequest,
-} from '../../src/wire/generated/61-describe-producers.ts'
+} from '../../src/base/wire/generated/61-describe-producers.ts'
 import { batchOf } from '../kit/batches.ts'
 import { type Client, createTopic, deleteTopic, produce } from '../kit/client.ts'
 import { commit, describeGroups, findCoordinators } from '../kit/group-client.ts'

@@ -1,12 +1,12 @@
 // Compaction in a running broker: old values are removed while consumers read, and committed offsets survive it.
 import { expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { crc32c } from '../../src/native/stand-in/crc32c.ts'
-import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
-import { batchesIn } from '../cleaner/logs.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
+import { RecordBatchBuilder } from '../../src/base/wire/record-batch-builder.ts'
 import { alterTopic, type Client, createTopic, fetch, produce } from '../kit/client.ts'
 import { commit, committed, findCoordinators } from '../kit/group-client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
+import { batchesIn } from '../storage/cleaner/logs.ts'
 
 const OPTIONS = { 'millrace.shards': 2, 'log.cleaner.backoff.ms': 50, 'millrace.http.listener': '127.0.0.1:0' }
 /** Offsets are committed for this many partitions and rounds, which makes a few megabytes. */

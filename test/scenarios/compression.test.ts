@@ -1,10 +1,10 @@
 // Compressed batches over sockets, in every world: recompression to the topic's codec, look-ups by time, and
 // validation.
 import { expect, test } from 'vitest'
-import { compressedBatch, decompressedBatch } from '../../src/compression/record-batches.ts'
-import { Codec } from '../../src/model/codec.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { compressedBatch, decompressedBatch } from '../../src/base/compression/record-batches.ts'
+import { Codec } from '../../src/base/model/codec.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import { batchOf, recordsIn, type TestRecord } from '../kit/batches.ts'
 import {
   alterTopic,

@@ -1,9 +1,9 @@
 // Consumer groups (KIP-848) on a broker with two shards: over sockets, through a kill, and in the command's output.
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { describeConfigsApi } from '../../src/wire/generated/32-describe-configs.ts'
-import { incrementalAlterConfigsApi } from '../../src/wire/generated/44-incremental-alter-configs.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { describeConfigsApi } from '../../src/base/wire/generated/32-describe-configs.ts'
+import { incrementalAlterConfigsApi } from '../../src/base/wire/generated/44-incremental-alter-configs.ts'
 import { type BrokerProcess, millraceCommand, startBroker } from '../kit/broker-process.ts'
 import { Client, createTopic } from '../kit/client.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'

@@ -1,6 +1,6 @@
 // Producing and fetching over sockets, the same in every world.
 import { expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import {
   ConnectionEnded,

@@ -3,7 +3,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import {
   type Client,

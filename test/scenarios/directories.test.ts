@@ -3,7 +3,7 @@
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf } from '../kit/batches.ts'
 import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { Client, createTopic, fetch, metadata, produceAll, readAll } from '../kit/client.ts'

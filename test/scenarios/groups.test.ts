@@ -2,8 +2,8 @@
 import { open } from 'node:fs/promises'
 import { join as pathOf } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import { coordinatorPartition } from '../../src/model/coordinator-partition.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { coordinatorPartition } from '../../src/base/model/coordinator-partition.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf } from '../kit/batches.ts'
 import { type Client, createTopic, deleteTopic, metadata, produce } from '../kit/client.ts'
 import {

@@ -4,7 +4,7 @@
 import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
-import { millrace } from '../cli/millrace.ts'
+import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { createTopic, fetch, produce } from '../kit/client.ts'
 import { hasKafka, runKafka } from '../kit/kafka.ts'

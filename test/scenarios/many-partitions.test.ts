@@ -1,7 +1,7 @@
 // Loads that exceed a bound: more partitions than a ring has slots or two shards have credits, and more bytes than the
 // arena holds.
 import { afterEach, expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { createTopic, fetchAll, offsetAt, produce } from '../kit/client.ts'
 import { TestBroker } from '../kit/test-broker.ts'

@@ -3,7 +3,7 @@
 import { cp, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { millrace } from '../cli/millrace.ts'
+import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, produce, readAll } from '../kit/client.ts'
 import { temporaryDirectory } from '../kit/directories.ts'

@@ -1,6 +1,6 @@
 // /metrics and /healthz of a running broker.
 import { expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, deleteTopic, fetch as fetchFrom, produce, produceAll } from '../kit/client.ts'
 import { commit, findCoordinators } from '../kit/group-client.ts'

@@ -1,9 +1,9 @@
 // With acks=1, a batch is acknowledged before the fsync that makes it readable. A request for the log end after that
 // acknowledgement still finds it.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { apis, Client, fetchRecords } from '../../src/apps/node-api/index.ts'
+import { LATEST, MAX_TIMESTAMP } from '../../src/base/model/offset-marks.ts'
 import { produceRequest } from '../../src/client/record-requests.ts'
-import { LATEST, MAX_TIMESTAMP } from '../../src/model/offset-marks.ts'
-import { apis, Client, fetchRecords } from '../../src/node-api/index.ts'
 import { batchOf } from '../kit/batches.ts'
 import { createTopic, epochEnd, type Client as TestClient } from '../kit/client.ts'
 import { TestBroker } from '../kit/test-broker.ts'

@@ -1,7 +1,7 @@
 // Data survives a stop, a crash and another number of shards. A deleted topic leaves none behind.
 import { readdir } from 'node:fs/promises'
 import { afterEach, describe, expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf } from '../kit/batches.ts'
 import {
   type Client,

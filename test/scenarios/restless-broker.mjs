@@ -1,10 +1,10 @@
 // Runs a broker whose partitions move between shards all the time, whatever the load is. The arguments are its
 // directory and settings.
 
-import { startBroker } from '../../dist/broker/broker.js'
-import { ShardBalance } from '../../dist/broker/threads/shard-balance.js'
-import { loadSettings } from '../../dist/config/settings.js'
-import { createLog } from '../../dist/observe/log.js'
+import { loadSettings } from '../../dist/base/config/settings.js'
+import { createLog } from '../../dist/base/observe/log.js'
+import { startBroker } from '../../dist/server/broker/broker.js'
+import { ShardBalance } from '../../dist/server/broker/threads/shard-balance.js'
 
 let rounds = 0
 ShardBalance.prototype.measured = (_nowMs, busy) => {

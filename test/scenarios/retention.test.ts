@@ -3,7 +3,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { alterTopic, type Client, createTopic, fetch, offsetAt, produce, readAll } from '../kit/client.ts'
 import { commit, findCoordinators } from '../kit/group-client.ts'

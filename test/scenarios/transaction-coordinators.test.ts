@@ -2,7 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { type Client, createTopic, offsetAt } from '../kit/client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import {

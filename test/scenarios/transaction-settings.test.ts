@@ -1,11 +1,11 @@
 // The settings for transactions, and the feature transaction.version.
 import { afterEach, expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import {
   readUpdateFeaturesResponse,
   updateFeaturesApi,
   writeUpdateFeaturesRequest,
-} from '../../src/wire/generated/57-update-features.ts'
+} from '../../src/base/wire/generated/57-update-features.ts'
 import { type Client, createTopic } from '../kit/client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import {

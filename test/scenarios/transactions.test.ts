@@ -2,28 +2,33 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { fetchRequest } from '../../src/client/record-requests.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../src/wire/generated/01-fetch.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import {
+  FetchResponse,
+  fetchApi,
+  readFetchResponse,
+  writeFetchRequest,
+} from '../../src/base/wire/generated/01-fetch.ts'
 import {
   listOffsetsApi,
   readListOffsetsResponse,
   writeListOffsetsRequest,
-} from '../../src/wire/generated/02-list-offsets.ts'
+} from '../../src/base/wire/generated/02-list-offsets.ts'
 import {
   readWriteTxnMarkersResponse,
   writeTxnMarkersApi,
   writeWriteTxnMarkersRequest,
-} from '../../src/wire/generated/27-write-txn-markers.ts'
+} from '../../src/base/wire/generated/27-write-txn-markers.ts'
 import {
   describeProducersApi,
   readDescribeProducersResponse,
   writeDescribeProducersRequest,
-} from '../../src/wire/generated/61-describe-producers.ts'
+} from '../../src/base/wire/generated/61-describe-producers.ts'
+import { fetchRequest } from '../../src/client/record-requests.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { type Client, createTopic, fetch, produce, rows } from '../kit/client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
-import { transactionalBatches } from '../log/transactional-batches.ts'
+import { transactionalBatches } from '../storage/log/transactional-batches.ts'
 
 const SETTINGS = { 'millrace.shards': 2 }
 /** Whichever shard the connection is on, one of these is on the other. */

@@ -1,27 +1,32 @@
 // Each test covers one behaviour that the protocol's description leaves open and real clients depend on. They run over
-// a socket; tests of a single handler are in test/api.
+// a socket; tests of a single handler are in test/server/api.
 import { expect, test } from 'vitest'
-import { addBatches, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
-import { compressedBatch } from '../../src/compression/record-batches.ts'
-import { Codec } from '../../src/model/codec.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { crc32c } from '../../src/native/stand-in/crc32c.ts'
+import { compressedBatch } from '../../src/base/compression/record-batches.ts'
+import { Codec } from '../../src/base/model/codec.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import {
   ProduceRequest,
   ProduceResponse,
   produceApi,
   readProduceResponse,
   writeProduceRequest,
-} from '../../src/wire/generated/00-produce.ts'
-import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../src/wire/generated/01-fetch.ts'
+} from '../../src/base/wire/generated/00-produce.ts'
+import {
+  FetchResponse,
+  fetchApi,
+  readFetchResponse,
+  writeFetchRequest,
+} from '../../src/base/wire/generated/01-fetch.ts'
 import {
   listOffsetsApi,
   readListOffsetsResponse,
   writeListOffsetsRequest,
-} from '../../src/wire/generated/02-list-offsets.ts'
-import { metadataApi, readMetadataResponse, writeMetadataRequest } from '../../src/wire/generated/03-metadata.ts'
-import { apiVersionsApi, readApiVersionsResponse } from '../../src/wire/generated/18-api-versions.ts'
-import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
+} from '../../src/base/wire/generated/02-list-offsets.ts'
+import { metadataApi, readMetadataResponse, writeMetadataRequest } from '../../src/base/wire/generated/03-metadata.ts'
+import { apiVersionsApi, readApiVersionsResponse } from '../../src/base/wire/generated/18-api-versions.ts'
+import { RecordBatchBuilder } from '../../src/base/wire/record-batch-builder.ts'
+import { addBatches, fetchRequest, produceRequest } from '../../src/client/record-requests.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { type Client, createTopic, deleteTopic, fetch, fetchAll, metadata, produce, rows } from '../kit/client.ts'
 import { inEveryWorld } from './worlds.ts'

@@ -1,15 +1,15 @@
 // Compaction runs over logs while they grow. The last acknowledged record of each key survives, no record changes its
 // offset, and what a tombstone has deleted does not come back. storage/main.ts covers crashes.
 import { expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { crc32c } from '../../src/native/stand-in/crc32c.ts'
-import { COUNTER } from '../../src/observe/counters.ts'
-import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
-import { RecordBatchBuilder } from '../../src/wire/record-batch-builder.ts'
-import { batchesIn } from '../cleaner/logs.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
+import { COUNTER } from '../../src/base/observe/counters.ts'
+import type { MetadataRecord } from '../../src/base/wire/generated/metadata-records.ts'
+import { RecordBatchBuilder } from '../../src/base/wire/record-batch-builder.ts'
+import { configRecord, partitionRecord, topicRecord } from '../cluster/metadata/records.ts'
+import { FakeDisk } from '../cluster/raft/fake-disk.ts'
 import { seededRandom } from '../kit/random.ts'
-import { configRecord, partitionRecord, topicRecord } from '../metadata/records.ts'
-import { FakeDisk } from '../raft/fake-disk.ts'
+import { batchesIn } from '../storage/cleaner/logs.ts'
 import { SmallNode } from './small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024

@@ -1,7 +1,7 @@
 // Members of the consumer protocol come and go between any two requests of classic ones. No message is lost, so nobody may be fenced.
 import { expect, test } from 'vitest'
-import { errorName } from '../../src/model/error-codes.ts'
-import { benchWith } from '../coordinator/consumer/members.ts'
+import { errorName } from '../../src/base/model/error-codes.ts'
+import { benchWith } from '../groups/coordinator/consumer/members.ts'
 import { Random } from '../kit/random.ts'
 import { isFullTier } from '../kit/tier.ts'
 import { ClassicClient, type Client, NewClient } from './consumer-groups/clients.ts'

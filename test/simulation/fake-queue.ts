@@ -1,6 +1,6 @@
 // The add-on's disk queue, on a fake disk and without a thread.
 import { constants } from 'node:os'
-import { DiskError } from '../../src/lib/env.ts'
+import { DiskError } from '../../src/base/lib/env.ts'
 import {
   DISK_ALIGNED,
   DISK_BACKGROUND,
@@ -15,8 +15,8 @@ import {
   PROGRESS_WAITING,
   PROGRESS_WRITTEN,
   SLICE_WORDS,
-} from '../../src/native/contract.ts'
-import type { FakeDisk, FakeFile } from '../raft/fake-disk.ts'
+} from '../../src/base/native/contract.ts'
+import type { FakeDisk, FakeFile } from '../cluster/raft/fake-disk.ts'
 
 const ALIGNMENT = 4096
 /** Blocks are small here, as batches are. */

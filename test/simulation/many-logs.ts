@@ -1,8 +1,8 @@
 // Writes and reads the very many partitions of the topic `logs` on a small node.
 import { expect } from 'vitest'
-import type { ProduceCall } from '../../src/api/00-produce.ts'
-import { Pieces } from '../../src/memory/pieces.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { Pieces } from '../../src/base/memory/pieces.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import type { ProduceCall } from '../../src/server/api/00-produce.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import type { Appended, SmallNode } from './small-node.ts'
 

@@ -3,12 +3,12 @@
 // a prefix of its batches that includes every acknowledged one, whatever the number of shards. A second start finds the
 // same.
 import { describe, expect, test } from 'vitest'
-import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import type { MetadataRecord } from '../../src/base/wire/generated/metadata-records.ts'
+import { partitionRecord, topicRecord } from '../cluster/metadata/records.ts'
+import { FakeDisk, untilCut } from '../cluster/raft/fake-disk.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
 import { isFullTier } from '../kit/tier.ts'
-import { partitionRecord, topicRecord } from '../metadata/records.ts'
-import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
 import { noEvents, SmallNode } from './small-node.ts'
 
 const PARTITIONS = 16

@@ -1,12 +1,13 @@
 // Connections of simulated quorums. What they carry is encoded, and decoded on the other side, as on a socket.
+
+import { Reader } from '../../src/base/wire/reader.ts'
+import { Writer } from '../../src/base/wire/writer.ts'
 import type { ClientApi } from '../../src/client/apis.ts'
 import { ConnectionError } from '../../src/client/connection.ts'
-import type { QuorumClient } from '../../src/raft/connections-driver.ts'
-import type { Cluster } from '../../src/raft/messages/quorum-api.ts'
-import { servedQuorumApis } from '../../src/raft/messages/quorum-apis.ts'
-import type { QuorumDriver } from '../../src/raft/quorum-driver.ts'
-import { Reader } from '../../src/wire/reader.ts'
-import { Writer } from '../../src/wire/writer.ts'
+import type { QuorumClient } from '../../src/cluster/raft/connections-driver.ts'
+import type { Cluster } from '../../src/cluster/raft/messages/quorum-api.ts'
+import { servedQuorumApis } from '../../src/cluster/raft/messages/quorum-apis.ts'
+import type { QuorumDriver } from '../../src/cluster/raft/quorum-driver.ts'
 
 const BYTES_MAX = 64 << 20
 

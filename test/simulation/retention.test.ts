@@ -2,15 +2,15 @@
 // A log start offset that was seen never decreases. Nothing is deleted that retention must keep, no acknowledged record
 // after the start is missing, and in the end no expired segment or file is left.
 import { describe, expect, test } from 'vitest'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { COUNTER } from '../../src/observe/counters.ts'
-import { LogStartCheckpoint } from '../../src/storage/disk/log-start-checkpoint.ts'
-import type { MetadataRecord } from '../../src/wire/generated/metadata-records.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { COUNTER } from '../../src/base/observe/counters.ts'
+import type { MetadataRecord } from '../../src/base/wire/generated/metadata-records.ts'
+import { LogStartCheckpoint } from '../../src/storage/shard-storage/disk/log-start-checkpoint.ts'
+import { configRecord, partitionRecord, topicRecord, uuid } from '../cluster/metadata/records.ts'
+import { FakeDisk, untilCut } from '../cluster/raft/fake-disk.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
 import { isFullTier } from '../kit/tier.ts'
-import { configRecord, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
-import { FakeDisk, untilCut } from '../raft/fake-disk.ts'
 import { SmallNode } from './small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024

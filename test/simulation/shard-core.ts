@@ -1,11 +1,11 @@
 // A real shard core, for the simulations that assemble single features.
-import { LIMITS } from '../../src/config/limits.ts'
-import { loadSettings } from '../../src/config/settings.ts'
-import { standIn } from '../../src/native/stand-in/stand-in.ts'
-import { createLog } from '../../src/observe/log.ts'
-import { createShardCore, type ShardCore } from '../../src/shard/shard-core.ts'
-import { createSharedMemory } from '../../src/shard/shared-memory.ts'
-import { FakeDisk, fakeEnv } from '../raft/fake-disk.ts'
+import { LIMITS } from '../../src/base/config/limits.ts'
+import { loadSettings } from '../../src/base/config/settings.ts'
+import { standIn } from '../../src/base/native/stand-in/stand-in.ts'
+import { createLog } from '../../src/base/observe/log.ts'
+import { createShardCore, type ShardCore } from '../../src/server/shard/shard-core.ts'
+import { createSharedMemory } from '../../src/server/shard/shared-memory.ts'
+import { FakeDisk, fakeEnv } from '../cluster/raft/fake-disk.ts'
 import { arena } from './replication/memory.ts'
 
 export function notSimulated(): never {

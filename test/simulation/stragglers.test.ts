@@ -1,11 +1,11 @@
 // Very many logs with little in memory each, while the power is cut again and again, also during recovery. Recovery
 // does not drain so many logs: they stay in memory, and checkpoints store them until the journal does.
 import { expect, test } from 'vitest'
-import { LIMITS } from '../../src/config/limits.ts'
+import { LIMITS } from '../../src/base/config/limits.ts'
+import { partitionRecord, topicRecord } from '../cluster/metadata/records.ts'
+import { FakeDisk, PowerCut } from '../cluster/raft/fake-disk.ts'
 import { seededRandom } from '../kit/random.ts'
 import { isFullTier } from '../kit/tier.ts'
-import { partitionRecord, topicRecord } from '../metadata/records.ts'
-import { FakeDisk, PowerCut } from '../raft/fake-disk.ts'
 import { type Acked, checkPartition, load } from './many-logs.ts'
 import { SmallNode } from './small-node.ts'
 

@@ -10,7 +10,7 @@ const HOT_FOLDERS = new Set([
   'cleaner',
   'memory',
   'replication',
-  'storage',
+  'shard-storage',
   'upkeep',
   'shard',
   'net',
@@ -35,7 +35,7 @@ const BANS: readonly Ban[] = [
       'process.hrtime',
       'process.hrtime.bigint',
     ]),
-    where: (path) => path !== 'src/lib/real-env.ts' && !['cli', 'console', 'observe'].includes(folderOf(path)),
+    where: (path) => path !== 'src/base/lib/real-env.ts' && !['cli', 'console', 'observe'].includes(folderOf(path)),
     instead: 'time and chance come from Env or as arguments',
   },
   {
@@ -47,7 +47,8 @@ const BANS: readonly Ban[] = [
     names: new Set(['setTimeout', 'setInterval', 'setImmediate']),
     // A cleaner thread has no ticks, so it may sleep.
     where: (path) =>
-      isPure(path) || (HOT_FOLDERS.has(folderOf(path)) && !/^src\/(?:native\/|cleaner\/cleaner-thread)/.test(path)),
+      isPure(path) ||
+      (HOT_FOLDERS.has(folderOf(path)) && !/^src\/(?:base\/native\/|storage\/cleaner\/cleaner-thread)/.test(path)),
     instead: "deadlines belong to the thread's duty cycle",
   },
   {

@@ -12,7 +12,7 @@ const file = (statuses: string[], status = 'passed', name = 'test/a.test.ts') =>
 })
 
 test.each([
-  ['an expected skip', 0, file(['passed', 'skipped'], 'passed', 'test/native/disk-ring.test.ts'), 1, 0],
+  ['an expected skip', 0, file(['passed', 'skipped'], 'passed', 'test/base/native/disk-ring.test.ts'), 1, 0],
   ['another skip', 0, file(['passed', 'skipped']), 1, 1],
   ['a failed test', 1, file(['passed', 'failed'], 'failed'), 1, 1],
   ['a failed hook', 0, file(['passed'], 'failed'), 1, 1],

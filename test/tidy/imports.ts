@@ -1,23 +1,23 @@
-// Checks the direction of imports: `src/` is layers of folders, each of which knows only those below it.
+// Checks the direction of imports: `src/` has groups of folders, and each folder knows only those below it.
 import type { Source } from './source-files.ts'
 
-/** From the bottom up. A folder may import its own layer and those below; a file of src/ itself is at the top. */
-const LAYERS: readonly (readonly string[])[] = [
-  ['model', 'lib'],
-  ['config', 'replication'],
-  ['native', 'ring', 'wire', 'compression', 'memory', 'observe', 'http'],
-  ['log', 'tls', 'sasl'],
-  ['journal', 'cleaner', 'client'],
-  ['metadata', 'raft', 'controller', 'coordinator', 'share', 'security', 'quota', 'telemetry'],
-  ['balance', 'storage', 'registry', 'backup', 'tier', 'mirror'],
-  ['api', 'node-api'],
-  ['upkeep'],
-  ['shard'],
-  ['net'],
-  ['broker'],
-  ['engine', 'testing'],
-  ['console'],
-  ['', 'cli'],
+/** From the bottom up, both the groups and the folders in each. `client` is a group of one folder. */
+const GROUPS: Readonly<Record<string, readonly string[]>> = {
+  base: ['lib', 'model', 'config', 'native', 'ring', 'memory', 'wire', 'compression', 'observe', 'http', 'tls', 'sasl'],
+  client: [],
+  cluster: ['replication', 'metadata', 'raft', 'controller', 'balance', 'security', 'quota'],
+  groups: ['share', 'coordinator'],
+  storage: ['log', 'journal', 'cleaner', 'shard-storage', 'upkeep'],
+  services: ['telemetry', 'registry', 'backup', 'tier', 'mirror'],
+  server: ['api', 'shard', 'net', 'broker'],
+  apps: ['node-api', 'engine', 'testing', 'console', 'cli'],
+}
+/** The files of src/ itself are at the top. */
+const LAYERS = [
+  ...Object.entries(GROUPS).flatMap(([group, folders]) =>
+    folders.length === 0 ? `src/${group}` : folders.map((folder) => `src/${group}/${folder}`),
+  ),
+  'src',
 ]
 
 /** From the bottom up. A subfolder may import those before it; the files of the folder itself may import any. */
@@ -28,7 +28,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   coordinator: ['groups', 'transactions', 'share'],
   registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],
   tier: ['stores', 'format', 'partition', 'cluster', 'repair'],
-  storage: ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
+  'shard-storage': ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
   shard: [
     'cross-shard',
     'inter-broker',
@@ -47,12 +47,17 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
 
 /** These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */
 const PURE_FOLDERS = new Set(['balance', 'metadata', 'raft', 'controller', 'coordinator', 'replication', 'share'])
-const PURE_MAY_IMPORT =
-  /^src\/(balance|model|config|metadata|raft|controller|coordinator|replication|share|wire)\/|^src\/lib\/(?!real-)/
+const PURE_MAY_IMPORT = new Set([...PURE_FOLDERS, 'lib', 'model', 'config', 'wire'])
+
+/** Splits a path into that of its folder, such as `src/storage/log`, and the names below that. */
+function split(path: string): { readonly folderPath: string; readonly below: string[] } {
+  const parts = path.split('/')
+  const depth = Math.min(parts[1] === 'client' ? 2 : 3, parts.length - 1)
+  return { folderPath: parts.slice(0, depth).join('/'), below: parts.slice(depth) }
+}
 
 export function folderOf(path: string): string {
-  const parts = path.split('/')
-  return parts.length > 2 ? parts[1]! : ''
+  return split(path).folderPath.split('/').at(-1)!
 }
 
 export function isPure(path: string): boolean {
@@ -72,8 +77,8 @@ export function upwardImports(sources: readonly Source[]): string[] {
 export function upwardImportsOfSubfolders(sources: readonly Source[]): string[] {
   return sources.flatMap(({ path, imports }) => {
     const order = SUBFOLDERS[folderOf(path)]
-    if (order === undefined || path.split('/').length < 4) return []
-    const placeOf = (file: string) => order.indexOf(file.split('/')[2]!)
+    if (order === undefined || split(path).below.length < 2) return []
+    const placeOf = (file: string) => order.indexOf(split(file).below[0]!)
     if (placeOf(path) < 0) return [`${path} is in a subfolder that has no place in the order`]
     return imports
       .filter(({ target, isOurs }) => isOurs && folderOf(target) === folderOf(path) && placeOf(target) > placeOf(path))
@@ -86,7 +91,9 @@ export function impureImports(sources: readonly Source[]): string[] {
     .filter(({ path }) => isPure(path))
     .flatMap(({ path, imports }) =>
       imports
-        .filter(({ target, isOurs }) => !isOurs || !PURE_MAY_IMPORT.test(target))
+        .filter(
+          ({ target, isOurs }) => !isOurs || !PURE_MAY_IMPORT.has(folderOf(target)) || target.includes('/lib/real-'),
+        )
         .map(({ target }) => `${path} is a pure machine and imports ${target}`),
     )
 }
@@ -126,5 +133,5 @@ function cyclesOf(targets: ReadonlyMap<string, readonly string[]>): string[] {
 }
 
 function layerOf(path: string): number {
-  return LAYERS.findIndex((folders) => folders.includes(folderOf(path)))
+  return LAYERS.indexOf(split(path).folderPath)
 }

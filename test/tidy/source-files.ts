@@ -42,7 +42,7 @@ export function isSource(path: string): boolean {
 }
 
 export function isGenerated(path: string): boolean {
-  return path.startsWith('src/wire/generated/')
+  return path.startsWith('src/base/wire/generated/')
 }
 
 export function parseSources(files: Files): Source[] {

@@ -14,7 +14,7 @@ export function longFiles(files: Files): string[] {
 
 const FILES_MAX = 32
 /** These folders have a file for each API, schema or utility. */
-const FLAT_FOLDERS = new Set(['src/api', 'src/lib', 'src/wire/generated', 'src/wire/schema'])
+const FLAT_FOLDERS = new Set(['src/server/api', 'src/base/lib', 'src/base/wire/generated', 'src/base/wire/schema'])
 
 export function crowdedFolders(files: Files): string[] {
   const folders = [...files.keys()].filter(isSource).map(dirname)

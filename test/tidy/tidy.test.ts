@@ -35,11 +35,11 @@ describe('the project', () => {
   test('no import cycles', () => expect(importCycles(sources)).toEqual([]))
   test('no circle of folders, types included', () => expect(folderCycles(sources)).toEqual([]))
   test('time, chance, timers, BigInt and console stay in their rooms', () => expect(bannedUses(sources)).toEqual([]))
-  test('only the command imports node:fs/promises: see lib/node-files.ts', () => {
+  test('only the command imports node:fs/promises: see base/lib/node-files.ts', () => {
     const importers = [...files].filter(
       ([path, text]) => path.startsWith('src/') && text.includes("'node:fs/promises'"),
     )
-    expect(importers.map(([path]) => path).filter((path) => !path.startsWith('src/cli/'))).toEqual([])
+    expect(importers.map(([path]) => path).filter((path) => !path.startsWith('src/apps/cli/'))).toEqual([])
   })
   test('only the client asks brokers for leaders and coordinators', () => {
     const asking = /\.request\(\s*(metadata|findCoordinator)(Api)?\b/
@@ -59,89 +59,113 @@ describe('the project', () => {
 
 describe('each rule bites', () => {
   test('folders that know each other, by types alone too', () => {
-    const circle = { 'src/log/a.ts': `import type { B } from '../wire/b.ts'`, 'src/wire/b.ts': `import '../log/c.ts'` }
+    const circle = {
+      'src/storage/log/a.ts': `import type { B } from '../../base/wire/b.ts'`,
+      'src/base/wire/b.ts': `import '../../storage/log/c.ts'`,
+    }
     expect(folderCycles(parsed(circle))).toEqual(['log → wire → log'])
   })
   test('imports upwards, in every form', () => {
-    const upwards = (text: string) => upwardImports(parsed({ 'src/log/a.ts': text }))
+    const upwards = (text: string) => upwardImports(parsed({ 'src/storage/log/a.ts': text }))
     for (const text of [
-      `import { net } from '../net/b.ts'`,
-      `import type { Net } from '../net/b.ts'`,
-      `export * from '../net/b.ts'`,
-      `const net = await import('../net/b.ts')`,
-      `let net: import('../net/b.ts').Net`,
+      `import { net } from '../../server/net/b.ts'`,
+      `import type { Net } from '../../server/net/b.ts'`,
+      `export * from '../../server/net/b.ts'`,
+      `const net = await import('../../server/net/b.ts')`,
+      `let net: import('../../server/net/b.ts').Net`,
     ]) {
-      expect(upwards(text), text).toEqual(['src/log/a.ts imports src/net/b.ts, which is above it'])
+      expect(upwards(text), text).toEqual(['src/storage/log/a.ts imports src/server/net/b.ts, which is above it'])
     }
-    expect(upwards(`import '../wire/b.ts'; import '../model/c.ts'; import 'node:fs'; // from '../net/b.ts'`)).toEqual(
-      [],
-    )
-    expect(upwardImports(parsed({ 'src/api/a.ts': `import '../broker.ts'` }))).toHaveLength(1)
-    expect(upwardImports(parsed({ 'src/console/a.ts': `import '../cli/b.ts'` }))).toHaveLength(1)
-    expect(upwardImports(parsed({ 'src/odds/a.ts': '' }))).toEqual(['src/odds/a.ts is in a folder that has no layer'])
+    expect(
+      upwards(
+        `import '../../base/wire/b.ts'; import '../../base/model/c.ts'; import 'node:fs'; // from '../../server/net/b.ts'`,
+      ),
+    ).toEqual([])
+    expect(upwardImports(parsed({ 'src/server/api/a.ts': `import '../../broker.ts'` }))).toHaveLength(1)
+    expect(upwardImports(parsed({ 'src/apps/console/a.ts': `import '../../apps/cli/b.ts'` }))).toHaveLength(1)
+    expect(upwardImports(parsed({ 'src/base/odds/a.ts': '' }))).toEqual([
+      'src/base/odds/a.ts is in a folder that has no layer',
+    ])
   })
 
   test('imports upwards between subfolders', () => {
     const upwards = (path: string, text: string) => upwardImportsOfSubfolders(parsed({ [path]: text }))
-    expect(upwards('src/raft/machine/a.ts', `import type { B } from '../store/b.ts'`)).toHaveLength(1)
-    expect(upwards('src/raft/store/a.ts', `import '../machine/b.ts'; import '../c.ts'`)).toEqual([])
-    expect(upwards('src/raft/odds/a.ts', '')).toHaveLength(1)
+    expect(upwards('src/cluster/raft/machine/a.ts', `import type { B } from '../store/b.ts'`)).toHaveLength(1)
+    expect(upwards('src/cluster/raft/store/a.ts', `import '../machine/b.ts'; import '../c.ts'`)).toEqual([])
+    expect(upwards('src/cluster/raft/odds/a.ts', '')).toHaveLength(1)
   })
 
   test('impure imports of a machine, but not of its driver', () => {
     const impure = (path: string, text: string) => impureImports(parsed({ [path]: text }))
-    expect(impure('src/raft/quorum-machine.ts', `import { readFileSync } from 'node:fs'`)).toHaveLength(1)
-    expect(impure('src/raft/quorum-machine.ts', `import { pino } from 'pino'`)).toHaveLength(1)
-    expect(impure('src/controller/a.ts', `import { RealEnv } from '../lib/real-env.ts'`)).toHaveLength(1)
-    expect(impure('src/controller/a.ts', `import { Reader } from '../ring/reader.ts'`)).toHaveLength(1)
-    expect(impure('src/raft/driver.ts', `import { readFileSync } from 'node:fs'`)).toEqual([])
-    expect(impure('src/controller/a.ts', `import '../lib/assert.ts'; import '../wire/generated/records.ts'`)).toEqual(
-      [],
+    expect(impure('src/cluster/raft/quorum-machine.ts', `import { readFileSync } from 'node:fs'`)).toHaveLength(1)
+    expect(impure('src/cluster/raft/quorum-machine.ts', `import { pino } from 'pino'`)).toHaveLength(1)
+    expect(impure('src/cluster/controller/a.ts', `import { RealEnv } from '../../base/lib/real-env.ts'`)).toHaveLength(
+      1,
     )
+    expect(impure('src/cluster/controller/a.ts', `import { Reader } from '../../base/ring/reader.ts'`)).toHaveLength(1)
+    expect(impure('src/cluster/raft/driver.ts', `import { readFileSync } from 'node:fs'`)).toEqual([])
+    expect(
+      impure(
+        'src/cluster/controller/a.ts',
+        `import '../../base/lib/assert.ts'; import '../../base/wire/generated/records.ts'`,
+      ),
+    ).toEqual([])
   })
 
   test('crowded folders', () => {
     const filled = (folder: string) =>
       pieces(Object.fromEntries(Array.from({ length: 33 }, (_, i) => [`${folder}/${i}.ts`, ''])))
-    expect([crowdedFolders(filled('src/log')).length, crowdedFolders(filled('src/api')).length]).toEqual([1, 0])
+    expect([crowdedFolders(filled('src/storage/log')).length, crowdedFolders(filled('src/server/api')).length]).toEqual(
+      [1, 0],
+    )
   })
 
   test('cycles, of types too', () => {
     const cycles = (back: string) =>
       importCycles(
-        parsed({ 'src/log/a.ts': `import './b.ts'`, 'src/log/b.ts': `import './c.ts'`, 'src/log/c.ts': back }),
+        parsed({
+          'src/storage/log/a.ts': `import './b.ts'`,
+          'src/storage/log/b.ts': `import './c.ts'`,
+          'src/storage/log/c.ts': back,
+        }),
       )
-    expect(cycles(`import { a } from './a.ts'`)).toEqual(['src/log/a.ts → src/log/b.ts → src/log/c.ts → src/log/a.ts'])
+    expect(cycles(`import { a } from './a.ts'`)).toEqual([
+      'src/storage/log/a.ts → src/storage/log/b.ts → src/storage/log/c.ts → src/storage/log/a.ts',
+    ])
     expect(cycles(`import type { A } from './a.ts'`)).toHaveLength(1)
     expect(cycles(`import './d.ts'`)).toEqual([])
   })
 
   test('banned uses, not words in comments and texts', () => {
     const uses = (path: string, text: string) => bannedUses(parsed({ [path]: text }))
-    expect(uses('src/api/a.ts', 'const now = Date.now()')).toEqual([
-      'src/api/a.ts:1 uses Date.now: time and chance come from Env or as arguments',
+    expect(uses('src/server/api/a.ts', 'const now = Date.now()')).toEqual([
+      'src/server/api/a.ts:1 uses Date.now: time and chance come from Env or as arguments',
     ])
     for (const text of ['new Date()', 'globalThis.Math.random()', 'performance.now()', 'process.hrtime.bigint()']) {
-      expect(uses('src/shard/a.ts', text), text).not.toEqual([])
-      expect(uses('src/lib/real-env.ts', text), text).toEqual([])
+      expect(uses('src/server/shard/a.ts', text), text).not.toEqual([])
+      expect(uses('src/base/lib/real-env.ts', text), text).toEqual([])
     }
     for (const text of ['const a = 1n', 'BigInt(1)', 'new BigInt64Array(buffer)']) {
-      expect(uses('src/wire/a.ts', text), text).toHaveLength(1)
-      expect(uses('src/config/a.ts', text), text).toEqual([])
+      expect(uses('src/base/wire/a.ts', text), text).toHaveLength(1)
+      expect(uses('src/base/config/a.ts', text), text).toEqual([])
     }
-    expect(uses('src/raft/a.ts', 'setTimeout(() => {}, 1)')).toHaveLength(1)
-    expect(uses('src/net/a.ts', 'setInterval(() => {}, 1)')).toHaveLength(1)
-    expect(uses('src/native/stand-in.ts', 'setTimeout(() => {}, 1)')).toEqual([])
-    expect(uses('src/cli/a.ts', 'console.log(1)')).toHaveLength(1)
-    expect(uses('src/cli/a.ts', 'error instanceof Error || error instanceof RangeError')).toHaveLength(2)
-    expect(uses('src/cli/a.ts', 'error instanceof DiskError')).toEqual([])
-    expect(uses('src/log/a.ts', '// Date.now() and 1n\nconst text = "console.log setTimeout"; new Date(0)')).toEqual([])
+    expect(uses('src/cluster/raft/a.ts', 'setTimeout(() => {}, 1)')).toHaveLength(1)
+    expect(uses('src/server/net/a.ts', 'setInterval(() => {}, 1)')).toHaveLength(1)
+    expect(uses('src/base/native/stand-in.ts', 'setTimeout(() => {}, 1)')).toEqual([])
+    expect(uses('src/apps/cli/a.ts', 'console.log(1)')).toHaveLength(1)
+    expect(uses('src/apps/cli/a.ts', 'error instanceof Error || error instanceof RangeError')).toHaveLength(2)
+    expect(uses('src/apps/cli/a.ts', 'error instanceof DiskError')).toEqual([])
+    expect(
+      uses('src/storage/log/a.ts', '// Date.now() and 1n\nconst text = "console.log setTimeout"; new Date(0)'),
+    ).toEqual([])
   })
 
   test('long files, but not generated ones', () => {
     const text = 'x\n'.repeat(601)
     expect(
-      longFiles(pieces({ 'native/a.cc': text, 'src/a.ts': text, 'src/wire/generated/a.ts': text, 'test/a.ts': text })),
+      longFiles(
+        pieces({ 'native/a.cc': text, 'src/a.ts': text, 'src/base/wire/generated/a.ts': text, 'test/a.ts': text }),
+      ),
     ).toEqual(['native/a.cc has 601 lines: 600 is two nouns', 'src/a.ts has 601 lines: 600 is two nouns'])
   })
 

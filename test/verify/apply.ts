@@ -1,6 +1,6 @@
 // Do `millrace apply` and the dry runs do the same to Apache Kafka as to millrace?
 import { join } from 'node:path'
-import { historiesOf } from '../cli/apply/histories.ts'
+import { historiesOf } from '../apps/cli/apply/histories.ts'
 import { startKafka } from '../kit/kafka-process.ts'
 import { verify } from './lib/verify.ts'
 

@@ -4,8 +4,8 @@
 //   npm run verify -- mirror-sites [--part migration|drill] [--keep]
 //
 // It needs root, iproute2, nftables, Python 3, a JDK, and Maven once.
-import { groupBy } from '../../src/lib/group-by.ts'
-import { schemaKey } from '../../src/registry/state/records.ts'
+import { groupBy } from '../../src/base/lib/group-by.ts'
+import { schemaKey } from '../../src/services/registry/state/records.ts'
 import { Page } from '../docs/manual.ts'
 import { retry, until } from '../kit/until.ts'
 import type { Host } from './hosts/host.ts'

@@ -14,7 +14,7 @@ import {
   batchLastOffsetDelta,
   batchMaxTimestamp,
   batchRecordCount,
-} from '../../src/wire/record-batch.ts'
+} from '../../src/base/wire/record-batch.ts'
 import { startBroker } from '../kit/broker-process.ts'
 import { Client, fetch, offsetAt, produce } from '../kit/client.ts'
 import { startKafka } from '../kit/kafka-process.ts'

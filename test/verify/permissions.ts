@@ -4,7 +4,7 @@
 //
 //   npm run verify -- permissions [--api NAME] [--show]     needs a JDK, and Maven once
 
-import { ErrorCode } from '../../src/model/error-codes.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { verify } from './lib/verify.ts'
 import { TABLES, type Trial, titleOf, trialsOf } from './permissions/callers.ts'
 import { CASES } from './permissions/cases.ts'

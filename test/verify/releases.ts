@@ -13,7 +13,7 @@ import { alterTopic, Client } from '../kit/client.ts'
 import { kafkaClassPath, kafkaCommand } from '../kit/kafka.ts'
 import { type Environment, run, runToEnd } from '../kit/run.ts'
 import { until } from '../kit/until.ts'
-import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../tier/history.ts'
+import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../services/tier/history.ts'
 import { append, createTopic, initProducerId, recordBatch } from './lib/records.ts'
 import { installRelease, RELEASES, unpackRelease } from './lib/releases.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
@@ -60,7 +60,7 @@ await verify('releases', {}, async ({ small }, report) => {
     copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))
     for (const name of ['dist', 'build', 'node_modules']) symlinkSync(join(ROOT, name), join(folder, name))
     await checkTests("tests of its users' programs", folder, small ? ['embedded-broker'] : PROGRAM_TESTS, {}, report)
-    copyFileSync(COMMAND, join(folder, 'test/cli/millrace.ts'))
+    copyFileSync(COMMAND, join(folder, 'test/apps/cli/millrace.ts'))
     await checkTests(
       'tests of its command lines',
       folder,

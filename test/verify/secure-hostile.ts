@@ -5,7 +5,7 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { apiVersionsApi } from '../../src/wire/generated/18-api-versions.ts'
+import { apiVersionsApi } from '../../src/base/wire/generated/18-api-versions.ts'
 import { connect } from '../kit/admin.ts'
 import { startBroker } from '../kit/broker-process.ts'
 import { AUTHORIZER_SETTINGS, PASSWORDS, saslSettings, TestAuthority } from '../kit/certificates.ts'

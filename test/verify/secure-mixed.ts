@@ -2,12 +2,13 @@
 // created through a broker of one make hold at the other. Each broker leads, is killed, and returns to the ISR.
 //
 //   npm run verify -- secure-mixed [--controllers kafka,millrace] [--small]     needs a JDK, and Maven once
+
+import { LOGIN_MODULES } from '../../src/base/config/security/classes.ts'
+import { Operation, Permission, ResourceType } from '../../src/base/model/acl.ts'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { createDelegationTokenApi } from '../../src/base/wire/generated/38-create-delegation-token.ts'
+import { describeClientQuotasApi } from '../../src/base/wire/generated/48-describe-client-quotas.ts'
 import type { PasswordLogin } from '../../src/client/security.ts'
-import { LOGIN_MODULES } from '../../src/config/security/classes.ts'
-import { Operation, Permission, ResourceType } from '../../src/model/acl.ts'
-import { ErrorCode } from '../../src/model/error-codes.ts'
-import { createDelegationTokenApi } from '../../src/wire/generated/38-create-delegation-token.ts'
-import { describeClientQuotasApi } from '../../src/wire/generated/48-describe-client-quotas.ts'
 import { AUTHORIZER_SETTINGS, loginSettings, saslSettings, TestAuthority } from '../kit/certificates.ts'
 import { Client, fetch, produce } from '../kit/client.ts'
 import { startCluster } from '../kit/cluster.ts'

@@ -11,10 +11,10 @@
 // Two controls show that the check can fail. The same trace must not pass with late or failing fsyncs, and responses to acks=1, which wait
 // only for the write, must appear before their fsyncs.
 import { join } from 'node:path'
+import { ProduceResponse, produceApi, readProduceResponse } from '../../src/base/wire/generated/00-produce.ts'
 import { throwIfError } from '../../src/client/client.ts'
 import { Frames, responseReader } from '../../src/client/frames.ts'
-import { JOURNAL_ENTRY_BYTES, WRITE_HEADER_BYTES, WRITE_MAGIC } from '../../src/journal/write-format.ts'
-import { ProduceResponse, produceApi, readProduceResponse } from '../../src/wire/generated/00-produce.ts'
+import { JOURNAL_ENTRY_BYTES, WRITE_HEADER_BYTES, WRITE_MAGIC } from '../../src/storage/journal/write-format.ts'
 import { startBroker } from '../kit/broker-process.ts'
 import { Client, PRODUCE_BY_NAME, rows } from '../kit/client.ts'
 import { append, createTopic, recordBatch } from './lib/records.ts'

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { LOGIN_MODULES } from '../../../src/config/security/classes.ts'
-import type { SaslMechanism } from '../../../src/config/security/security-settings.ts'
+import { LOGIN_MODULES } from '../../../src/base/config/security/classes.ts'
+import type { SaslMechanism } from '../../../src/base/config/security/security-settings.ts'
 import type { Environment } from '../../../test/kit/run.ts'
 import { type NodeSettings, propertiesOf } from '../../../test/kit/settings.ts'
 

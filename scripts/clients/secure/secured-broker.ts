@@ -1,7 +1,7 @@
 // A broker with ACLs and a listener for each way to authenticate. millrace and Apache Kafka get the same settings.
 import { join } from 'node:path'
-import { LOGIN_MODULES, STANDARD_AUTHORIZER } from '../../../src/config/security/classes.ts'
-import type { SaslMechanism } from '../../../src/config/security/security-settings.ts'
+import { LOGIN_MODULES, STANDARD_AUTHORIZER } from '../../../src/base/config/security/classes.ts'
+import type { SaslMechanism } from '../../../src/base/config/security/security-settings.ts'
 import { startBroker } from '../../../test/kit/broker-process.ts'
 import { QUICK_JVM } from '../../../test/kit/kafka.ts'
 import { startKafka } from '../../../test/kit/kafka-process.ts'

@@ -1,6 +1,6 @@
 // Lists ACLs, names their parts, and checks new ones.
 import { isIP } from 'node:net'
-import { javaAddress, parseRange } from '../../lib/ip-address.ts'
+import { javaAddress, parseRange } from '../../base/lib/ip-address.ts'
 import {
   type Acl,
   type AclFilter,
@@ -15,9 +15,9 @@ import {
   Permission,
   ResourceType,
   WILDCARD,
-} from '../../model/acl.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import { apiVersionsApi } from '../../wire/generated/18-api-versions.ts'
+} from '../../base/model/acl.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { apiVersionsApi } from '../../base/wire/generated/18-api-versions.ts'
 import { describeAcls } from '../apis.ts'
 import { type Client, SOFTWARE, throwIfError } from '../client.ts'
 

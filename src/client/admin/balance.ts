@@ -1,11 +1,11 @@
 // Reads the balancer's report, pauses the balancer, and marks brokers as drained or leaving.
-import { BALANCE_PAUSED, BROKER_STATE, brokerStates } from '../../config/balance-definitions.ts'
+import { BALANCE_PAUSED, BROKER_STATE, brokerStates } from '../../base/config/balance-definitions.ts'
 import {
   type BalancedBroker,
   type BalanceMove,
   type BalanceReport,
   listPartitionReassignmentsApi,
-} from '../../wire/generated/46-list-partition-reassignments.ts'
+} from '../../base/wire/generated/46-list-partition-reassignments.ts'
 import { incrementalAlterConfigs } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import { BROKER, DELETE, SET } from './configs.ts'

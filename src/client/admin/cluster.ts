@@ -1,10 +1,10 @@
 // The admin requests that go to the leaders of partitions: offsets, record deletions, producer states and transaction markers.
 
-import { chunksOf } from '../../lib/chunks.ts'
-import { ErrorCode, errorName } from '../../model/error-codes.ts'
-import { DURABLE, LOG_END_TIMESTAMP } from '../../model/offset-marks.ts'
-import { type WritableTxnMarker, writeTxnMarkersApi } from '../../wire/generated/27-write-txn-markers.ts'
-import { describeProducersApi, type ProducerState } from '../../wire/generated/61-describe-producers.ts'
+import { chunksOf } from '../../base/lib/chunks.ts'
+import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
+import { DURABLE, LOG_END_TIMESTAMP } from '../../base/model/offset-marks.ts'
+import { type WritableTxnMarker, writeTxnMarkersApi } from '../../base/wire/generated/27-write-txn-markers.ts'
+import { describeProducersApi, type ProducerState } from '../../base/wire/generated/61-describe-producers.ts'
 import { deleteRecords } from '../apis.ts'
 import type { Client } from '../client.ts'
 import { ANY_REPLICA, offsetsAt } from '../offset-requests.ts'

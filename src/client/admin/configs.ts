@@ -1,6 +1,6 @@
 // Describes and alters the configs of topics, brokers and groups.
-import { factsOf } from '../../config/given.ts'
-import type { DescribeConfigsResult } from '../../wire/generated/32-describe-configs.ts'
+import { factsOf } from '../../base/config/given.ts'
+import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
 import type { Client } from '../client.ts'
 import { errorLines, type Outcome } from './errors.ts'

@@ -1,5 +1,5 @@
 // Says which groups retention will overtake, and what holds up share groups, for views. Pure.
-import { durationText } from '../../lib/duration-text.ts'
+import { durationText } from '../../base/lib/duration-text.ts'
 import { nameOf } from '../partitions.ts'
 import type { GroupDescription } from './groups.ts'
 

@@ -3,8 +3,8 @@
 //
 // The consumer group GROUP.redrive has an offset for each partition of the dead-letter topic, before which all letters are
 // returned. The offset's metadata lists the later ones that were returned singly.
-import { DEAD_LETTER_HEADER, DEAD_LETTERS_TOPIC } from '../../config/groups/dead-letter-topics.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
+import { DEAD_LETTER_HEADER, DEAD_LETTERS_TOPIC } from '../../base/config/groups/dead-letter-topics.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, throwIfError } from '../client.ts'
 import { letterNumber } from '../dead-letter-headers.ts'
 import { commitOffsets, fetchOffsets } from '../offset-requests.ts'

@@ -1,5 +1,5 @@
 // Describes the errors of admin operations, as lines for the user.
-import { ErrorCode, errorName } from '../../model/error-codes.ts'
+import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import { throwIfError } from '../client.ts'
 
 /** The result of an admin operation, which may succeed for some of its resources and fail for others. */

@@ -1,6 +1,6 @@
 // Resets and deletes the committed offsets of a group, which must not be consuming them.
-import { ErrorCode } from '../../model/error-codes.ts'
-import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import { offsetDelete } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { commitOffsets } from '../offset-requests.ts'

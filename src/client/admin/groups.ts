@@ -1,22 +1,25 @@
 // Lists consumer groups, and describes one: its members, their assignments, its committed offsets and its lag.
-import { listOf } from '../../config/config-value.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import { OFFSETS_TOPIC } from '../../model/ids.ts'
-import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
-import { readAssignment } from '../../wire/consumer-protocol.ts'
-import type { DescribedGroup, DescribedGroupMember } from '../../wire/generated/15-describe-groups.ts'
-import type { ListedGroup } from '../../wire/generated/16-list-groups.ts'
+import { listOf } from '../../base/config/config-value.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { OFFSETS_TOPIC } from '../../base/model/ids.ts'
+import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
+import { readAssignment } from '../../base/wire/consumer-protocol.ts'
+import type { DescribedGroup, DescribedGroupMember } from '../../base/wire/generated/15-describe-groups.ts'
+import type { ListedGroup } from '../../base/wire/generated/16-list-groups.ts'
 import {
   consumerGroupDescribeApi,
   type DescribedConsumerGroup,
   type Rebalance,
-} from '../../wire/generated/69-consumer-group-describe.ts'
+} from '../../base/wire/generated/69-consumer-group-describe.ts'
 import {
   type DescribedGroup as DescribedShareGroup,
   shareGroupDescribeApi,
-} from '../../wire/generated/77-share-group-describe.ts'
-import { type DescribedStreamsGroup, streamsGroupDescribeApi } from '../../wire/generated/89-streams-group-describe.ts'
-import type { NamedPartitions } from '../../wire/generated/consumer-protocol.ts'
+} from '../../base/wire/generated/77-share-group-describe.ts'
+import {
+  type DescribedStreamsGroup,
+  streamsGroupDescribeApi,
+} from '../../base/wire/generated/89-streams-group-describe.ts'
+import type { NamedPartitions } from '../../base/wire/generated/consumer-protocol.ts'
 import { describeGroups, listGroups } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { fetchOffsets } from '../offset-requests.ts'

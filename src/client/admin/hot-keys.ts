@@ -3,8 +3,8 @@
 // The log already holds every key, so it is sampled when somebody asks. Producers pay nothing, the leaders may be Apache Kafka's, and
 // the broker's ACLs decide who sees the keys.
 import { createHash } from 'node:crypto'
-import { ErrorCode } from '../../model/error-codes.ts'
-import type { ShownBytes } from '../../model/shown-bytes.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { ShownBytes } from '../../base/model/shown-bytes.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { fetchOnce } from '../records.ts'
 import { unknownOf } from '../routing/brokers.ts'

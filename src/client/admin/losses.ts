@@ -1,6 +1,6 @@
 // Gives up the records that a disk has lost and no replica has, so that consumers go on.
-import { groupBy } from '../../lib/group-by.ts'
-import { type DamagedReplica, lossInWords } from '../../model/damage.ts'
+import { groupBy } from '../../base/lib/group-by.ts'
+import { type DamagedReplica, lossInWords } from '../../base/model/damage.ts'
 import { RefusedError } from '../client.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { Cluster } from './cluster.ts'

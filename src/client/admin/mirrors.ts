@@ -1,9 +1,9 @@
 // Queries and changes a cluster's mirrors, through private tags.
 
-import { formatAddress } from '../../config/listeners.ts'
-import { chunksOf } from '../../lib/chunks.ts'
-import { groupBy } from '../../lib/group-by.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
+import { formatAddress } from '../../base/config/listeners.ts'
+import { chunksOf } from '../../base/lib/chunks.ts'
+import { groupBy } from '../../base/lib/group-by.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import {
   type BrokerMirrors,
   type Finding,
@@ -15,8 +15,8 @@ import {
   type PartitionReport,
   type Pass,
   type StoredMirrors,
-} from '../../model/mirror.ts'
-import { describeLogDirsApi } from '../../wire/generated/35-describe-log-dirs.ts'
+} from '../../base/model/mirror.ts'
+import { describeLogDirsApi } from '../../base/wire/generated/35-describe-log-dirs.ts'
 import { incrementalAlterConfigs } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { type Unknown, unknownOf } from '../routing/brokers.ts'

@@ -1,13 +1,13 @@
 // Finds the open transactions of partitions, and matches each with its transactional id, which only the coordinators know (KIP-664).
-import { coordinatorPartition } from '../../model/coordinator-partition.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import { TRANSACTIONS_TOPIC } from '../../model/ids.ts'
-import type { ProducerState } from '../../wire/generated/61-describe-producers.ts'
-import { describeTransactionsApi, type TransactionState } from '../../wire/generated/65-describe-transactions.ts'
+import { coordinatorPartition } from '../../base/model/coordinator-partition.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
+import type { ProducerState } from '../../base/wire/generated/61-describe-producers.ts'
+import { describeTransactionsApi, type TransactionState } from '../../base/wire/generated/65-describe-transactions.ts'
 import {
   type TransactionState as ListedTransaction,
   listTransactionsApi,
-} from '../../wire/generated/66-list-transactions.ts'
+} from '../../base/wire/generated/66-list-transactions.ts'
 import { RefusedError, throwIfError } from '../client.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { Cluster, FoundProducers } from './cluster.ts'

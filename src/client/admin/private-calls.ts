@@ -1,6 +1,6 @@
-// Makes the calls of model/private-calls.ts.
-import type { ArgumentOf, CallOutcome, PrivateMethod, ResultOfCall } from '../../model/private-calls.ts'
-import { describeProducersApi } from '../../wire/generated/61-describe-producers.ts'
+// Makes the calls of base/model/private-calls.ts.
+import type { ArgumentOf, CallOutcome, PrivateMethod, ResultOfCall } from '../../base/model/private-calls.ts'
+import { describeProducersApi } from '../../base/wire/generated/61-describe-producers.ts'
 import { type Client, RefusedError } from '../client.ts'
 
 /** Resolves to undefined if the broker does not know the method. Rejects with a RefusedError if it refuses the call. */

@@ -1,5 +1,5 @@
 // A rebalance as the command and the console show it.
-import type { Rebalance, RebalanceMember } from '../../wire/generated/69-consumer-group-describe.ts'
+import type { Rebalance, RebalanceMember } from '../../base/wire/generated/69-consumer-group-describe.ts'
 
 interface NamedMember {
   readonly memberId: string

@@ -1,8 +1,8 @@
 // Describes, creates and deletes topics.
-import { Operation } from '../../model/acl.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import { ZERO_UUID } from '../../model/uuid.ts'
-import type { MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import { Operation } from '../../base/model/acl.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { ZERO_UUID } from '../../base/model/uuid.ts'
+import type { MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
 import { createPartitions, createTopics, deleteTopics, metadata } from '../apis.ts'
 import type { Client } from '../client.ts'
 import { metadataOf, metadataRequest } from '../routing/metadata.ts'

@@ -1,9 +1,9 @@
 // Lists, adds and deletes the users of SCRAM. A password is salted here, and never reaches a broker.
 import { randomBytes } from 'node:crypto'
-import { ErrorCode } from '../../model/error-codes.ts'
-import { SCRAM_MECHANISMS, scramMechanism } from '../../model/scram.ts'
-import { printable, RANDOM_BYTES, saltPassword } from '../../sasl/scram.ts'
-import type { AlterUserScramCredentialsRequest } from '../../wire/generated/51-alter-user-scram-credentials.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { SCRAM_MECHANISMS, scramMechanism } from '../../base/model/scram.ts'
+import { printable, RANDOM_BYTES, saltPassword } from '../../base/sasl/scram.ts'
+import type { AlterUserScramCredentialsRequest } from '../../base/wire/generated/51-alter-user-scram-credentials.ts'
 import { alterUserScramCredentials, describeUserScramCredentials } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 

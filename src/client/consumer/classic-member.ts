@@ -1,8 +1,8 @@
 // A member in the classic protocol, with the `range` assignor, which all clients support. A rebalance stops all of its partitions.
-import { ErrorCode } from '../../model/error-codes.ts'
-import { readAssignment, subscribedTopicsOf } from '../../wire/consumer-protocol.ts'
-import type { JoinGroupResponseMember } from '../../wire/generated/11-join-group.ts'
-import type { NamedPartitions } from '../../wire/generated/consumer-protocol.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { readAssignment, subscribedTopicsOf } from '../../base/wire/consumer-protocol.ts'
+import type { JoinGroupResponseMember } from '../../base/wire/generated/11-join-group.ts'
+import type { NamedPartitions } from '../../base/wire/generated/consumer-protocol.ts'
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import type { TopicPartition } from '../partitions.ts'

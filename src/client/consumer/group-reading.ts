@@ -2,8 +2,8 @@
 //
 // Invariants: An offset is committed only after the records before it are finished.
 //             A partition is given up only after its handlers have ended and its offset is committed, unless the member is fenced.
-import { realClock } from '../../lib/real-env.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import { hasCode, throwIfError } from '../client.ts'
 import { ConnectionError } from '../connection.ts'
 import { stableOffsetsOf } from '../offset-requests.ts'

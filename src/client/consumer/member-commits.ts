@@ -1,7 +1,7 @@
 // Commits a member's offsets so that they cannot count for a topic that was created again under the same name.
-import { ErrorCode } from '../../model/error-codes.ts'
-import { ZERO_UUID } from '../../model/uuid.ts'
-import { offsetCommitApi } from '../../wire/generated/08-offset-commit.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { ZERO_UUID } from '../../base/model/uuid.ts'
+import { offsetCommitApi } from '../../base/wire/generated/08-offset-commit.ts'
 import type { Client } from '../client.ts'
 import { topicRows } from '../partitions.ts'
 import { metadataOf } from '../routing/metadata.ts'

@@ -2,8 +2,8 @@
 //
 // Batches are decoded only when a handler is free for them.
 // Invariants: Every record before `mark` is finished. Tasks of one key, or without keys all tasks, run one after the other.
-import { Queue } from '../../lib/queue.ts'
-import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from '../../wire/record-batch.ts'
+import { Queue } from '../../base/lib/queue.ts'
+import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from '../../base/wire/record-batch.ts'
 import { plainBatch, viewOf } from '../records.ts'
 
 /** Short batches are decoded together up to this many records. */

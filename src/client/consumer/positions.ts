@@ -1,5 +1,5 @@
-import { ErrorCode } from '../../model/error-codes.ts'
-import { EARLIEST, LATEST } from '../../model/offset-marks.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import { type Client, throwIfError } from '../client.ts'
 import { offsetsAt } from '../offset-requests.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'

@@ -1,6 +1,6 @@
 // Kafka's `range` assignor: the members that subscribe to a topic share its partitions in ranges of equal length.
-import { type NamedPartitions, writeConsumerProtocolAssignment } from '../../wire/generated/consumer-protocol.ts'
-import { Writer } from '../../wire/writer.ts'
+import { type NamedPartitions, writeConsumerProtocolAssignment } from '../../base/wire/generated/consumer-protocol.ts'
+import { Writer } from '../../base/wire/writer.ts'
 
 const VERSION = 0
 /** Subscriptions and assignments carry no user data. */

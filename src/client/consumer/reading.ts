@@ -1,8 +1,8 @@
 // Runs the handlers of a set of partitions: the driver of their `PartitionWork`. A group, or the caller, chooses the set.
-import { Alarm } from '../../lib/alarm.ts'
-import { Queue } from '../../lib/queue.ts'
-import { realClock } from '../../lib/real-env.ts'
-import { clearInterval, clearTimeout, setInterval, setTimeout } from '../../lib/timers.ts'
+import { Alarm } from '../../base/lib/alarm.ts'
+import { Queue } from '../../base/lib/queue.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { clearInterval, clearTimeout, setInterval, setTimeout } from '../../base/lib/timers.ts'
 import { Cooling } from '../cooling.ts'
 import { HandlerTimeoutError } from '../log/errors.ts'
 import { BACKOFF_MS, pause, RETRY_TIMEOUT_MS } from '../routing/retries.ts'

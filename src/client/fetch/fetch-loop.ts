@@ -1,9 +1,9 @@
 // The fetch loop of consumers and mirrors. Each leader has one round in flight and a fetch session, and none waits for another.
 //
 // The reader says which partitions are due, and what a round does before and after its Fetch request.
-import { groupBy } from '../../lib/group-by.ts'
-import { realClock } from '../../lib/real-env.ts'
-import { ZERO_UUID } from '../../model/uuid.ts'
+import { groupBy } from '../../base/lib/group-by.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { ZERO_UUID } from '../../base/model/uuid.ts'
 import { fetch } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import { FetchSession, type PartitionResult, type RequestBounds, type Wanted } from './fetch-session.ts'

@@ -2,10 +2,10 @@
 // for each partition. Pure.
 //
 // Invariant: `#entries` is what the leader's session has, unless the next request is a full one.
-import { groupBy } from '../../lib/group-by.ts'
-import { FetchSessionEpoch } from '../../model/fetch-session-epoch.ts'
-import type { FetchRequest, FetchResponse, PartitionData } from '../../wire/generated/01-fetch.ts'
-import { listOf } from '../../wire/rows.ts'
+import { groupBy } from '../../base/lib/group-by.ts'
+import { FetchSessionEpoch } from '../../base/model/fetch-session-epoch.ts'
+import type { FetchRequest, FetchResponse, PartitionData } from '../../base/wire/generated/01-fetch.ts'
+import { listOf } from '../../base/wire/rows.ts'
 import type { TopicPartition } from '../partitions.ts'
 import { type FetchBounds, fetchRequest } from '../record-requests.ts'
 

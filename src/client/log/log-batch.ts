@@ -2,7 +2,7 @@
 //
 // It runs on the calling thread. Bytes from a disk are hostile, so lengths and the CRC are checked before the records
 // are read.
-import type { Crc32c } from '../../lib/crc32c.ts'
+import type { Crc32c } from '../../base/lib/crc32c.ts'
 import {
   BATCH_HEADER_BYTES,
   batchAttributes,
@@ -15,8 +15,8 @@ import {
   batchRecordCount,
   isBatchIntact,
   LOG_APPEND_TIME,
-} from '../../wire/record-batch.ts'
-import { RecordCursor } from '../../wire/record-cursor.ts'
+} from '../../base/wire/record-batch.ts'
+import { RecordCursor } from '../../base/wire/record-cursor.ts'
 import { type AbortedTransaction, Aborts } from '../fetched-batches.ts'
 import { plainBatch, viewOf } from '../records.ts'
 import { LogReadError } from './errors.ts'

@@ -2,9 +2,9 @@
 //
 // Owner: the calling thread. A partition has at most one open batch. It closes when it is full, by a flush, when memory is
 // short, or at the end of the event loop's turn. While its partition has many batches in flight it keeps gathering instead.
-import { Pool } from '../../lib/pool.ts'
-import { realClock } from '../../lib/real-env.ts'
-import { clearTimeout, setImmediate, setTimeout } from '../../lib/timers.ts'
+import { Pool } from '../../base/lib/pool.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { clearTimeout, setImmediate, setTimeout } from '../../base/lib/timers.ts'
 import { type EngineError, RecordTooLargeError, withUnstored } from '../log/errors.ts'
 import type { RecordInput } from '../log/records.ts'
 import { AwaitedRecords } from './awaited-records.ts'

@@ -8,9 +8,9 @@
 // Text is written as if it were ASCII, so that its length need not be measured first. If that turns out wrong, the
 // record is written again with the exact length.
 import { isUint8Array } from 'node:util/types'
-import { checkValueless } from '../../config/options.ts'
-import { assert } from '../../lib/assert.ts'
-import { BATCH_HEADER_BYTES, emptyBatchHeader, NO_TIMESTAMP, setBatchHeader } from '../../wire/record-batch.ts'
+import { checkValueless } from '../../base/config/options.ts'
+import { assert } from '../../base/lib/assert.ts'
+import { BATCH_HEADER_BYTES, emptyBatchHeader, NO_TIMESTAMP, setBatchHeader } from '../../base/wire/record-batch.ts'
 import type { RecordHeader, RecordInput } from '../log/records.ts'
 
 type Field = Uint8Array | string | null | undefined

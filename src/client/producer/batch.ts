@@ -1,5 +1,5 @@
 // A batch from its first record to its response, and the partition that it goes to.
-import { realClock } from '../../lib/real-env.ts'
+import { realClock } from '../../base/lib/real-env.ts'
 import type { EngineError } from '../log/errors.ts'
 import type { AwaitedAppend } from './awaited-append.ts'
 import type { AwaitedRecords } from './awaited-records.ts'

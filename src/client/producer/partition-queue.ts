@@ -2,7 +2,7 @@
 //
 // Invariants: An acknowledged batch is stored once, and after all earlier ones that are stored.
 //             A batch that may be stored keeps its stamp. If that cannot go on, it fails, and a new epoch fences it.
-import { ErrorCode } from '../../model/error-codes.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import { mayPass } from '../routing/retries.ts'
 
 /** A leader recognizes the retries of this many batches. */

@@ -1,6 +1,6 @@
 // One partition of a producer. It turns the results of its queue into those of the program's records.
-import { realClock } from '../../lib/real-env.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import { RefusedError } from '../client.ts'
 import {
   AppendRefusedError,

@@ -1,8 +1,8 @@
 // Sends closed batches to their leaders: the driver of the partitions' queues.
 //
 // A partition that waits for a leader holds up the others only by the memory that it takes.
-import { realClock } from '../../lib/real-env.ts'
-import { clearTimeout, setImmediate, setTimeout } from '../../lib/timers.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { clearTimeout, setImmediate, setTimeout } from '../../base/lib/timers.ts'
 import { ConnectionError } from '../connection.ts'
 import { type EngineError, SendTimeoutError, UnsupportedError } from '../log/errors.ts'
 import { nameOf } from '../partitions.ts'

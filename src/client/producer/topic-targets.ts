@@ -1,5 +1,5 @@
 // The partitions of one topic that a producer appends to, and the choice among them.
-import { realRandom } from '../../lib/real-env.ts'
+import { realRandom } from '../../base/lib/real-env.ts'
 import { type EngineError, TopicNotFoundError } from '../log/errors.ts'
 import type { RecordInput } from '../log/records.ts'
 import { partitionOfKey } from '../partitioner.ts'

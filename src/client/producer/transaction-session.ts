@@ -1,12 +1,12 @@
 // The requests of one transactional id to its coordinator. It uses the first transaction protocol, which all brokers serve.
 //
 // Invariant: after an abort or a lost response the next transaction has a new epoch, so no late request can become part of it.
-import { ErrorCode } from '../../model/error-codes.ts'
-import { ZERO_UUID } from '../../model/uuid.ts'
-import { addPartitionsToTxnApi } from '../../wire/generated/24-add-partitions-to-txn.ts'
-import { addOffsetsToTxnApi } from '../../wire/generated/25-add-offsets-to-txn.ts'
-import { endTxnApi } from '../../wire/generated/26-end-txn.ts'
-import { txnOffsetCommitApi } from '../../wire/generated/28-txn-offset-commit.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { ZERO_UUID } from '../../base/model/uuid.ts'
+import { addPartitionsToTxnApi } from '../../base/wire/generated/24-add-partitions-to-txn.ts'
+import { addOffsetsToTxnApi } from '../../base/wire/generated/25-add-offsets-to-txn.ts'
+import { endTxnApi } from '../../base/wire/generated/26-end-txn.ts'
+import { txnOffsetCommitApi } from '../../base/wire/generated/28-txn-offset-commit.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../client.ts'
 import { byTopic, type TopicPartition, topicRows } from '../partitions.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'

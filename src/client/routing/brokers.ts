@@ -3,10 +3,10 @@
 //
 // An operation that changes something waits for brokers, and fails if one does not respond. A view only reads: it has a short timeout,
 // waits once for an unresponsive broker, and reports that broker's part as unknown, with the cause.
-import { chunksOf } from '../../lib/chunks.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import type { MetadataResponsePartition } from '../../wire/generated/03-metadata.ts'
-import type { DescribeClusterResponse } from '../../wire/generated/60-describe-cluster.ts'
+import { chunksOf } from '../../base/lib/chunks.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { MetadataResponsePartition } from '../../base/wire/generated/03-metadata.ts'
+import type { DescribeClusterResponse } from '../../base/wire/generated/60-describe-cluster.ts'
 import { describeCluster } from '../apis.ts'
 import { type Client, isRequestFailure, RefusedError, throwIfError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'

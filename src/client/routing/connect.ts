@@ -1,6 +1,6 @@
 // Opens an admin connection to a broker whose name may be slow to resolve. It falls back to Node's resolver without the add-on.
 import { isIP } from 'node:net'
-import type { ResolveName } from '../../native/contract.ts'
+import type { ResolveName } from '../../base/native/contract.ts'
 import { Client, type ClientOptions, DEFAULT_OPTIONS } from '../client.ts'
 import { type Address, Connection, newSocket } from '../connection.ts'
 import { connectByName } from '../name-lookup.ts'
@@ -30,6 +30,6 @@ export async function connectTo(address: SecuredAddress, options: ClientOptions)
 }
 
 function nativeResolver(): Promise<ResolveName | null> {
-  loaded ??= import('../../native/load.ts').then(({ loadNative }) => loadNative().resolveName).catch(() => null)
+  loaded ??= import('../../base/native/load.ts').then(({ loadNative }) => loadNative().resolveName).catch(() => null)
   return loaded
 }

@@ -1,5 +1,5 @@
 // A pool of connections to brokers, by address. A connection is opened on first use, and reopened after it has closed.
-import { formatAddress } from '../../config/listeners.ts'
+import { formatAddress } from '../../base/config/listeners.ts'
 import type { Client, ClientOptions } from '../client.ts'
 import { type Address, AuthenticationError, ConnectionError } from '../connection.ts'
 import { PLAINTEXT } from '../security.ts'

@@ -1,4 +1,4 @@
-import { ErrorCode } from '../../model/error-codes.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, hasCode } from '../client.ts'
 import type { Address } from '../connection.ts'
 import { KeyType, lookUpCoordinator } from './metadata.ts'

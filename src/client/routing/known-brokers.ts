@@ -1,4 +1,4 @@
-import { formatAddress } from '../../config/listeners.ts'
+import { formatAddress } from '../../base/config/listeners.ts'
 import type { Client, ClientOptions } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
 import { type SecuredAddress, secured } from './connect.ts'

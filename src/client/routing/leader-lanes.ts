@@ -1,6 +1,6 @@
 // Keeps requests in flight to every leader of a topic, also when the leaders change.
 import { setMaxListeners } from 'node:events'
-import { groupBy } from '../../lib/group-by.ts'
+import { groupBy } from '../../base/lib/group-by.ts'
 import { BACKOFF_MS, Failures, pause } from './retries.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 

@@ -1,7 +1,7 @@
 // Asks one broker where requests belong. Everything that routes gets its leaders and coordinators here.
-import { ErrorCode } from '../../model/error-codes.ts'
-import { ZERO_UUID } from '../../model/uuid.ts'
-import type { MetadataResponse, MetadataResponseTopic } from '../../wire/generated/03-metadata.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { ZERO_UUID } from '../../base/model/uuid.ts'
+import type { MetadataResponse, MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
 import { findCoordinator, metadata } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
 import type { Address } from '../connection.ts'

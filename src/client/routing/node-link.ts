@@ -2,9 +2,9 @@
 //
 // Connections stay open between uses, because each new client is a line in a broker's log. Nothing is retried.
 import { isDeepStrictEqual } from 'node:util'
-import { realClock } from '../../lib/real-env.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { MetadataResponse } from '../../base/wire/generated/03-metadata.ts'
 import { type Client, type ClientOptions, RefusedError } from '../client.ts'
 import type { Address } from '../connection.ts'
 import type { TopicPartition } from '../partitions.ts'

@@ -1,7 +1,7 @@
 // Decides which errors are retriable, how long they are retried, and the wait between attempts.
-import { realClock } from '../../lib/real-env.ts'
-import { clearTimeout, setTimeout } from '../../lib/timers.ts'
-import { ErrorCode, isRetriable } from '../../model/error-codes.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
+import { ErrorCode, isRetriable } from '../../base/model/error-codes.ts'
 import { RefusedError } from '../client.ts'
 import { AuthenticationError, ConnectionError } from '../connection.ts'
 

@@ -2,9 +2,9 @@
 //
 // A broker responds in order, so requests that may block there (Fetch, JoinGroup) use separate lanes.
 import { setMaxListeners } from 'node:events'
-import { formatAddress } from '../../config/listeners.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
-import type { MetadataResponse } from '../../wire/generated/03-metadata.ts'
+import { formatAddress } from '../../base/config/listeners.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { MetadataResponse } from '../../base/wire/generated/03-metadata.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
 import { connectTo, type SecuredAddress } from './connect.ts'

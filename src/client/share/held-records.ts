@@ -1,8 +1,8 @@
 // The records that one share session has acquired, and the acknowledgements that are due for them. Pure.
 //
 // Invariant: a record is accepted or rejected only by its holder's word. Until then its lock is renewed.
-import { groupBy } from '../../lib/group-by.ts'
-import { AcknowledgeType } from '../../model/acknowledge-type.ts'
+import { groupBy } from '../../base/lib/group-by.ts'
+import { AcknowledgeType } from '../../base/model/acknowledge-type.ts'
 import type { AcknowledgedRange, SharePartitionRequest } from '../share-requests.ts'
 
 /** A lock is renewed after this share of its duration. */

@@ -1,8 +1,8 @@
 // A member of a share group (KIP-932): its heartbeats bring its assignment, which it shares with other members.
 import { randomBytes } from 'node:crypto'
-import { ErrorCode } from '../../model/error-codes.ts'
-import { randomUuid } from '../../model/uuid.ts'
-import { shareGroupHeartbeatApi, type TopicPartitions } from '../../wire/generated/76-share-group-heartbeat.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { randomUuid } from '../../base/model/uuid.ts'
+import { shareGroupHeartbeatApi, type TopicPartitions } from '../../base/wire/generated/76-share-group-heartbeat.ts'
 import { type ShareOffset, shareOffsetsOf } from '../admin/share-groups.ts'
 import { throwIfError } from '../client.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'

@@ -2,10 +2,10 @@
 //
 // The leaders divide the taker's room, so that no record is acquired that another member could work on sooner.
 import { setMaxListeners } from 'node:events'
-import { Alarm } from '../../lib/alarm.ts'
-import { groupBy } from '../../lib/group-by.ts'
-import { realClock } from '../../lib/real-env.ts'
-import { nextTurn } from '../../lib/timers.ts'
+import { Alarm } from '../../base/lib/alarm.ts'
+import { groupBy } from '../../base/lib/group-by.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { nextTurn } from '../../base/lib/timers.ts'
 import { throwIfError } from '../client.ts'
 import { NO_LEADER } from '../routing/metadata.ts'
 import { BACKOFF_MS, Failures, ignoreTransient, isTransient, pause, RETRY_TIMEOUT_MS } from '../routing/retries.ts'

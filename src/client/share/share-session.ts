@@ -1,9 +1,9 @@
 // A member's share session with one broker, and the records that it holds.
 //
 // Each method makes one attempt. After a failed one the records are lost, and the next fetch opens a new session.
-import { realClock } from '../../lib/real-env.ts'
-import { AcknowledgeType } from '../../model/acknowledge-type.ts'
-import { ErrorCode } from '../../model/error-codes.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { AcknowledgeType } from '../../base/model/acknowledge-type.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { batchesIn, type FetchedRecord } from '../records.ts'
 import type { Router } from '../routing/router.ts'

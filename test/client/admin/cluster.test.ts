@@ -1,13 +1,13 @@
 // Routing of admin requests. The bootstrap broker is a fake that only serves metadata and coordinator look-ups.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { LATEST } from '../../../src/base/model/offset-marks.ts'
 import { Cluster } from '../../../src/client/admin/cluster.ts'
 import { createTopics, findCoordinator, listGroups, metadata } from '../../../src/client/apis.ts'
 import { Client } from '../../../src/client/client.ts'
 import { produceRecords } from '../../../src/client/records.ts'
 import { NO_TIMEOUT } from '../../../src/client/routing/brokers.ts'
 import { Connections } from '../../../src/client/routing/connections.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { LATEST } from '../../../src/model/offset-marks.ts'
 
 type Package = typeof import('../../../src/index.ts')
 const { Broker } = (await import(new URL('../../../dist/esm/index.js', import.meta.url).href)) as Package

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
+import type { MetadataResponseTopic } from '../../../src/base/wire/generated/03-metadata.ts'
 import {
   summaryOf,
   unhealthyPartitions,
   unhealthyTopics,
 } from '../../../src/client/admin/health/unhealthy-partitions.ts'
 import type { Client } from '../../../src/client/client.ts'
-import type { MetadataResponseTopic } from '../../../src/wire/generated/03-metadata.ts'
 
 function topic(name: string, ...partitions: readonly [leaderId: number, isrNodes: number[]][]): MetadataResponseTopic {
   const described = partitions.map(([leaderId, isrNodes], partitionIndex) => {

@@ -1,18 +1,19 @@
 // The real controller and planner, with brokers that are models: they copy at the throttle's rate, and their reports are late and noisy.
-import { FreedSpace } from '../../../src/balance/freed-space.ts'
-import { runToEnd } from '../../../src/balance/layout.ts'
-import type { Move } from '../../../src/balance/plan.ts'
-import { Planner, type Round } from '../../../src/balance/planner.ts'
-import { BROKER_STATE } from '../../../src/config/balance-definitions.ts'
-import { registeredFeatures } from '../../../src/controller/features.ts'
-import { storedPause } from '../../../src/metadata/balance-pause.ts'
-import type { BalanceSettings } from '../../../src/metadata/balance-state.ts'
-import { holdsLease } from '../../../src/metadata/leader-leases.ts'
-import { isReassigned, type PartitionImage } from '../../../src/metadata/topics.ts'
-import type { LoadReport } from '../../../src/wire/generated/63-broker-heartbeat.ts'
-import { ClusterPlay } from '../../controller/cluster-play.ts'
+
+import { BROKER_STATE } from '../../../src/base/config/balance-definitions.ts'
+import type { LoadReport } from '../../../src/base/wire/generated/63-broker-heartbeat.ts'
+import { FreedSpace } from '../../../src/cluster/balance/freed-space.ts'
+import { runToEnd } from '../../../src/cluster/balance/layout.ts'
+import type { Move } from '../../../src/cluster/balance/plan.ts'
+import { Planner, type Round } from '../../../src/cluster/balance/planner.ts'
+import { registeredFeatures } from '../../../src/cluster/controller/features.ts'
+import { storedPause } from '../../../src/cluster/metadata/balance-pause.ts'
+import type { BalanceSettings } from '../../../src/cluster/metadata/balance-state.ts'
+import { holdsLease } from '../../../src/cluster/metadata/leader-leases.ts'
+import { isReassigned, type PartitionImage } from '../../../src/cluster/metadata/topics.ts'
+import { ClusterPlay } from '../../cluster/controller/cluster-play.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
 import { Random } from '../../kit/random.ts'
-import { uuid } from '../../metadata/records.ts'
 
 export const [MINUTE, GB] = [60_000, 1e9]
 const DELETION_MS = MINUTE

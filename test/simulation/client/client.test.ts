@@ -1,9 +1,10 @@
-// The pure machines of the Node API under faults. Their drivers meet real brokers in test/node-api and `verify node-api`.
+// The pure machines of the Node API under faults. Their drivers meet real brokers in test/apps/node-api and `verify node-api`.
+
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { PartitionWork } from '../../../src/client/consumer/partition-work.ts'
 import { PartitionQueue } from '../../../src/client/producer/partition-queue.ts'
 import { HeldRecords } from '../../../src/client/share/held-records.ts'
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { Random } from '../../kit/random.ts'
 import { testCanaries, testHistories } from '../histories.ts'
 import { around } from '../replace-method.ts'

@@ -1,40 +1,43 @@
 // A broker of the simulated cluster: a machine with a disk, on which one process runs after another. A process does what
-// `src/broker/broker.ts` does with threads and sockets: it takes part in the quorum, registers, catches up with the metadata,
+// `src/server/broker/broker.ts` does with threads and sockets: it takes part in the quorum, registers, catches up with the metadata,
 // recovers its logs, and serves.
 
-import type { ControlPlane } from '../../../src/broker/control/control-plane.ts'
-import { RunRecordKeeper } from '../../../src/broker/directories/run-record.ts'
-import { AlterPartitionManager } from '../../../src/broker/lifecycle/alter-partition-manager.ts'
+import { isWithoutRoom, PatientDisk } from '../../../src/base/lib/patient-disk.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { NO_BROKER } from '../../../src/base/model/ids.ts'
+import { createLog } from '../../../src/base/observe/log.ts'
+import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/cluster/controller/commands.ts'
+import { registeredFeatures } from '../../../src/cluster/controller/features.ts'
+import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
+import type { IsrChange } from '../../../src/cluster/replication/isr-tracker.ts'
+import type { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
+import { RunRecordKeeper } from '../../../src/server/broker/directories/run-record.ts'
+import { AlterPartitionManager } from '../../../src/server/broker/lifecycle/alter-partition-manager.ts'
 import {
   BrokerLifecycle,
   type LifecycleEffect,
   type LifecycleEvent,
-} from '../../../src/broker/lifecycle/broker-lifecycle.ts'
-import { DamageMarks } from '../../../src/broker/lifecycle/damage-marks.ts'
-import { lastRunOf } from '../../../src/broker/registration.ts'
-import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/controller/commands.ts'
-import { registeredFeatures } from '../../../src/controller/features.ts'
-import { settleLastRun } from '../../../src/journal/files.ts'
-import { isWithoutRoom, PatientDisk } from '../../../src/lib/patient-disk.ts'
-import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import type { MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { NO_BROKER } from '../../../src/model/ids.ts'
-import { createLog } from '../../../src/observe/log.ts'
-import type { QuorumDriver } from '../../../src/raft/quorum-driver.ts'
-import type { IsrChange } from '../../../src/replication/isr-tracker.ts'
-import type { Shard } from '../../../src/shard/shard.ts'
-import { removeCleanShutdown, writeCleanShutdown } from '../../../src/storage/checkpoint/clean-shutdown.ts'
-import { LogStartCheckpoint } from '../../../src/storage/disk/log-start-checkpoint.ts'
-import { removeDeletedDirectories } from '../../../src/storage/disk/renamed-directories.ts'
+} from '../../../src/server/broker/lifecycle/broker-lifecycle.ts'
+import { DamageMarks } from '../../../src/server/broker/lifecycle/damage-marks.ts'
+import { lastRunOf } from '../../../src/server/broker/registration.ts'
+import type { Shard } from '../../../src/server/shard/shard.ts'
+import { settleLastRun } from '../../../src/storage/journal/files.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import {
+  removeCleanShutdown,
+  writeCleanShutdown,
+} from '../../../src/storage/shard-storage/checkpoint/clean-shutdown.ts'
+import { LogStartCheckpoint } from '../../../src/storage/shard-storage/disk/log-start-checkpoint.ts'
+import { removeDeletedDirectories } from '../../../src/storage/shard-storage/disk/renamed-directories.ts'
 import {
   announceToLastRun,
   readLastRun,
   untornTopicsOf,
   writeRunRecord,
-} from '../../../src/storage/recovery/last-run.ts'
-import { uuid } from '../../metadata/records.ts'
-import { FakeDisk } from '../../raft/fake-disk.ts'
+} from '../../../src/storage/shard-storage/recovery/last-run.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
+import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import type { QuorumPlace } from '../quorum-peers.ts'
 import { SmallNode } from '../small-node.ts'
 import { CLUSTER, DIRECTORY, directoryIdOf, envOf, formatDisk, startPlane } from './control-thread.ts'

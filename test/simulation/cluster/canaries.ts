@@ -1,14 +1,14 @@
 // Deliberate bugs that only whole nodes reveal: they lie between what a replica has told the others and what its disk still has
 // after a crash.
 
-import { RunRecordKeeper } from '../../../src/broker/directories/run-record.ts'
-import { GroupMachine } from '../../../src/coordinator/groups/group-machine.ts'
-import { ENTRY_TRUNCATE } from '../../../src/log/entry-kinds.ts'
-import { PartitionLog } from '../../../src/log/partition-log.ts'
-import { HighWatermarkTracker } from '../../../src/replication/high-watermark.ts'
-import { LogManager } from '../../../src/storage/log-manager.ts'
-import { JournalEntryWriter } from '../../../src/storage/write/journal-entry-writer.ts'
-import { FakeFile } from '../../raft/fake-disk.ts'
+import { HighWatermarkTracker } from '../../../src/cluster/replication/high-watermark.ts'
+import { GroupMachine } from '../../../src/groups/coordinator/groups/group-machine.ts'
+import { RunRecordKeeper } from '../../../src/server/broker/directories/run-record.ts'
+import { ENTRY_TRUNCATE } from '../../../src/storage/log/entry-kinds.ts'
+import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { LogManager } from '../../../src/storage/shard-storage/log-manager.ts'
+import { JournalEntryWriter } from '../../../src/storage/shard-storage/write/journal-entry-writer.ts'
+import { FakeFile } from '../../cluster/raft/fake-disk.ts'
 import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
 

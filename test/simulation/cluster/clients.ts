@@ -1,13 +1,14 @@
 // The clients of the simulated cluster. They speak the Kafka protocol over the simulated network, retry as Apache Kafka's
 // clients do, and record the responses that they get.
+
+import { ErrorCode, errorName } from '../../../src/base/model/error-codes.ts'
+import type { Reader } from '../../../src/base/wire/reader.ts'
+import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
 import type { ClientApi } from '../../../src/client/apis.ts'
 import { fetch, offsetCommit, offsetFetch, produce } from '../../../src/client/apis.ts'
 import { Frames, requestFrame, responseReader } from '../../../src/client/frames.ts'
 import { fetchRequest, produceRequest } from '../../../src/client/record-requests.ts'
-import { ErrorCode, errorName } from '../../../src/model/error-codes.ts'
-import type { Reader } from '../../../src/wire/reader.ts'
-import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
-import { crc32c } from '../../raft/crc32c.ts'
+import { crc32c } from '../../cluster/raft/crc32c.ts'
 import { batchesIn } from '../storage/scan.ts'
 import type { End, Wire } from './network.ts'
 import type { SimulatedTopic } from './topics.ts'

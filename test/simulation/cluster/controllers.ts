@@ -1,10 +1,11 @@
 // Observes the controllers of the simulated cluster, one on each broker's node: what they have committed, and which of them is
 // active. It decides nothing.
-import type { ControlPlane } from '../../../src/broker/control/control-plane.ts'
-import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../../src/controller/commands.ts'
-import { type MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
-import { imageRecords } from '../../../src/metadata/image-records.ts'
-import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
+
+import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
+import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../../src/cluster/controller/commands.ts'
+import { type MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { imageRecords } from '../../../src/cluster/metadata/image-records.ts'
+import type { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
 import type { SimulatedBroker } from './broker.ts'
 
 const FEATURES = {

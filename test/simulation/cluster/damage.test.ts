@@ -1,9 +1,9 @@
 // Whole brokers under faults, of which one has a disk that damages its files. More seeds: `npm run sim -- --damage --seeds 1000`.
 import { expect, test } from 'vitest'
-import { DamageMarks } from '../../../src/broker/lifecycle/damage-marks.ts'
-import { MetadataCopies } from '../../../src/raft/store/copies/metadata-copies.ts'
-import { LostWrites } from '../../../src/storage/recovery/lost-ends.ts'
-import { Inspector } from '../../../src/upkeep/repair/inspector.ts'
+import { MetadataCopies } from '../../../src/cluster/raft/store/copies/metadata-copies.ts'
+import { DamageMarks } from '../../../src/server/broker/lifecycle/damage-marks.ts'
+import { LostWrites } from '../../../src/storage/shard-storage/recovery/lost-ends.ts'
+import { Inspector } from '../../../src/storage/upkeep/repair/inspector.ts'
 import { isFullTier } from '../../kit/tier.ts'
 import type { Canary } from '../canary.ts'
 import { testCanaries } from '../histories.ts'

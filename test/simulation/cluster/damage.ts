@@ -1,7 +1,7 @@
 // Damages the files of one broker of the simulated cluster, again and again. Two replicas have every committed record, so
 // the world's usual invariants must hold all the same.
-import type { DamagedReplica } from '../../../src/model/damage.ts'
-import type { FakeDisk } from '../../raft/fake-disk.ts'
+import type { DamagedReplica } from '../../../src/base/model/damage.ts'
+import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import type { SimulatedBroker } from './broker.ts'
 import { isUnnoticeable } from './unnoticeable-damage.ts'
 import type { World } from './world.ts'

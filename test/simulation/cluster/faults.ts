@@ -1,6 +1,6 @@
 // The faults of a simulated cluster: nodes lose power, disks fill up or stall, the network is partitioned, replicas are
 // reassigned. The world's seeded random numbers choose each fault and its time.
-import type { DiskOperation, FakeDisk } from '../../raft/fake-disk.ts'
+import type { DiskOperation, FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import type { SimulatedBroker } from './broker.ts'
 import { BROKERS } from './control-thread.ts'
 import type { SimulatedTopic } from './topics.ts'

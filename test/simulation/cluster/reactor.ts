@@ -24,12 +24,12 @@ import {
   SEND_RESUME,
   SEND_TRUST,
   SEND_WORDS,
-} from '../../../src/native/contract.ts'
-import { Counters } from '../../../src/native/stand-in/counters.ts'
-import { EventTable } from '../../../src/native/stand-in/event-table.ts'
-import { FrameInput, type Intake } from '../../../src/native/stand-in/frame-input.ts'
-import { ReceiveWindow } from '../../../src/native/stand-in/receive-window.ts'
-import type { FakeDisk } from '../../raft/fake-disk.ts'
+} from '../../../src/base/native/contract.ts'
+import { Counters } from '../../../src/base/native/stand-in/counters.ts'
+import { EventTable } from '../../../src/base/native/stand-in/event-table.ts'
+import { FrameInput, type Intake } from '../../../src/base/native/stand-in/frame-input.ts'
+import { ReceiveWindow } from '../../../src/base/native/stand-in/receive-window.ts'
+import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import type { End, Ending, Wire } from './network.ts'
 
 const ECONNRESET = 104

@@ -1,7 +1,8 @@
 // The topics of a simulated cluster, and the values that were acknowledged to their producers.
-import type { NewTopic } from '../../../src/controller/commands.ts'
-import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
-import { configRecord, uuid } from '../../metadata/records.ts'
+
+import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
+import type { NewTopic } from '../../../src/cluster/controller/commands.ts'
+import { configRecord, uuid } from '../../cluster/metadata/records.ts'
 
 const KEYS = 7
 

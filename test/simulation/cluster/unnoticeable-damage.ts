@@ -1,10 +1,10 @@
 // Names the damage that leaves no trace on a replica's disk, so that the simulation does not cause it. Each kind is one of
 // the "Limits of repairs" in docs/operating.md.
 import { dirname } from 'node:path'
-import { decodeWriteHeader, paddedLength, WRITE_ALIGNMENT } from '../../../src/journal/write-format.ts'
-import { BATCH_HEADER_BYTES } from '../../../src/wire/record-batch.ts'
+import { BATCH_HEADER_BYTES } from '../../../src/base/wire/record-batch.ts'
+import { decodeWriteHeader, paddedLength, WRITE_ALIGNMENT } from '../../../src/storage/journal/write-format.ts'
+import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import { FIELD } from '../../kit/damage.ts'
-import type { FakeDisk } from '../../raft/fake-disk.ts'
 
 const OS_SEGMENT = /-os-\d+\/\d+\.log$/
 const JOURNAL = /\.journal-\d+$/

@@ -4,14 +4,14 @@
 //
 // `../replication` and `../quorum` play the pure machines alone, and far more histories of them.
 
-import { RECOVERING } from '../../../src/controller/partition-change.ts'
-import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import { RESOURCE_BROKER } from '../../../src/metadata/configs.ts'
-import { isMarkedDamaged } from '../../../src/model/directory-ids.ts'
-import type { MetadataRecord } from '../../../src/wire/generated/metadata-records.ts'
+import { isMarkedDamaged } from '../../../src/base/model/directory-ids.ts'
+import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
+import { RECOVERING } from '../../../src/cluster/controller/partition-change.ts'
+import { RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
 import { ClientHistory } from '../../kit/client-history.ts'
 import { seededRandom } from '../../kit/random.ts'
-import { uuid } from '../../metadata/records.ts'
 import { Agenda } from '../agenda.ts'
 import { SimulatedBroker } from './broker.ts'
 import { checkLogs } from './check.ts'

@@ -1,8 +1,8 @@
 // Consumers of both protocols, as the simulation plays them. A client has one request in flight, and `owned` is what it consumes from.
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { assignmentBytes, readAssignment, readSubscription } from '../../../src/wire/consumer-protocol.ts'
-import { classicSubscription } from '../../coordinator/consumer/members.ts'
-import type { Response } from '../../coordinator/harness.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { assignmentBytes, readAssignment, readSubscription } from '../../../src/base/wire/consumer-protocol.ts'
+import { classicSubscription } from '../../groups/coordinator/consumer/members.ts'
+import type { Response } from '../../groups/coordinator/harness.ts'
 import type { Random } from '../../kit/random.ts'
 
 export const RETRY_MS = 300

@@ -1,12 +1,12 @@
 // The rules by which Apache Kafka refuses to load a partition of __consumer_offsets, for one group. One more rule is the protocol's own: a member
 // waits only for partitions that another member has.
-import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
-import type { Member } from '../../../src/coordinator/groups/consumer/member.ts'
-import { readConsumerRecord } from '../../../src/coordinator/groups/consumer/records.ts'
-import { MemberState } from '../../../src/coordinator/groups/modern/member.ts'
-import { each, type Partitions } from '../../../src/coordinator/groups/modern/partitions.ts'
-import { readShareRecord } from '../../../src/coordinator/groups/share/records.ts'
-import { readStreamsRecord } from '../../../src/coordinator/groups/streams/records.ts'
+import type { CoordinatorRecord } from '../../../src/groups/coordinator/contract.ts'
+import type { Member } from '../../../src/groups/coordinator/groups/consumer/member.ts'
+import { readConsumerRecord } from '../../../src/groups/coordinator/groups/consumer/records.ts'
+import { MemberState } from '../../../src/groups/coordinator/groups/modern/member.ts'
+import { each, type Partitions } from '../../../src/groups/coordinator/groups/modern/partitions.ts'
+import { readShareRecord } from '../../../src/groups/coordinator/groups/share/records.ts'
+import { readStreamsRecord } from '../../../src/groups/coordinator/groups/streams/records.ts'
 
 const CLASSIC_GROUP = 2
 const CONSUMER_ASSIGNMENT = 8

@@ -1,8 +1,8 @@
 // One run: workers and an operator use one share group while topics change, calls to the share coordinators fail or arrive late, appends
 // fail and the group coordinator restarts.
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { Bench, type Response, type ShareCall } from '../../coordinator/harness.ts'
-import { SHARE_SETTINGS } from '../../coordinator/topics.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { Bench, type Response, type ShareCall } from '../../groups/coordinator/harness.ts'
+import { SHARE_SETTINGS } from '../../groups/coordinator/topics.ts'
 import { Random } from '../../kit/random.ts'
 import { RETRY_MS } from './clients.ts'
 import { Compactor } from './kafka-replay.ts'

@@ -1,8 +1,8 @@
 // One run: consumers of both protocols, or threads of Kafka Streams, use one group while messages get lost, appends fail and the coordinator restarts.
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { describeGroup } from '../../coordinator/consumer/members.ts'
-import { Bench, ORDERS } from '../../coordinator/harness.ts'
-import { CONSUMER_SETTINGS, STREAMS_SETTINGS } from '../../coordinator/topics.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { describeGroup } from '../../groups/coordinator/consumer/members.ts'
+import { Bench, ORDERS } from '../../groups/coordinator/harness.ts'
+import { CONSUMER_SETTINGS, STREAMS_SETTINGS } from '../../groups/coordinator/topics.ts'
 import { Random } from '../../kit/random.ts'
 import { ClassicClient, type Client, NewClient, SESSION_MS } from './clients.ts'
 import { Compactor } from './kafka-replay.ts'

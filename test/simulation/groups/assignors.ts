@@ -1,8 +1,8 @@
 // Subscriptions and assignments as consumers write them, and two assignors: range, for members that give everything up
 // before they join, and cooperative-sticky, for members that keep what they own until it is taken from them.
-import type { JoinGroupResponseMember } from '../../../src/wire/generated/11-join-group.ts'
-import { Reader } from '../../../src/wire/reader.ts'
-import { Writer } from '../../../src/wire/writer.ts'
+import type { JoinGroupResponseMember } from '../../../src/base/wire/generated/11-join-group.ts'
+import { Reader } from '../../../src/base/wire/reader.ts'
+import { Writer } from '../../../src/base/wire/writer.ts'
 
 /** `orders-3`. */
 export type Partition = string

@@ -1,7 +1,7 @@
 // Bugs that are injected into the machine. The simulation must find each, or its checks are too weak.
-import type { RequestEvent } from '../../../src/coordinator/contract.ts'
-import { ClassicGroup } from '../../../src/coordinator/groups/classic/group.ts'
-import { Rebalances } from '../../../src/coordinator/groups/classic/rebalance.ts'
+import type { RequestEvent } from '../../../src/groups/coordinator/contract.ts'
+import { ClassicGroup } from '../../../src/groups/coordinator/groups/classic/group.ts'
+import { Rebalances } from '../../../src/groups/coordinator/groups/classic/rebalance.ts'
 import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
 import type { Bug } from './coordinator.ts'

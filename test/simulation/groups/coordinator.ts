@@ -1,13 +1,13 @@
 // One coordinator under test: the machine, its log, a disk that takes its time, and power cuts that lose what is not
 // durable yet. Bugs for canaries are put around the machine or over its parts, here and in canaries.ts.
 
-import type { CoordinatorRecord, RequestEvent } from '../../../src/coordinator/contract.ts'
-import type { GroupSettings, GroupTopics } from '../../../src/coordinator/groups/contract.ts'
-import { GroupMachine } from '../../../src/coordinator/groups/group-machine.ts'
-import { CoordinatorMemory } from '../../../src/coordinator/memory.ts'
-import { CONSUMER_SETTINGS, SHARE_SETTINGS, STREAMS_SETTINGS, surroundings } from '../../coordinator/topics.ts'
+import type { CoordinatorRecord, RequestEvent } from '../../../src/groups/coordinator/contract.ts'
+import type { GroupSettings, GroupTopics } from '../../../src/groups/coordinator/groups/contract.ts'
+import { GroupMachine } from '../../../src/groups/coordinator/groups/group-machine.ts'
+import { CoordinatorMemory } from '../../../src/groups/coordinator/memory.ts'
+import { callerNamed } from '../../base/model/callers.ts'
+import { CONSUMER_SETTINGS, SHARE_SETTINGS, STREAMS_SETTINGS, surroundings } from '../../groups/coordinator/topics.ts'
 import type { Random } from '../../kit/random.ts'
-import { callerNamed } from '../../model/callers.ts'
 import type { Schedule } from './schedule.ts'
 import { requestOverTheWire, responseOverTheWire } from './wire.ts'
 

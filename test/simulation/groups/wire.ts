@@ -1,18 +1,18 @@
 // Simulated clients and the coordinator exchange bytes: each request and response is encoded and decoded in its version.
 
-import type { Codec } from '../../../src/wire/codec.ts'
-import { offsetCommitCodec } from '../../../src/wire/generated/08-offset-commit.ts'
-import { offsetFetchCodec } from '../../../src/wire/generated/09-offset-fetch.ts'
-import { joinGroupCodec } from '../../../src/wire/generated/11-join-group.ts'
-import { heartbeatCodec } from '../../../src/wire/generated/12-heartbeat.ts'
-import { leaveGroupCodec } from '../../../src/wire/generated/13-leave-group.ts'
-import { syncGroupCodec } from '../../../src/wire/generated/14-sync-group.ts'
-import { describeGroupsCodec } from '../../../src/wire/generated/15-describe-groups.ts'
-import { listGroupsCodec } from '../../../src/wire/generated/16-list-groups.ts'
-import { deleteGroupsCodec } from '../../../src/wire/generated/42-delete-groups.ts'
-import { offsetDeleteCodec } from '../../../src/wire/generated/47-offset-delete.ts'
-import { Reader } from '../../../src/wire/reader.ts'
-import { Writer } from '../../../src/wire/writer.ts'
+import type { Codec } from '../../../src/base/wire/codec.ts'
+import { offsetCommitCodec } from '../../../src/base/wire/generated/08-offset-commit.ts'
+import { offsetFetchCodec } from '../../../src/base/wire/generated/09-offset-fetch.ts'
+import { joinGroupCodec } from '../../../src/base/wire/generated/11-join-group.ts'
+import { heartbeatCodec } from '../../../src/base/wire/generated/12-heartbeat.ts'
+import { leaveGroupCodec } from '../../../src/base/wire/generated/13-leave-group.ts'
+import { syncGroupCodec } from '../../../src/base/wire/generated/14-sync-group.ts'
+import { describeGroupsCodec } from '../../../src/base/wire/generated/15-describe-groups.ts'
+import { listGroupsCodec } from '../../../src/base/wire/generated/16-list-groups.ts'
+import { deleteGroupsCodec } from '../../../src/base/wire/generated/42-delete-groups.ts'
+import { offsetDeleteCodec } from '../../../src/base/wire/generated/47-offset-delete.ts'
+import { Reader } from '../../../src/base/wire/reader.ts'
+import { Writer } from '../../../src/base/wire/writer.ts'
 
 type Read = (reader: Reader, version: number) => unknown
 type Write = (writer: Writer, version: number, value: unknown) => void

@@ -1,11 +1,11 @@
 // Mirrors under faults, and the bugs that those histories must find.
 
-import { PartitionLog } from '../../../src/log/partition-log.ts'
-import { Transactions } from '../../../src/log/producers/transactions.ts'
-import { CopiedCommits } from '../../../src/mirror/commits.ts'
-import { MarkerWatch } from '../../../src/mirror/marker-watch.ts'
-import { PartitionCopy } from '../../../src/mirror/partition-copy.ts'
-import { batchRecordCount } from '../../../src/wire/record-batch.ts'
+import { batchRecordCount } from '../../../src/base/wire/record-batch.ts'
+import { CopiedCommits } from '../../../src/services/mirror/commits.ts'
+import { MarkerWatch } from '../../../src/services/mirror/marker-watch.ts'
+import { PartitionCopy } from '../../../src/services/mirror/partition-copy.ts'
+import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { Transactions } from '../../../src/storage/log/producers/transactions.ts'
 import { testCanaries, testHistories } from '../histories.ts'
 import { around } from '../replace-method.ts'
 import { type Bug, World } from './world.ts'

@@ -1,12 +1,12 @@
 // A model of a mirror partition's three replicas. A real log that replays a replica's batches gives its producers and transactions.
 
-import { topicSettings } from '../../../src/config/topic-configs.ts'
-import { Batch } from '../../../src/log/batch.ts'
-import { emptyLogAt } from '../../../src/log/empty-log.ts'
-import { PartitionLog } from '../../../src/log/partition-log.ts'
-import { countProducer } from '../../../src/log/read/segment-walk.ts'
-import { type MirrorState, NEVER_MIRRORED } from '../../../src/model/mirror.ts'
-import { batchIsTransactional, batchRecordCount } from '../../../src/wire/record-batch.ts'
+import { topicSettings } from '../../../src/base/config/topic-configs.ts'
+import { type MirrorState, NEVER_MIRRORED } from '../../../src/base/model/mirror.ts'
+import { batchIsTransactional, batchRecordCount } from '../../../src/base/wire/record-batch.ts'
+import { Batch } from '../../../src/storage/log/batch.ts'
+import { emptyLogAt } from '../../../src/storage/log/empty-log.ts'
+import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { countProducer } from '../../../src/storage/log/read/segment-walk.ts'
 import { type ModelBatch, viewOf } from './source-log.ts'
 
 const SETTINGS = topicSettings(undefined, () => undefined)

@@ -1,12 +1,12 @@
 // A model of one partition in a source cluster: producers, transactions, deletion, compaction, restarts and unclean elections.
 
-import { markerBatch } from '../../../src/log/producers/transaction-marker.ts'
-import type { Fetched } from '../../../src/mirror/partition-copy.ts'
-import { batchProducerId, setBatchBaseOffset, TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
-import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
+import { batchProducerId, setBatchBaseOffset, TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
+import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
+import type { Fetched } from '../../../src/services/mirror/partition-copy.ts'
+import { markerBatch } from '../../../src/storage/log/producers/transaction-marker.ts'
+import { crc32c } from '../../base/wire/support/crc32c.ts'
 import type { Random } from '../../kit/random.ts'
-import { leaderBatch } from '../../log/leader-batches.ts'
-import { crc32c } from '../../wire/support/crc32c.ts'
+import { leaderBatch } from '../../storage/log/leader-batches.ts'
 
 export const PRODUCERS = [0, 1, 2, 3]
 /** The topic's `delete.retention.ms`. */

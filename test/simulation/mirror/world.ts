@@ -1,14 +1,7 @@
 // One partition is mirrored, and then promoted or failed over, while leaders change on both sides and reports, metadata and changes
 // come late. The copy, the phases, the commits, the controller and the producer state are the product's. Brokers are models.
 import { ok } from 'node:assert'
-import { noChange } from '../../../src/controller/partition-change.ts'
-import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../src/log/producers/producer-state.ts'
-import { lastEpochOf } from '../../../src/log/producers/transaction-marker.ts'
-import { allMirrors } from '../../../src/metadata/mirrors.ts'
-import { CopiedCommits } from '../../../src/mirror/commits.ts'
-import { PartitionCopy } from '../../../src/mirror/partition-copy.ts'
-import { hasReachedTargets, newState, nextChange } from '../../../src/mirror/phases.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import {
   changeOf,
   isCopying,
@@ -18,13 +11,20 @@ import {
   NEW_LINK,
   type PartitionReport,
   type TopicChange,
-} from '../../../src/model/mirror.ts'
-import { fingerprintOf } from '../../../src/tier/format/manifest.ts'
-import { batchProducerId } from '../../../src/wire/record-batch.ts'
-import { ClusterPlay } from '../../controller/cluster-play.ts'
+} from '../../../src/base/model/mirror.ts'
+import { batchProducerId } from '../../../src/base/wire/record-batch.ts'
+import { noChange } from '../../../src/cluster/controller/partition-change.ts'
+import { allMirrors } from '../../../src/cluster/metadata/mirrors.ts'
+import { CopiedCommits } from '../../../src/services/mirror/commits.ts'
+import { PartitionCopy } from '../../../src/services/mirror/partition-copy.ts'
+import { hasReachedTargets, newState, nextChange } from '../../../src/services/mirror/phases.ts'
+import { fingerprintOf } from '../../../src/services/tier/format/manifest.ts'
+import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../src/storage/log/producers/producer-state.ts'
+import { lastEpochOf } from '../../../src/storage/log/producers/transaction-marker.ts'
+import { ClusterPlay } from '../../cluster/controller/cluster-play.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { Random } from '../../kit/random.ts'
-import { uuid } from '../../metadata/records.ts'
 import { Replica } from './replicas.ts'
 import { MARKER_MS, markerAt, PRODUCERS, SourceLog, viewOf } from './source-log.ts'
 

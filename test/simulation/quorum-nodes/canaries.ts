@@ -1,6 +1,6 @@
 // Bugs of the disk's side that the simulation must find. Apache Kafka had those with a number.
-import { MetadataLog } from '../../../src/raft/store/metadata-log.ts'
-import { FakeFile } from '../../raft/fake-disk.ts'
+import { MetadataLog } from '../../../src/cluster/raft/store/metadata-log.ts'
+import { FakeFile } from '../../cluster/raft/fake-disk.ts'
 import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
 

@@ -1,7 +1,7 @@
 // The network between simulated nodes delays and loses messages, and has partitions.
 import type { Address } from '../../../src/client/connection.ts'
 import { ConnectionError } from '../../../src/client/connection.ts'
-import type { QuorumClient } from '../../../src/raft/connections-driver.ts'
+import type { QuorumClient } from '../../../src/cluster/raft/connections-driver.ts'
 import { connectNode } from '../quorum-peers.ts'
 import type { SimulatedNode } from './node.ts'
 import type { World } from './world.ts'

@@ -1,17 +1,21 @@
 // Bugs that the simulation must find, each put in place of the right code. Those with a KAFKA number are bugs that Apache Kafka's
 // quorum had.
-import { ZERO_UUID } from '../../../src/model/uuid.ts'
-import { Elections } from '../../../src/raft/machine/elections.ts'
-import { Following } from '../../../src/raft/machine/following.ts'
-import { Leading } from '../../../src/raft/machine/leading.ts'
-import { LogOutline } from '../../../src/raft/machine/log-outline.ts'
-import type { ElectionState } from '../../../src/raft/machine/quorum-border.ts'
-import type { ChangeVotersRequest, FetchResponse, VoteRequest } from '../../../src/raft/machine/quorum-messages.ts'
-import { QuorumNode } from '../../../src/raft/machine/quorum-node.ts'
-import { majorityEnd, type Voter } from '../../../src/raft/machine/replicas.ts'
-import type { Follower, Role } from '../../../src/raft/machine/roles.ts'
-import { Term } from '../../../src/raft/machine/term.ts'
-import { VoterChanges } from '../../../src/raft/machine/voter-changes.ts'
+import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
+import { Elections } from '../../../src/cluster/raft/machine/elections.ts'
+import { Following } from '../../../src/cluster/raft/machine/following.ts'
+import { Leading } from '../../../src/cluster/raft/machine/leading.ts'
+import { LogOutline } from '../../../src/cluster/raft/machine/log-outline.ts'
+import type { ElectionState } from '../../../src/cluster/raft/machine/quorum-border.ts'
+import type {
+  ChangeVotersRequest,
+  FetchResponse,
+  VoteRequest,
+} from '../../../src/cluster/raft/machine/quorum-messages.ts'
+import { QuorumNode } from '../../../src/cluster/raft/machine/quorum-node.ts'
+import { majorityEnd, type Voter } from '../../../src/cluster/raft/machine/replicas.ts'
+import type { Follower, Role } from '../../../src/cluster/raft/machine/roles.ts'
+import { Term } from '../../../src/cluster/raft/machine/term.ts'
+import { VoterChanges } from '../../../src/cluster/raft/machine/voter-changes.ts'
 import type { Canary } from '../canary.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { type Climate, QUIET } from './climate.ts'

@@ -1,15 +1,15 @@
 // One node of a simulated quorum: the production machine, and a driver that writes to a disk which forgets what was not synced.
-import { LogOutline, type LogState } from '../../../src/raft/machine/log-outline.ts'
-import type { ElectionState, QuorumEffect, QuorumEvent } from '../../../src/raft/machine/quorum-border.ts'
-import { QuorumMachine } from '../../../src/raft/machine/quorum-machine.ts'
+import { LogOutline, type LogState } from '../../../src/cluster/raft/machine/log-outline.ts'
+import type { ElectionState, QuorumEffect, QuorumEvent } from '../../../src/cluster/raft/machine/quorum-border.ts'
+import { QuorumMachine } from '../../../src/cluster/raft/machine/quorum-machine.ts'
 import type {
   FetchResponse,
   LogBatch,
   QuorumRequest,
   QuorumResponse,
-} from '../../../src/raft/machine/quorum-messages.ts'
-import type { Voter } from '../../../src/raft/machine/replicas.ts'
-import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
+} from '../../../src/cluster/raft/machine/quorum-messages.ts'
+import type { Voter } from '../../../src/cluster/raft/machine/replicas.ts'
+import type { SnapshotId } from '../../../src/cluster/raft/machine/snapshot-id.ts'
 import { type Surroundings, TIMES } from './surroundings.ts'
 
 export interface Snapshot {

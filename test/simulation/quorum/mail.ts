@@ -1,5 +1,5 @@
 // The network of the simulation: it loses, delays and repeats messages, and separates nodes.
-import type { QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
+import type { QuorumRequest, QuorumResponse } from '../../../src/cluster/raft/machine/quorum-messages.ts'
 import type { Agenda } from '../agenda.ts'
 import type { Climate } from './climate.ts'
 import type { FakeNode } from './fake-node.ts'

@@ -14,13 +14,13 @@
 //   > new disk 3                 3 is down, and has an empty disk
 //   > snapshot 1                 1 has a snapshot in place of what is committed
 //   > show                       how the nodes are
-import { NO_BROKER } from '../../../src/model/ids.ts'
-import { ZERO_UUID } from '../../../src/model/uuid.ts'
-import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
-import type { LogBatch, QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
-import type { Voter } from '../../../src/raft/machine/replicas.ts'
-import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
-import { uuid } from '../../metadata/records.ts'
+import { NO_BROKER } from '../../../src/base/model/ids.ts'
+import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
+import type { QuorumEffect } from '../../../src/cluster/raft/machine/quorum-border.ts'
+import type { LogBatch, QuorumRequest, QuorumResponse } from '../../../src/cluster/raft/machine/quorum-messages.ts'
+import type { Voter } from '../../../src/cluster/raft/machine/replicas.ts'
+import type { SnapshotId } from '../../../src/cluster/raft/machine/snapshot-id.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
 import { Agenda } from '../agenda.ts'
 import { FakeNode, type Snapshot } from './fake-node.ts'
 import type { Surroundings } from './surroundings.ts'

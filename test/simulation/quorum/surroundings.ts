@@ -1,9 +1,9 @@
 // A node of the simulation has this around it, instead of a machine with disks, a clock and connections.
-import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
-import type { QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
-import type { QuorumTimes } from '../../../src/raft/machine/quorum-node.ts'
-import type { Voter } from '../../../src/raft/machine/replicas.ts'
-import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
+import type { QuorumEffect } from '../../../src/cluster/raft/machine/quorum-border.ts'
+import type { QuorumRequest, QuorumResponse } from '../../../src/cluster/raft/machine/quorum-messages.ts'
+import type { QuorumTimes } from '../../../src/cluster/raft/machine/quorum-node.ts'
+import type { Voter } from '../../../src/cluster/raft/machine/replicas.ts'
+import type { SnapshotId } from '../../../src/cluster/raft/machine/snapshot-id.ts'
 import type { FakeNode, Snapshot } from './fake-node.ts'
 
 export const TIMES: QuorumTimes = {

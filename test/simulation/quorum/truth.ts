@@ -1,6 +1,6 @@
 // Checks the invariants that must hold in every quorum at every moment.
-import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
-import { isSameReplica, majorityOf, type Voter } from '../../../src/raft/machine/replicas.ts'
+import type { QuorumEffect } from '../../../src/cluster/raft/machine/quorum-border.ts'
+import { isSameReplica, majorityOf, type Voter } from '../../../src/cluster/raft/machine/replicas.ts'
 import type { FakeNode, LogEnd, Snapshot } from './fake-node.ts'
 import { TIMES } from './surroundings.ts'
 

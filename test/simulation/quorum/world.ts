@@ -1,11 +1,11 @@
 // A quorum under faults: nodes that crash and lose what they had not synced, pauses, replaced disks, and a network that loses, delays,
 // repeats and separates. The same seed gives the same history.
-import type { QuorumEffect } from '../../../src/raft/machine/quorum-border.ts'
-import type { QuorumRequest, QuorumResponse } from '../../../src/raft/machine/quorum-messages.ts'
-import { isSameReplica, type Voter } from '../../../src/raft/machine/replicas.ts'
-import type { SnapshotId } from '../../../src/raft/machine/snapshot-id.ts'
+import type { QuorumEffect } from '../../../src/cluster/raft/machine/quorum-border.ts'
+import type { QuorumRequest, QuorumResponse } from '../../../src/cluster/raft/machine/quorum-messages.ts'
+import { isSameReplica, type Voter } from '../../../src/cluster/raft/machine/replicas.ts'
+import type { SnapshotId } from '../../../src/cluster/raft/machine/snapshot-id.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
 import { Random } from '../../kit/random.ts'
-import { uuid } from '../../metadata/records.ts'
 import { Agenda } from '../agenda.ts'
 import { type Climate, climateOf, type Disturbance, isQuiet } from './climate.ts'
 import { FakeNode, type Snapshot } from './fake-node.ts'

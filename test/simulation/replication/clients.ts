@@ -1,21 +1,21 @@
 // Producers and consumers of the simulated cluster. `ClientHistory` remembers what they sent, had acknowledged and read.
 
-import { ErrorCode } from '../../../src/model/error-codes.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import {
   FetchRequest,
   FetchResponse,
   fetchApi,
   readFetchResponse,
   writeFetchRequest,
-} from '../../../src/wire/generated/01-fetch.ts'
-import { Reader } from '../../../src/wire/reader.ts'
+} from '../../../src/base/wire/generated/01-fetch.ts'
+import { Reader } from '../../../src/base/wire/reader.ts'
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
   batchCrc,
   emptyBatchHeader,
   setBatchHeader,
-} from '../../../src/wire/record-batch.ts'
+} from '../../../src/base/wire/record-batch.ts'
 import type { ClientHistory } from '../../kit/client-history.ts'
 import type { Broker } from './broker.ts'
 import { arena, type Message, write } from './memory.ts'

@@ -2,11 +2,12 @@
 // and their requests get no response. The next controller begins with the committed state.
 //
 // The quorum that commits is simulated in ../quorum.
-import type { CommandOf, CommandType, ResultOf } from '../../../src/controller/commands.ts'
-import { Controller } from '../../../src/controller/controller.ts'
-import type { ControllerSettings } from '../../../src/controller/state.ts'
-import { type MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
-import type { AnyMetadataRecord } from '../../../src/wire/metadata-record.ts'
+
+import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
+import type { CommandOf, CommandType, ResultOf } from '../../../src/cluster/controller/commands.ts'
+import { Controller } from '../../../src/cluster/controller/controller.ts'
+import type { ControllerSettings } from '../../../src/cluster/controller/state.ts'
+import { type MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
 
 const COMMIT_MS_MAX = 5
 

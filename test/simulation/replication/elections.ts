@@ -1,6 +1,7 @@
 // Decides whether a change of a partition may lose committed records. Pure.
-import type { PartitionImage } from '../../../src/metadata/topics.ts'
-import type { PartitionChangeRecord } from '../../../src/wire/generated/metadata-records.ts'
+
+import type { PartitionChangeRecord } from '../../../src/base/wire/generated/metadata-records.ts'
+import type { PartitionImage } from '../../../src/cluster/metadata/topics.ts'
 
 const RECOVERING = 1
 const UNCHANGED = -1

@@ -1,6 +1,6 @@
 // The memory of all simulated shards: messages and batches lie in it one after the other, and are gone when it has been filled once.
 // Batches are headers only, without records: `check` says of them what the native validator says of real ones.
-import type { Arena } from '../../../src/memory/arena.ts'
+import type { Arena } from '../../../src/base/memory/arena.ts'
 import {
   BATCH_BASE_OFFSET,
   BATCH_BASE_SEQUENCE,
@@ -21,7 +21,7 @@ import {
   RUN_RESULT_WORDS,
   RUN_TOO_MANY,
   RUN_WORDS,
-} from '../../../src/native/contract.ts'
+} from '../../../src/base/native/contract.ts'
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
@@ -32,8 +32,8 @@ import {
   batchProducerEpoch,
   batchProducerId,
   batchRecordCount,
-} from '../../../src/wire/record-batch.ts'
-import { type RecordsSource, Writer } from '../../../src/wire/writer.ts'
+} from '../../../src/base/wire/record-batch.ts'
+import { type RecordsSource, Writer } from '../../../src/base/wire/writer.ts'
 
 /** Much more than one history takes. */
 const BYTES = 32 << 20

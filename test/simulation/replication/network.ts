@@ -1,6 +1,7 @@
 // The network of the simulation: it delays messages, loses them with their connection, and separates nodes.
-import type { ApiVersionRange, BrokerLink, LinkUser } from '../../../src/shard/inter-broker/broker-links.ts'
-import type { Writer } from '../../../src/wire/writer.ts'
+
+import type { Writer } from '../../../src/base/wire/writer.ts'
+import type { ApiVersionRange, BrokerLink, LinkUser } from '../../../src/server/shard/inter-broker/broker-links.ts'
 import type { Broker } from './broker.ts'
 import type { Climate } from './climate.ts'
 import { arena, type Message, write } from './memory.ts'

@@ -1,10 +1,13 @@
 // Writes and fsyncs what a shard appends, one journal write after the other; and truncates logs.
 //
-// It stands for src/journal and src/storage: `PartitionLog` and `JournalProgress` are the real ones.
-import type { Batch } from '../../../src/log/batch.ts'
-import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import { Segment } from '../../../src/log/segment/segment.ts'
-import { JournalProgress, type JournalProgressOptions } from '../../../src/storage/write/journal-progress.ts'
+// It stands for src/storage/journal and src/storage/shard-storage: `PartitionLog` and `JournalProgress` are the real ones.
+import type { Batch } from '../../../src/storage/log/batch.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { Segment } from '../../../src/storage/log/segment/segment.ts'
+import {
+  JournalProgress,
+  type JournalProgressOptions,
+} from '../../../src/storage/shard-storage/write/journal-progress.ts'
 import { arena } from './memory.ts'
 import { StoredBatch, StoredLog } from './stored-log.ts'
 

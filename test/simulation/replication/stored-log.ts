@@ -1,15 +1,16 @@
 // One partition's log as a simulated disk has it. A crash takes what was not written, and a power cut also what was not fsynced.
-import { ProducerState } from '../../../src/log/producers/producer-state.ts'
-import { countProducer } from '../../../src/log/read/segment-walk.ts'
-import type { ArenaView } from '../../../src/memory/arena.ts'
-import { LeaderEpochs } from '../../../src/replication/leader-epochs.ts'
+
+import type { ArenaView } from '../../../src/base/memory/arena.ts'
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
   batchCrc,
   batchLastOffset,
   batchLeaderEpoch,
-} from '../../../src/wire/record-batch.ts'
+} from '../../../src/base/wire/record-batch.ts'
+import { LeaderEpochs } from '../../../src/cluster/replication/leader-epochs.ts'
+import { ProducerState } from '../../../src/storage/log/producers/producer-state.ts'
+import { countProducer } from '../../../src/storage/log/read/segment-walk.ts'
 
 /** A batch, which never changes. Its header names its content by the CRC. */
 export class StoredBatch {

@@ -1,9 +1,10 @@
 // The invariants of every partition at every moment, whatever happens to its brokers.
-import { GrowthWatcher } from '../../../src/log/growth-watchers.ts'
-import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import type { MetadataBatch, MetadataImage } from '../../../src/metadata/image.ts'
-import type { PartitionImage } from '../../../src/metadata/topics.ts'
-import type { AnyMetadataRecord } from '../../../src/wire/metadata-record.ts'
+
+import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
+import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import type { PartitionImage } from '../../../src/cluster/metadata/topics.ts'
+import { GrowthWatcher } from '../../../src/storage/log/growth-watchers.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import type { Broker } from './broker.ts'
 import type { TopicPlan } from './climate.ts'
 import { type Election, electableOf, eligibleOf, isForced, isUnclean } from './elections.ts'

@@ -1,14 +1,15 @@
 // Brokers that replicate partitions under faults, with the controller that says who leads. Brokers crash, pause and lose what was
 // not fsynced. The network loses, delays and separates. The same seed gives the same history.
-import { METADATA_VERSION } from '../../../src/controller/features.ts'
-import { nextTurn } from '../../../src/lib/timers.ts'
-import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import type { MetadataBatch } from '../../../src/metadata/image.ts'
-import { ELR_FEATURE } from '../../../src/model/ids.ts'
-import type { AnyMetadataRecord } from '../../../src/wire/metadata-record.ts'
+
+import { nextTurn } from '../../../src/base/lib/timers.ts'
+import { ELR_FEATURE } from '../../../src/base/model/ids.ts'
+import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
+import { METADATA_VERSION } from '../../../src/cluster/controller/features.ts'
+import type { MetadataBatch } from '../../../src/cluster/metadata/image.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
 import { ClientHistory } from '../../kit/client-history.ts'
 import { Random } from '../../kit/random.ts'
-import { uuid } from '../../metadata/records.ts'
 import { Agenda } from '../agenda.ts'
 import { Broker, CLUSTER_ID, SESSION_MS, type Surroundings } from './broker.ts'
 import { type ClientsHost, Consumer, Producer } from './clients.ts'

@@ -1,13 +1,19 @@
 // Drives the real share coordinator over a log whose appends fail or time out, and of which a successor may have any prefix beyond the
 // committed one. Requests and responses are lost, or come late.
-import type { CoordinatorEvent, CoordinatorRecord } from '../../../src/coordinator/contract.ts'
-import { CoordinatorMemory } from '../../../src/coordinator/memory.ts'
-import type { ShareStateEffects } from '../../../src/coordinator/share/contract.ts'
-import { ShareStateMachine } from '../../../src/coordinator/share/share-state-machine.ts'
-import type { PartitionRow, StateApi, StateResponse, StateResult } from '../../../src/coordinator/share/state-apis.ts'
-import { ANONYMOUS } from '../../../src/model/caller.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import type { Uuid } from '../../../src/model/uuid.ts'
+
+import { ANONYMOUS } from '../../../src/base/model/caller.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import type { Uuid } from '../../../src/base/model/uuid.ts'
+import type { CoordinatorEvent, CoordinatorRecord } from '../../../src/groups/coordinator/contract.ts'
+import { CoordinatorMemory } from '../../../src/groups/coordinator/memory.ts'
+import type { ShareStateEffects } from '../../../src/groups/coordinator/share/contract.ts'
+import { ShareStateMachine } from '../../../src/groups/coordinator/share/share-state-machine.ts'
+import type {
+  PartitionRow,
+  StateApi,
+  StateResponse,
+  StateResult,
+} from '../../../src/groups/coordinator/share/state-apis.ts'
 import type { Stage } from './stage.ts'
 
 const TOPIC_ID = '4t1XwX0ZTsO2Mh-96hV2oA' as Uuid

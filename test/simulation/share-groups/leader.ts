@@ -1,10 +1,11 @@
 // Drives one share partition from its load on, as a shard does. It acts only on requests, responses, appends and `deadlineMs`, so a missing
 // timer or wake-up stalls the history.
-import { readState, writeState } from '../../../src/coordinator/share/state-apis.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import type { AcknowledgementBatch, AcquiredRecords } from '../../../src/share/contract.ts'
-import type { SharePartition } from '../../../src/share/share-partition.ts'
-import { StateBatches } from '../../../src/share/state-batches.ts'
+
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { readState, writeState } from '../../../src/groups/coordinator/share/state-apis.ts'
+import type { AcknowledgementBatch, AcquiredRecords } from '../../../src/groups/share/contract.ts'
+import type { SharePartition } from '../../../src/groups/share/share-partition.ts'
+import { StateBatches } from '../../../src/groups/share/state-batches.ts'
 import type { Coordinator } from './coordinator.ts'
 import type { Log } from './log.ts'
 import { newPartition, recount } from './recount.ts'

@@ -1,5 +1,5 @@
 // The partition's log, which grows, is compacted, and loses its beginning. All of it is committed.
-import type { OffsetRange, RecordFacts } from '../../../src/share/contract.ts'
+import type { OffsetRange, RecordFacts } from '../../../src/groups/share/contract.ts'
 import type { Stage } from './stage.ts'
 
 export interface LogRecord {

@@ -1,8 +1,8 @@
 // Looks into a share partition, and counts anew what its window keeps count of.
-import type { ShareSettings } from '../../../src/share/contract.ts'
-import { type LoadedState, Records } from '../../../src/share/records.ts'
-import { SharePartition } from '../../../src/share/share-partition.ts'
-import { State } from '../../../src/share/window.ts'
+import type { ShareSettings } from '../../../src/groups/share/contract.ts'
+import { type LoadedState, Records } from '../../../src/groups/share/records.ts'
+import { SharePartition } from '../../../src/groups/share/share-partition.ts'
+import { State } from '../../../src/groups/share/window.ts'
 import { replaceMethod } from '../replace-method.ts'
 
 const insides = new WeakMap<SharePartition, Records>()

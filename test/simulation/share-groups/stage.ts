@@ -1,5 +1,5 @@
 // What all parts of one history share: its time, its choices, its settings and its faults.
-import type { ShareSettings } from '../../../src/share/contract.ts'
+import type { ShareSettings } from '../../../src/groups/share/contract.ts'
 import { Random } from '../../kit/random.ts'
 import { Agenda } from '../agenda.ts'
 

@@ -1,11 +1,12 @@
 // Watches what leaders deliver and confirm, and what the coordinator commits. It throws at the first broken promise.
 //
 // A deposed leader may deliver what its successor has settled. So a promise binds the leader that made it, and those that load later.
-import type { CoordinatorRecord } from '../../../src/coordinator/contract.ts'
-import { readRecord } from '../../../src/coordinator/share/state-records.ts'
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { DeliveryState, isSettled, type OffsetRange, REJECTED } from '../../../src/share/contract.ts'
+
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import type { CoordinatorRecord } from '../../../src/groups/coordinator/contract.ts'
+import { readRecord } from '../../../src/groups/coordinator/share/state-records.ts'
+import { DeliveryState, isSettled, type OffsetRange, REJECTED } from '../../../src/groups/share/contract.ts'
 import type { Log, LogRecord } from './log.ts'
 import type { Stage } from './stage.ts'
 

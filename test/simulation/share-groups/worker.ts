@@ -1,7 +1,7 @@
 // A member that fetches, works, and acknowledges in parts. It may be slow, ask a deposed leader, lose a response, or die.
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import type { AcquiredRecords } from '../../../src/share/contract.ts'
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import type { AcquiredRecords } from '../../../src/groups/share/contract.ts'
 import type { Leader, Surroundings } from './leader.ts'
 import type { Acknowledged } from './truth.ts'
 

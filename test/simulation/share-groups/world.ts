@@ -1,7 +1,8 @@
 // One history of a share group on one partition: real share partitions and the real share coordinator, under faults. truth.ts has the
 // promises. Once the faults end, every record must be settled.
-import { initializeState } from '../../../src/coordinator/share/state-apis.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
+
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { initializeState } from '../../../src/groups/coordinator/share/state-apis.ts'
 import { Coordinator } from './coordinator.ts'
 import { Leader, type Surroundings } from './leader.ts'
 import { Log } from './log.ts'

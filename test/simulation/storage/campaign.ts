@@ -3,13 +3,17 @@
 // node starts on each of these disks, is checked, and may go on and crash again, also while it recovers.
 //
 // Everything comes from the seed: the same seed is the same run.
-import { JournalFiles, settleLastRun } from '../../../src/journal/files.ts'
-import { PatientDisk } from '../../../src/lib/patient-disk.ts'
-import { LogStartCheckpoint } from '../../../src/storage/disk/log-start-checkpoint.ts'
-import { removeDeletedDirectories, removeDirectory } from '../../../src/storage/disk/renamed-directories.ts'
-import { listStrays, settleStrays } from '../../../src/storage/disk/stray-directories.ts'
+
+import { PatientDisk } from '../../../src/base/lib/patient-disk.ts'
+import { JournalFiles, settleLastRun } from '../../../src/storage/journal/files.ts'
+import { LogStartCheckpoint } from '../../../src/storage/shard-storage/disk/log-start-checkpoint.ts'
+import {
+  removeDeletedDirectories,
+  removeDirectory,
+} from '../../../src/storage/shard-storage/disk/renamed-directories.ts'
+import { listStrays, settleStrays } from '../../../src/storage/shard-storage/disk/stray-directories.ts'
+import { FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
 import { seededRandom } from '../../kit/random.ts'
-import { FakeDisk, fakeEnv } from '../../raft/fake-disk.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { GrowingNode, noEvents, SmallNode } from '../small-node.ts'
 import { check, checkStopped, type Found, Violation } from './check.ts'

@@ -1,16 +1,19 @@
 // The invariants after every start. Every acknowledged record is there, in order and without a gap. The node's state of
 // its logs matches a scan of their files. All of it is fsynced, because it is served from now on.
 
-import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import { type AbortedTransaction, readAbortedTransactions } from '../../../src/log/producers/aborted-transactions.ts'
-import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../src/log/producers/producer-state.ts'
-import { loadIndexes } from '../../../src/log/segment/index-files.ts'
-import type { OffsetIndex } from '../../../src/log/segment/offset-index.ts'
-import { Segment } from '../../../src/log/segment/segment.ts'
-import type { TimeIndex } from '../../../src/log/segment/time-index.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import type { FakeDisk } from '../../raft/fake-disk.ts'
-import type { Inode } from '../../raft/fake-inode.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import {
+  type AbortedTransaction,
+  readAbortedTransactions,
+} from '../../../src/storage/log/producers/aborted-transactions.ts'
+import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../src/storage/log/producers/producer-state.ts'
+import { loadIndexes } from '../../../src/storage/log/segment/index-files.ts'
+import type { OffsetIndex } from '../../../src/storage/log/segment/offset-index.ts'
+import { Segment } from '../../../src/storage/log/segment/segment.ts'
+import type { TimeIndex } from '../../../src/storage/log/segment/time-index.ts'
+import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
+import type { Inode } from '../../cluster/raft/fake-inode.ts'
 import type { SmallNode } from '../small-node.ts'
 import {
   type Acknowledged,

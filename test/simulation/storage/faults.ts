@@ -1,5 +1,5 @@
 // Faults of a running node's disk: it fails, is slow, or is full for a while.
-import type { DiskOperation, FakeDisk } from '../../raft/fake-disk.ts'
+import type { DiskOperation, FakeDisk } from '../../cluster/raft/fake-disk.ts'
 
 const FIRST_OPERATION = 100
 const OPERATIONS = 500

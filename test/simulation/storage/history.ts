@@ -1,8 +1,9 @@
 // What clients were told about a node's partitions, and so what must survive whatever happens to the node. It is copied
 // at every sampled crash.
-import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import type { MetadataRecord, PartitionRecord } from '../../../src/wire/generated/metadata-records.ts'
-import { configRecord, partitionRecord, topicRecord, uuid } from '../../metadata/records.ts'
+
+import type { MetadataRecord, PartitionRecord } from '../../../src/base/wire/generated/metadata-records.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { configRecord, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
 import { producersIn } from './producers.ts'
 import type { ScannedBatch } from './scan.ts'
 

@@ -1,10 +1,11 @@
 // The leader that a log follows. Its batches are as compaction has left them: after gaps, thinned out or empty, and in
 // transactions.
-import { markerBatch } from '../../../src/log/producers/transaction-marker.ts'
-import { setBatchBaseOffset, setBatchLeaderEpoch, TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
-import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
-import { leaderBatch } from '../../log/leader-batches.ts'
-import { crc32c } from '../../raft/crc32c.ts'
+
+import { setBatchBaseOffset, setBatchLeaderEpoch, TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
+import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
+import { markerBatch } from '../../../src/storage/log/producers/transaction-marker.ts'
+import { crc32c } from '../../cluster/raft/crc32c.ts'
+import { leaderBatch } from '../../storage/log/leader-batches.ts'
 import type { LeaderProducer, PartitionHistory } from './history.ts'
 
 /** A gap that no segment can span. */

@@ -1,5 +1,5 @@
 // The producers and transactions that a log's batches imply, computed without any of the node's code.
-import type { AbortedTransaction } from '../../../src/log/producers/aborted-transactions.ts'
+import type { AbortedTransaction } from '../../../src/storage/log/producers/aborted-transactions.ts'
 import type { ScannedBatch } from './scan.ts'
 
 /** A producer's state after some batches. */

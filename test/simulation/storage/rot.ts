@@ -1,9 +1,14 @@
 // Corrupts fsynced bytes. If recovery needs them, it must report that or do without.
-import { CHECKPOINT_SLOTS, readCheckpoints } from '../../../src/journal/checkpoint.ts'
-import { decodePartHeader, PART_HEADER_BYTES } from '../../../src/journal/checkpoint-part.ts'
-import { decodeWriteHeader, isTableIntact, paddedLength, WRITE_ALIGNMENT } from '../../../src/journal/write-format.ts'
-import { crc32c } from '../../raft/crc32c.ts'
-import type { FakeDisk } from '../../raft/fake-disk.ts'
+import { CHECKPOINT_SLOTS, readCheckpoints } from '../../../src/storage/journal/checkpoint.ts'
+import { decodePartHeader, PART_HEADER_BYTES } from '../../../src/storage/journal/checkpoint-part.ts'
+import {
+  decodeWriteHeader,
+  isTableIntact,
+  paddedLength,
+  WRITE_ALIGNMENT,
+} from '../../../src/storage/journal/write-format.ts'
+import { crc32c } from '../../cluster/raft/crc32c.ts'
+import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import type { History } from './history.ts'
 
 interface JournalWrite {

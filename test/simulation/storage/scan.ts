@@ -1,6 +1,6 @@
 // Reads the batches of a segment file. It shares only the record cursor with the node's code.
-import { RecordCursor } from '../../../src/wire/record-cursor.ts'
-import { crc32c } from '../../raft/crc32c.ts'
+import { RecordCursor } from '../../../src/base/wire/record-cursor.ts'
+import { crc32c } from '../../cluster/raft/crc32c.ts'
 
 export interface ScannedBatch {
   readonly position: number

@@ -1,8 +1,9 @@
 // The random actions of clients, operators and time on a node. The responses go into the history.
-import type { PartitionLog } from '../../../src/log/partition-log.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
-import { crc32c } from '../../raft/crc32c.ts'
+
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
+import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { crc32c } from '../../cluster/raft/crc32c.ts'
 import type { SmallNode } from '../small-node.ts'
 import { checkTruncation, Violation } from './check.ts'
 import {

@@ -4,13 +4,13 @@
 // After every step the store must have each record from the start up to what any replica may have evicted.
 import assert from 'node:assert/strict'
 import { setImmediate as settled } from 'node:timers/promises'
-import type { EpochStarts } from '../../../src/log/tier-state.ts'
-import { Damaged } from '../../../src/tier/format/documents.ts'
-import { confirmedEnd, epochAt, type Manifest } from '../../../src/tier/format/manifest.ts'
-import { ManifestObject } from '../../../src/tier/partition/manifest-object.ts'
-import { type Leader, type Span, TierWriter } from '../../../src/tier/partition/tier-writer.ts'
-import { MemoryStore } from '../../../src/tier/stores/memory-store.ts'
-import type { Store } from '../../../src/tier/stores/store.ts'
+import { Damaged } from '../../../src/services/tier/format/documents.ts'
+import { confirmedEnd, epochAt, type Manifest } from '../../../src/services/tier/format/manifest.ts'
+import { ManifestObject } from '../../../src/services/tier/partition/manifest-object.ts'
+import { type Leader, type Span, TierWriter } from '../../../src/services/tier/partition/tier-writer.ts'
+import { MemoryStore } from '../../../src/services/tier/stores/memory-store.ts'
+import type { Store } from '../../../src/services/tier/stores/store.ts'
+import type { EpochStarts } from '../../../src/storage/log/tier-state.ts'
 import { Random } from '../../kit/random.ts'
 
 const STEPS = 250

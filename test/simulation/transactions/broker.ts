@@ -1,6 +1,7 @@
 // One broker, whose process crashes, restarts and pauses.
-import type { Brokers } from '../../../src/shard/inter-broker/broker-requests.ts'
-import type { Writer } from '../../../src/wire/writer.ts'
+
+import type { Writer } from '../../../src/base/wire/writer.ts'
+import type { Brokers } from '../../../src/server/shard/inter-broker/broker-requests.ts'
 import type { Random } from '../../kit/random.ts'
 import type { Message } from '../replication/memory.ts'
 import type { Network } from './network.ts'

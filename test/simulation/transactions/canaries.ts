@@ -1,16 +1,21 @@
 // Bugs that the simulation must find. Each patches the product's classes for one test. Those with a number were bugs in Apache Kafka.
-import { Markers } from '../../../src/coordinator/transactions/markers.ts'
-import { TransactionMachine } from '../../../src/coordinator/transactions/transaction-machine.ts'
-import { isPrepared, Status, type TransactionState } from '../../../src/coordinator/transactions/transaction-state.ts'
-import { TransactionalIds } from '../../../src/coordinator/transactions/transactional-ids.ts'
-import { AbortedSearch } from '../../../src/log/read/aborted-search.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { type AnyCoordinator, Coordinator } from '../../../src/shard/coordinators/coordinator.ts'
-import { GroupCoordinator } from '../../../src/shard/coordinators/group-coordinator.ts'
-import { MarkerWrites } from '../../../src/shard/transactions/marker-writes.ts'
-import { PartitionSyncs } from '../../../src/shard/transactions/partition-syncs.ts'
-import { TransactionCoordinator } from '../../../src/shard/transactions/transaction-coordinator.ts'
-import type { PartitionRoute } from '../../../src/storage/routes.ts'
+
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { Markers } from '../../../src/groups/coordinator/transactions/markers.ts'
+import { TransactionMachine } from '../../../src/groups/coordinator/transactions/transaction-machine.ts'
+import {
+  isPrepared,
+  Status,
+  type TransactionState,
+} from '../../../src/groups/coordinator/transactions/transaction-state.ts'
+import { TransactionalIds } from '../../../src/groups/coordinator/transactions/transactional-ids.ts'
+import { type AnyCoordinator, Coordinator } from '../../../src/server/shard/coordinators/coordinator.ts'
+import { GroupCoordinator } from '../../../src/server/shard/coordinators/group-coordinator.ts'
+import { MarkerWrites } from '../../../src/server/shard/transactions/marker-writes.ts'
+import { PartitionSyncs } from '../../../src/server/shard/transactions/partition-syncs.ts'
+import { TransactionCoordinator } from '../../../src/server/shard/transactions/transaction-coordinator.ts'
+import { AbortedSearch } from '../../../src/storage/log/read/aborted-search.ts'
+import type { PartitionRoute } from '../../../src/storage/shard-storage/routes.ts'
 import type { Canary } from '../canary.ts'
 import { around, replaceMethod, together } from '../replace-method.ts'
 import type { Climate } from './climate.ts'

@@ -1,8 +1,8 @@
 // One broker's view of the cluster, in the shapes that the shard's classes need. Each broker learns of changes at its own time.
-import type { MetadataImage } from '../../../src/metadata/image.ts'
-import type { PartitionImage, TopicImage } from '../../../src/metadata/topics.ts'
-import { Routes } from '../../../src/storage/routes.ts'
-import { uuid } from '../../metadata/records.ts'
+import type { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import type { PartitionImage, TopicImage } from '../../../src/cluster/metadata/topics.ts'
+import { Routes } from '../../../src/storage/shard-storage/routes.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
 import type { Leadership, Partition } from './partitions.ts'
 
 /** Every broker is a replica of every partition. */

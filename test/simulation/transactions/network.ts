@@ -1,7 +1,7 @@
 // The simulated network, which delays messages and loses connections. A request whose connection is lost may still arrive, even long after
 // its sender has timed out.
-import { Reader } from '../../../src/wire/reader.ts'
-import type { Writer } from '../../../src/wire/writer.ts'
+import { Reader } from '../../../src/base/wire/reader.ts'
+import type { Writer } from '../../../src/base/wire/writer.ts'
 import type { Random } from '../../kit/random.ts'
 import { arena, type Message, write } from '../replication/memory.ts'
 import type { Broker } from './broker.ts'

@@ -1,9 +1,10 @@
 // A read_committed consumer, which skips aborted records as Kafka's consumers do.
-import type { AbortedTransaction } from '../../../src/log/producers/aborted-transactions.ts'
-import { readMarker } from '../../../src/log/producers/transaction-marker.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { batchIsControl, batchIsTransactional, batchProducerId } from '../../../src/wire/record-batch.ts'
-import { RecordCursor } from '../../../src/wire/record-cursor.ts'
+
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { batchIsControl, batchIsTransactional, batchProducerId } from '../../../src/base/wire/record-batch.ts'
+import { RecordCursor } from '../../../src/base/wire/record-cursor.ts'
+import type { AbortedTransaction } from '../../../src/storage/log/producers/aborted-transactions.ts'
+import { readMarker } from '../../../src/storage/log/producers/transaction-marker.ts'
 import type { Fetched } from './node.ts'
 import type { Partition, StoredBatch } from './partitions.ts'
 import { valuesOf } from './truth.ts'

@@ -2,9 +2,10 @@
 //
 // An application consumes input positions 0, 1, 2 …, one in each transaction, and writes records for each. Its group's committed offset is
 // part of the transaction, so each position must be processed exactly once. Records name the attempt that they belong to.
-import { readMarker } from '../../../src/log/producers/transaction-marker.ts'
-import { batchIsControl, batchProducerId } from '../../../src/wire/record-batch.ts'
-import { RecordCursor } from '../../../src/wire/record-cursor.ts'
+
+import { batchIsControl, batchProducerId } from '../../../src/base/wire/record-batch.ts'
+import { RecordCursor } from '../../../src/base/wire/record-cursor.ts'
+import { readMarker } from '../../../src/storage/log/producers/transaction-marker.ts'
 import type { Partition } from './partitions.ts'
 
 interface Producer {

@@ -2,8 +2,8 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { upTo } from '../../apps/node-api/package.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
-import { upTo } from '../../node-api/package.ts'
 import type { Report } from '../lib/verify.ts'
 import { inTurn, Site } from './site.ts'
 

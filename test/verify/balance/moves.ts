@@ -2,8 +2,8 @@
 
 import { statfsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { diskReserveBytes } from '../../../src/base/config/limits.ts'
 import type { Balance } from '../../../src/client/admin/health/report.ts'
-import { diskReserveBytes } from '../../../src/config/limits.ts'
 import { ClusterModel, MINUTE } from '../../simulation/balance/model.ts'
 import { withDisks } from '../failover/disks.ts'
 import type { Report } from '../lib/verify.ts'

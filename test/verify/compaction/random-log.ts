@@ -3,9 +3,9 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { compressedBatch } from '../../../src/compression/record-batches.ts'
-import { ControlType, LOG_APPEND_TIME, TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
-import { RecordBatchBuilder } from '../../../src/wire/record-batch-builder.ts'
+import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
+import { ControlType, LOG_APPEND_TIME, TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
+import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
 import { crc32c } from '../lib/records.ts'
 
 /** Half of the batches are uncompressed. */

@@ -2,8 +2,8 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import * as header from '../../../src/base/wire/record-batch.ts'
 import { addRecords, batchesIn, type FetchedRecord } from '../../../src/client/records.ts'
-import * as header from '../../../src/wire/record-batch.ts'
 import { crc32c } from '../lib/records.ts'
 
 const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString()

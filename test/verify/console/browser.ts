@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { npmPackages } from '../../../scripts/clients/lib/node-programs.ts'
-import { shellWord } from '../../../src/lib/shell-word.ts'
+import { shellWord } from '../../../src/base/lib/shell-word.ts'
 import { cached } from '../../kit/cache.ts'
 import { requirePrograms } from '../lib/verify.ts'
 

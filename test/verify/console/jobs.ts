@@ -1,10 +1,10 @@
 // Checks the lists of a queue's jobs on three secured nodes: their states, their errors, the pages, a retry, and ACLs.
 import { join } from 'node:path'
-import { Operation, ResourceType } from '../../../src/model/acl.ts'
+import { Operation, ResourceType } from '../../../src/base/model/acl.ts'
+import { connect, EARLIEST, fill, gate } from '../../apps/node-api/package.ts'
 import { PASSWORDS } from '../../kit/certificates.ts'
 import { aclOf } from '../../kit/security.ts'
 import { until } from '../../kit/until.ts'
-import { connect, EARLIEST, fill, gate } from '../../node-api/package.ts'
 import { isUntouched, type Secured } from './secured.ts'
 import { MARKUP } from './world.ts'
 

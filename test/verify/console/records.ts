@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Operation, ResourceType } from '../../../src/base/model/acl.ts'
 import { batchOf, produceBatch, produceRecords } from '../../../src/client/records.ts'
-import { Operation, ResourceType } from '../../../src/model/acl.ts'
 import { createTopics } from '../../kit/admin.ts'
 import { PASSWORDS } from '../../kit/certificates.ts'
 import { Client } from '../../kit/client.ts'

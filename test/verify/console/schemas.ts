@@ -1,11 +1,11 @@
 // Does the console show subjects, the difference between versions and decoded records, and keep the text of schemas as text?
 import { join } from 'node:path'
+import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { produceRecords } from '../../../src/client/records.ts'
-import { withSchemaId } from '../../../src/wire/schema-id.ts'
 import { createTopics } from '../../kit/admin.ts'
 import { PASSWORDS } from '../../kit/certificates.ts'
-import { parse } from '../../registry/generated.ts'
-import { basic, Rest, record } from '../../registry/rest.ts'
+import { parse } from '../../services/registry/generated.ts'
+import { basic, Rest, record } from '../../services/registry/rest.ts'
 import { ROOT } from '../lib/verify.ts'
 import { isUntouched, type Secured } from './secured.ts'
 

@@ -1,6 +1,6 @@
 // The set-up of the parts that drive the console of three secured nodes.
 import { join } from 'node:path'
-import { SecuredCluster } from '../../console/secured-cluster.ts'
+import { SecuredCluster } from '../../apps/console/secured-cluster.ts'
 import { PASSWORDS } from '../../kit/certificates.ts'
 import type { NodeSettings } from '../../kit/settings.ts'
 import type { Report } from '../lib/verify.ts'

@@ -2,7 +2,7 @@
 import { mkdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { createTopics } from '../../kit/admin.ts'
-import { fill, OFTEN, TIERED, untilEvicted } from '../../tier/history.ts'
+import { fill, OFTEN, TIERED, untilEvicted } from '../../services/tier/history.ts'
 import type { Report } from '../lib/verify.ts'
 import type { Browser } from './browser.ts'
 import { type Secured, withSecured } from './secured.ts'

@@ -1,10 +1,10 @@
 // The data for the console: 2,000 topics, a steady load, and two groups, one of which lags. Everything that a client can name has HTML and
 // control characters in it.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { apis, produceRecords } from '../../../src/apps/node-api/index.ts'
+import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
 import { throwIfError } from '../../../src/client/client.ts'
 import { assignmentOf, subscriptionTo } from '../../../src/client/consumer/range-assignor.ts'
-import { ZERO_UUID } from '../../../src/model/uuid.ts'
-import { apis, produceRecords } from '../../../src/node-api/index.ts'
 import { connect, createTopics } from '../../kit/admin.ts'
 
 export const MARKUP = '<img src=x onerror="document.title=\'taken\'"><script>alert(1)</script>'

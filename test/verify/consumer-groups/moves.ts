@@ -1,8 +1,8 @@
 // The coordinator of a live group moves between a broker of Apache Kafka and one of millrace, and a member joins after every second move.
 
 import { SHORT_SESSIONS } from '../../../scripts/clients/lib/group-check.ts'
-import { consumerGroupDescribeApi } from '../../../src/wire/generated/69-consumer-group-describe.ts'
-import { streamsGroupDescribeApi } from '../../../src/wire/generated/89-streams-group-describe.ts'
+import { consumerGroupDescribeApi } from '../../../src/base/wire/generated/69-consumer-group-describe.ts'
+import { streamsGroupDescribeApi } from '../../../src/base/wire/generated/89-streams-group-describe.ts'
 import { Client } from '../../kit/client.ts'
 import { startCluster } from '../../kit/cluster.ts'
 import { isBalanced, ScriptedMember } from '../../kit/scripted-member.ts'

@@ -2,15 +2,15 @@
 // range assignor, so that both compute the same targets, and epochs and assignments can be compared too. Two of the members compete for one instance id.
 
 import { openBroker } from '../../../scripts/clients/lib/brokers.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { ZERO_UUID } from '../../../src/model/uuid.ts'
-import { offsetCommitApi } from '../../../src/wire/generated/08-offset-commit.ts'
-import { offsetFetchApi } from '../../../src/wire/generated/09-offset-fetch.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
+import { offsetCommitApi } from '../../../src/base/wire/generated/08-offset-commit.ts'
+import { offsetFetchApi } from '../../../src/base/wire/generated/09-offset-fetch.ts'
 import {
   consumerGroupHeartbeatApi,
   type TopicPartitions,
-} from '../../../src/wire/generated/68-consumer-group-heartbeat.ts'
-import { consumerGroupDescribeApi } from '../../../src/wire/generated/69-consumer-group-describe.ts'
+} from '../../../src/base/wire/generated/68-consumer-group-heartbeat.ts'
+import { consumerGroupDescribeApi } from '../../../src/base/wire/generated/69-consumer-group-describe.ts'
 import { Client, createTopic, offsetAt } from '../../kit/client.ts'
 import { commit, deleteGroups, findCoordinators } from '../../kit/group-client.ts'
 import { Random } from '../../kit/random.ts'

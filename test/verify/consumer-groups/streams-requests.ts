@@ -1,6 +1,6 @@
 // Random requests of streams groups. A group has two members and one task, so that any sticky assignor computes the same targets.
-import { streamsGroupHeartbeatApi, type TaskIds } from '../../../src/wire/generated/88-streams-group-heartbeat.ts'
-import { streamsGroupDescribeApi } from '../../../src/wire/generated/89-streams-group-describe.ts'
+import { streamsGroupHeartbeatApi, type TaskIds } from '../../../src/base/wire/generated/88-streams-group-heartbeat.ts'
+import { streamsGroupDescribeApi } from '../../../src/base/wire/generated/89-streams-group-describe.ts'
 import type { Client } from '../../kit/client.ts'
 import { commit, deleteGroups } from '../../kit/group-client.ts'
 import type { Random } from '../../kit/random.ts'

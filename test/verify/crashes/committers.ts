@@ -3,8 +3,9 @@
 //   kept      No committed offset is below the last one that was acknowledged.
 //   sent      Every committed offset was sent, with the same metadata.
 //   member    A member that has joined is still in its group.
+
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { throwIfError } from '../../../src/client/client.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { type Client, ConnectionEnded } from '../../kit/client.ts'
 import * as groups from '../../kit/group-client.ts'
 import { createTopic } from '../lib/records.ts'

@@ -7,7 +7,7 @@
 //   once      An idempotent producer's batches appear exactly once.
 //
 // In a compacted topic a batch may be missing if a later batch of the same producer has the same keys.
-import { ErrorCode } from '../../../src/model/error-codes.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { type Client, ConnectionEnded, produce } from '../../kit/client.ts'
 import { createTopic, initProducerId, readWhole, recordBatch } from '../lib/records.ts'
 import type { Workload } from './crash-loop.ts'

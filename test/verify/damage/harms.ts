@@ -1,8 +1,8 @@
 // Chooses any file of a node, and damages it.
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { paddedLength } from '../../../src/journal/write-format.ts'
-import { groupBy } from '../../../src/lib/group-by.ts'
+import { groupBy } from '../../../src/base/lib/group-by.ts'
+import { paddedLength } from '../../../src/storage/journal/write-format.ts'
 import { flipBit, segmentsIn, storedBatchesIn, zeroSector } from '../../kit/damage.ts'
 import type { Random } from '../../kit/random.ts'
 import { INTERNAL_TOPICS, TOPICS } from './traffic.ts'

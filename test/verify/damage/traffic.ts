@@ -1,11 +1,12 @@
 // Writes to topics of every kind and commits a group's offset, and checks one node against what was acknowledged.
+
+import { connect } from '../../../src/apps/node-api/index.ts'
+import type { OffsetRange } from '../../../src/base/model/damage.ts'
+import { listOf } from '../../../src/base/wire/rows.ts'
 import { fetch } from '../../../src/client/apis.ts'
 import { type Client, throwIfError } from '../../../src/client/client.ts'
 import { readBatches } from '../../../src/client/fetched-batches.ts'
 import { fetchRequest } from '../../../src/client/record-requests.ts'
-import type { OffsetRange } from '../../../src/model/damage.ts'
-import { connect } from '../../../src/node-api/index.ts'
-import { listOf } from '../../../src/wire/rows.ts'
 import { createTopics } from '../../kit/admin.ts'
 import { Client as RawClient } from '../../kit/client.ts'
 import type { Cluster } from '../../kit/cluster.ts'

@@ -4,15 +4,15 @@
 // `__transaction_state` sees it in time.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { LATEST } from '../../../src/base/model/offset-marks.ts'
 import * as apis from '../../../src/client/apis.ts'
 import type { Client } from '../../../src/client/client.ts'
 import { RefusedError } from '../../../src/client/client.ts'
 import { ConnectionError } from '../../../src/client/connection.ts'
 import type { FetchedRecord } from '../../../src/client/records.ts'
 import { fetchRecords } from '../../../src/client/records.ts'
-import { readStateRecord } from '../../../src/coordinator/transactions/transaction-records.ts'
-import { Status, type TransactionState } from '../../../src/coordinator/transactions/transaction-state.ts'
-import { LATEST } from '../../../src/model/offset-marks.ts'
+import { readStateRecord } from '../../../src/groups/coordinator/transactions/transaction-records.ts'
+import { Status, type TransactionState } from '../../../src/groups/coordinator/transactions/transaction-state.ts'
 import type { Cluster } from '../../kit/cluster.ts'
 import { leadersBy } from '../lib/cluster-admin.ts'
 

@@ -1,10 +1,10 @@
 // Polls the committed offsets of a group, also while nodes are killed.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
 import * as apis from '../../../src/client/apis.ts'
 import type { Client } from '../../../src/client/client.ts'
 import { ConnectionError } from '../../../src/client/connection.ts'
-import { ZERO_UUID } from '../../../src/model/uuid.ts'
 import type { Cluster } from '../../kit/cluster.ts'
 import { coordinatorOf } from '../lib/cluster-admin.ts'
 

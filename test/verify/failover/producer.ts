@@ -1,8 +1,8 @@
 // An idempotent producer for one partition that behaves as Apache Kafka's Java producer: it retries a batch with the same sequence
 // number until it is acknowledged. After a failure it sends one batch at a time, the oldest first, until all that failed are through.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { ProduceResponse, produceApi, readProduceResponse } from '../../../src/wire/generated/00-produce.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { ProduceResponse, produceApi, readProduceResponse } from '../../../src/base/wire/generated/00-produce.ts'
 import { type Client, PRODUCE_BY_NAME, writeProduce } from '../../kit/client.ts'
 import type { ClientHistory } from '../../kit/client-history.ts'
 import { initProducerId, recordBatch } from '../lib/records.ts'

@@ -1,6 +1,6 @@
 // A consumer that is assigned one partition. It keeps its position while leaders change, as Apache Kafka's Java consumer does.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { forEachRecord } from '../../kit/batches.ts'
 import { fetch } from '../../kit/client.ts'
 import type { ClientHistory } from '../../kit/client-history.ts'

@@ -1,9 +1,9 @@
 // Admin clients that create, alter and delete topics while nodes fail. Every acknowledged change must be on every node afterwards.
 // A topic is left alone after a request with an unknown outcome, since both outcomes are correct.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import * as apis from '../../../src/client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../../src/client/client.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { createTopics, deleteTopic, metadataOf } from '../../kit/admin.ts'
 import type { Cluster } from '../../kit/cluster.ts'
 

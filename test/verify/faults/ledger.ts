@@ -1,7 +1,7 @@
 // A client that records which topics and records a broker has acknowledged, and which requests have an unknown outcome.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { throwIfError } from '../../../src/client/client.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
 import * as kit from '../../kit/client.ts'
 import { logStartOffset, readWhole, recordBatch } from '../lib/records.ts'
 

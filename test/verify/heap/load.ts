@@ -1,9 +1,9 @@
 // Loads that cost the client little: each request is encoded once and sent many times, and responses are counted without being decoded.
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
+import { produceApi } from '../../../src/base/wire/generated/00-produce.ts'
+import { fetchApi } from '../../../src/base/wire/generated/01-fetch.ts'
 import { Frames, requestFrame } from '../../../src/client/frames.ts'
-import { produceApi } from '../../../src/wire/generated/00-produce.ts'
-import { fetchApi } from '../../../src/wire/generated/01-fetch.ts'
 import { FETCH_BY_NAME, PRODUCE_BY_NAME, writeFetch, writeProduce } from '../../kit/client.ts'
 
 export const TOPIC = 'heap'

@@ -1,13 +1,13 @@
 // Malformed frames: noise, wrong lengths and counts, and valid requests of every API and version with something corrupted. The same seed
 // gives the same frames.
 import { readFileSync } from 'node:fs'
+import { apis, requestHeaderVersion } from '../../../src/base/wire/generated/apis.ts'
 import { requestFrame, type WriteBody } from '../../../src/client/frames.ts'
-import { apis, requestHeaderVersion } from '../../../src/wire/generated/apis.ts'
 import { type FetchOptions, writeFetch, writeProduce } from '../../kit/client.ts'
 import { seededIntegers } from '../../kit/random.ts'
 import { crc32c, recordBatch } from '../lib/records.ts'
 
-const GOLDENS = new URL('../../wire/golden/messages.jsonl', import.meta.url)
+const GOLDENS = new URL('../../base/wire/golden/messages.jsonl', import.meta.url)
 /** The golden messages name this topic. It must exist, so that bad requests get further than the decoder. */
 export const HOSTILE_TOPIC = 'topic-0'
 const CREATE_TOPICS = 19

@@ -2,7 +2,7 @@
 import { randomUUID, X509Certificate } from 'node:crypto'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createAuthority, issueCertificate } from '../../../src/tls/issue.ts'
+import { createAuthority, issueCertificate } from '../../../src/base/tls/issue.ts'
 import { Page } from '../../docs/manual.ts'
 import { metadataOf, withClient } from '../../kit/admin.ts'
 import { run } from '../../kit/run.ts'

@@ -1,9 +1,10 @@
 // Reads and changes the state of a cluster. Each function sends its requests to the node `id`, on a new connection.
+
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
 import * as apis from '../../../src/client/apis.ts'
 import { type Client, throwIfError } from '../../../src/client/client.ts'
 import { fetchRecords } from '../../../src/client/records.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { EARLIEST, LATEST } from '../../../src/model/offset-marks.ts'
 import * as admin from '../../kit/admin.ts'
 import type { Cluster } from '../../kit/cluster.ts'
 import type { NodeSettings } from '../../kit/settings.ts'

@@ -1,7 +1,7 @@
 // A text corpus that every Debian machine has: the output of `apt-cache dumpavail`, without the empty lines, which kcat does not send.
 
 import { spawnSync } from 'node:child_process'
-import { forEachLimited } from '../../../src/lib/limited.ts'
+import { forEachLimited } from '../../../src/base/lib/limited.ts'
 import { type RunOptions, runToEnd } from '../../kit/run.ts'
 
 const NEWLINE = 10

@@ -1,12 +1,12 @@
 // Writes and reads large amounts of records over the kit's client. Unlike the kit's functions, these throw on an error code.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { EARLIEST } from '../../../src/base/model/offset-marks.ts'
+import { loadNative } from '../../../src/base/native/load.ts'
+import { initProducerIdApi } from '../../../src/base/wire/generated/22-init-producer-id.ts'
+import { batchCompression, batchLastOffset } from '../../../src/base/wire/record-batch.ts'
+import type { BatchOptions } from '../../../src/base/wire/record-batch-builder.ts'
 import { throwIfError } from '../../../src/client/client.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { EARLIEST } from '../../../src/model/offset-marks.ts'
-import { loadNative } from '../../../src/native/load.ts'
-import { initProducerIdApi } from '../../../src/wire/generated/22-init-producer-id.ts'
-import { batchCompression, batchLastOffset } from '../../../src/wire/record-batch.ts'
-import type { BatchOptions } from '../../../src/wire/record-batch-builder.ts'
 import { batchOf, forEachBatch, forEachRecord } from '../../kit/batches.ts'
 import * as kit from '../../kit/client.ts'
 

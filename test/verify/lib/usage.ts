@@ -1,6 +1,6 @@
 // The resources that a process has used, mostly read from /proc.
 import { readdirSync, readFileSync } from 'node:fs'
-import type { CounterName } from '../../../src/observe/counters.ts'
+import type { CounterName } from '../../../src/base/observe/counters.ts'
 import type { BrokerProcess } from '../../kit/broker-process.ts'
 
 const CLOCK_TICKS_PER_SECOND = 100

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { registeredFeatures } from '../../../src/controller/features.ts'
-import { realEnv } from '../../../src/lib/real-env.ts'
-import { randomUuid } from '../../../src/model/uuid.ts'
+import { realEnv } from '../../../src/base/lib/real-env.ts'
+import { randomUuid } from '../../../src/base/model/uuid.ts'
+import { registeredFeatures } from '../../../src/cluster/controller/features.ts'
 import { CLUSTER_ID } from '../../kit/settings.ts'
 import { crc32c } from '../lib/records.ts'
 import { heapBytes, ThreadWatch } from '../lib/thread-probe.mjs'
@@ -15,12 +15,13 @@ import type { Table } from './table.ts'
 
 // The measured code is the built one, and so is the program of the snapshot thread.
 const fromDist = (path: string) => import(new URL(`../../../dist/${path}.js`, import.meta.url).href)
-const { ControlPlane }: typeof import('../../../src/broker/control/control-plane.ts') =
-  await fromDist('broker/control/control-plane')
-const { SnapshotThread }: typeof import('../../../src/broker/control/snapshot-thread.ts') = await fromDist(
-  'broker/control/snapshot-thread',
+const { ControlPlane }: typeof import('../../../src/server/broker/control/control-plane.ts') = await fromDist(
+  'server/broker/control/control-plane',
 )
-const { createLog }: typeof import('../../../src/observe/log.ts') = await fromDist('observe/log')
+const { SnapshotThread }: typeof import('../../../src/server/broker/control/snapshot-thread.ts') = await fromDist(
+  'server/broker/control/snapshot-thread',
+)
+const { createLog }: typeof import('../../../src/base/observe/log.ts') = await fromDist('base/observe/log')
 
 setFlagsFromString('--expose-gc')
 globalThis.gc ??= runInNewContext('gc')

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { connect } from '../../apps/node-api/package.ts'
 import { startBroker } from '../../kit/broker-process.ts'
-import { connect } from '../../node-api/package.ts'
 import { megabytes, type Report } from '../lib/verify.ts'
 
 const MEMORY_BYTES = 128 << 20

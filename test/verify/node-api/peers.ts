@@ -1,10 +1,11 @@
 // Java's client and librdkafka read what the Node API writes, and the reverse, and share a group with it.
+
+import { connect, upTo } from '../../apps/node-api/package.ts'
 import { startBroker } from '../../kit/broker-process.ts'
 import { kafkaCommand, prepareKafka } from '../../kit/kafka.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
 import { runToEnd } from '../../kit/run.ts'
 import { until } from '../../kit/until.ts'
-import { connect, upTo } from '../../node-api/package.ts'
 import { CODECS } from '../lib/records.ts'
 import type { Report } from '../lib/verify.ts'
 

@@ -2,11 +2,11 @@
 import { cpSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { extname, join } from 'node:path'
 import { npmPackages } from '../../../scripts/clients/lib/node-programs.ts'
+import { connect } from '../../apps/node-api/package.ts'
 import { startBroker } from '../../kit/broker-process.ts'
 import { freePort } from '../../kit/ports.ts'
 import { run, runToEnd } from '../../kit/run.ts'
 import { until } from '../../kit/until.ts'
-import { connect } from '../../node-api/package.ts'
 import { type Report, ROOT } from '../lib/verify.ts'
 import { installTarball, tarballFor } from './tarball.ts'
 

@@ -1,7 +1,7 @@
 // Generates a random compressed batch and chooses its topic. Most batches are corrupt or odd in one way.
 
-import { compress } from '../../../src/compression/codecs.ts'
-import { BATCH_CRC_FROM, BATCH_HEADER_BYTES } from '../../../src/wire/record-batch.ts'
+import { compress } from '../../../src/base/compression/codecs.ts'
+import { BATCH_CRC_FROM, BATCH_HEADER_BYTES } from '../../../src/base/wire/record-batch.ts'
 import { crc32c } from '../lib/records.ts'
 
 const HOUR_MS = 3_600_000

@@ -1,7 +1,8 @@
 // The callers of each case: one without a login, one without ACLs, one with exactly the rights, one that lacks each of them, one for whom
 // each is denied beside all other rights, and a super user.
-import { brokerApis, controllerApis, type ListenerKind } from '../../../src/api/table.ts'
-import { type Acl, ALL_OPERATIONS, Operation, Permission, ResourceType } from '../../../src/model/acl.ts'
+
+import { type Acl, ALL_OPERATIONS, Operation, Permission, ResourceType } from '../../../src/base/model/acl.ts'
+import { brokerApis, controllerApis, type ListenerKind } from '../../../src/server/api/table.ts'
 import { aclOf } from '../../kit/security.ts'
 import type { Case } from './cases.ts'
 

@@ -1,10 +1,10 @@
 // For each API, a request and the rights that it needs. Where a request with these rights could change the cluster, it names a node or a
 // cluster that does not exist.
-import { SCRAM_MECHANISMS } from '../../../src/model/scram.ts'
-import { ZERO_UUID } from '../../../src/model/uuid.ts'
-import { TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
+import { SCRAM_MECHANISMS } from '../../../src/base/model/scram.ts'
+import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
+import { TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
+import type { Plain } from '../../base/wire/support/messages.ts'
 import { batchOf } from '../../kit/batches.ts'
-import type { Plain } from '../../wire/support/messages.ts'
 
 /** Each caller has a topic, a group and a transactional id of its own, all with this name. */
 export interface Own {

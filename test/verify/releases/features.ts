@@ -1,12 +1,12 @@
 // The data that came with format 3: a tier, schemas and a queue. A release writes them, and this build goes on with them.
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
-import { millrace } from '../../cli/millrace.ts'
+import { millrace } from '../../apps/cli/millrace.ts'
 import { type BrokerProcess, startBroker } from '../../kit/broker-process.ts'
 import { Client } from '../../kit/client.ts'
 import { freePort } from '../../kit/ports.ts'
 import { runToEnd } from '../../kit/run.ts'
 import { retry } from '../../kit/until.ts'
-import { fill, numbers, OFTEN, read, TIERED, untilEvicted } from '../../tier/history.ts'
+import { fill, numbers, OFTEN, read, TIERED, untilEvicted } from '../../services/tier/history.ts'
 import { createTopic } from '../lib/records.ts'
 import type { Report } from '../lib/verify.ts'
 

@@ -1,12 +1,12 @@
 // One of the two brokers. Steps name topics and fetch sessions by labels. Each side translates these to its own ids and back, and sorts
 // its responses, so that they can be compared.
 
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { LATEST } from '../../../src/base/model/offset-marks.ts'
+import { FetchRequest } from '../../../src/base/wire/generated/01-fetch.ts'
+import { batchBaseOffset } from '../../../src/base/wire/record-batch.ts'
 import type { ClientApi } from '../../../src/client/apis.ts'
 import * as apis from '../../../src/client/apis.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import { LATEST } from '../../../src/model/offset-marks.ts'
-import { FetchRequest } from '../../../src/wire/generated/01-fetch.ts'
-import { batchBaseOffset } from '../../../src/wire/record-batch.ts'
 import { type Client, metadata, offsetAt, produce, rows } from '../../kit/client.ts'
 import { until } from '../../kit/until.ts'
 import type { FetchStep, LabelledTopic, Normalized, Step } from './random-requests.ts'

@@ -1,10 +1,10 @@
 // Generates random requests. It tracks the brokers' topics, how often each was created, and the next epoch of each fetch session.
 
+import { LATEST } from '../../../src/base/model/offset-marks.ts'
+import { offsetForLeaderEpochApi } from '../../../src/base/wire/generated/23-offset-for-leader-epoch.ts'
+import { createPartitionsApi } from '../../../src/base/wire/generated/37-create-partitions.ts'
 import type { ClientApi } from '../../../src/client/apis.ts'
 import * as apis from '../../../src/client/apis.ts'
-import { LATEST } from '../../../src/model/offset-marks.ts'
-import { offsetForLeaderEpochApi } from '../../../src/wire/generated/23-offset-for-leader-epoch.ts'
-import { createPartitionsApi } from '../../../src/wire/generated/37-create-partitions.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { PRODUCE_BY_NAME } from '../../kit/client.ts'
 import { Choices } from '../lib/choices.ts'

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { jarsOf } from '../../../scripts/clients/lib/java.ts'
 import { runToEnd } from '../../kit/run.ts'
-import { pairOf, parse, rulesOf } from '../../registry/generated.ts'
+import { pairOf, parse, rulesOf } from '../../services/registry/generated.ts'
 import { listed } from '../lib/parts.ts'
 import type { Report } from '../lib/verify.ts'
 

@@ -13,7 +13,7 @@ import { createTopics, withClient } from '../../kit/admin.ts'
 import { millraceCommand } from '../../kit/broker-process.ts'
 import { install } from '../../kit/cache.ts'
 import { runToEnd } from '../../kit/run.ts'
-import { millracePackage, record } from '../../registry/rest.ts'
+import { millracePackage, record } from '../../services/registry/rest.ts'
 import { type Report, requirePrograms } from '../lib/verify.ts'
 
 const VALUES = [

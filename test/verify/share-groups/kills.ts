@@ -1,7 +1,7 @@
 // Workers and brokers of three nodes are killed in turn while records flow.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { fetchRecords } from '../../../src/client/records.ts'
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
 import { type Cluster, startCluster } from '../../kit/cluster.ts'
 import { seededIntegers } from '../../kit/random.ts'
 import { QUICK_SETTINGS } from '../../kit/settings.ts'

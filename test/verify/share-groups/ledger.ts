@@ -1,6 +1,6 @@
 // Notes what the workers of one group get and acknowledge, and finds the broken promises. All workers are in this process, so events have
 // one order.
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 
 export interface Delivery {
   readonly partition: number

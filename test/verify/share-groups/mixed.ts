@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { installClient } from '../../../scripts/clients/lib/client.ts'
 import { Member } from '../../../scripts/clients/lib/member.ts'
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { Client } from '../../kit/client.ts'
 import { type Cluster, startCluster } from '../../kit/cluster.ts'
 import { isBalanced, ScriptedMember } from '../../kit/scripted-member.ts'

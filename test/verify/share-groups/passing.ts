@@ -1,10 +1,11 @@
 // Ready records pass a backlog's waiting ones, on three nodes. The usual rate is that of a group with default configs on the same backlog.
 // The workers accept offsets without decoding their records, so that the rates are the broker's and not their own.
+
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { alterShareOffsets } from '../../../src/client/admin/share-groups.ts'
 import { throwIfError } from '../../../src/client/client.ts'
 import { batchOf, produceBatch } from '../../../src/client/records.ts'
 import type { SharePartitionRequest } from '../../../src/client/share-requests.ts'
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
 import { metadataOf } from '../../kit/admin.ts'
 import { type Cluster, startCluster } from '../../kit/cluster.ts'
 import type { NodeSettings } from '../../kit/settings.ts'

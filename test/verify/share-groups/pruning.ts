@@ -1,6 +1,6 @@
 // Workers acknowledge ten records a request, each in a range of its own. The coordinator snapshots and prunes every second.
 import { join } from 'node:path'
-import { EARLIEST, LATEST } from '../../../src/model/offset-marks.ts'
+import { EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
 import { startCluster } from '../../kit/cluster.ts'
 import { listOffset, waitFor } from '../lib/cluster-admin.ts'
 import { readThreads, watched } from '../lib/thread-watch.ts'

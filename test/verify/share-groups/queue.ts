@@ -1,10 +1,10 @@
 // A topic with a producer and the workers of one share group, on a cluster of either make.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { describeShareGroupOffsetsApi } from '../../../src/base/wire/generated/90-describe-share-group-offsets.ts'
 import * as apis from '../../../src/client/apis.ts'
 import { type Client, throwIfError } from '../../../src/client/client.ts'
 import { produceRecords, type RecordToProduce } from '../../../src/client/records.ts'
-import { RESOURCE_GROUP } from '../../../src/metadata/configs.ts'
-import { describeShareGroupOffsetsApi } from '../../../src/wire/generated/90-describe-share-group-offsets.ts'
+import { RESOURCE_GROUP } from '../../../src/cluster/metadata/configs.ts'
 import type { Cluster } from '../../kit/cluster.ts'
 import type { NodeSettings } from '../../kit/settings.ts'
 import { retry } from '../../kit/until.ts'

@@ -1,16 +1,16 @@
 // A member of a share group without a client library. It heartbeats, and has a session with the leader of each assigned partition.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import type { Uuid } from '../../../src/base/model/uuid.ts'
+import { shareGroupHeartbeatApi } from '../../../src/base/wire/generated/76-share-group-heartbeat.ts'
 import { type Client, RefusedError, throwIfError } from '../../../src/client/client.ts'
 import {
   acquiredRecords,
   type ShareFetchOptions,
   type SharePartitionRequest,
 } from '../../../src/client/share-requests.ts'
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
-import type { Uuid } from '../../../src/model/uuid.ts'
-import { shareGroupHeartbeatApi } from '../../../src/wire/generated/76-share-group-heartbeat.ts'
 import { leadersOf } from '../../kit/admin.ts'
 import type { Cluster } from '../../kit/cluster.ts'
 import { ShareSession } from '../../kit/share-client.ts'

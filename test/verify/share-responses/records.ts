@@ -3,6 +3,8 @@
 //
 // The window is wider than the log. Near its end Kafka counts redeliveries against it, and passes it by the rest of a batch.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import {
   acquiredRecords,
   type ShareFetched,
@@ -10,8 +12,6 @@ import {
   shareAcknowledge,
   shareFetch,
 } from '../../../src/client/share-requests.ts'
-import { AcknowledgeType } from '../../../src/model/acknowledge-type.ts'
-import { ErrorCode } from '../../../src/model/error-codes.ts'
 import { Client } from '../../kit/client.ts'
 import type { Random } from '../../kit/random.ts'
 import { until } from '../../kit/until.ts'

@@ -1,8 +1,8 @@
 // One of the two brokers that are compared, with the same topics and records as the other.
 
 import { openBroker } from '../../../scripts/clients/lib/brokers.ts'
-import { describeShareGroupOffsetsApi } from '../../../src/wire/generated/90-describe-share-group-offsets.ts'
-import { alterShareGroupOffsetsApi } from '../../../src/wire/generated/91-alter-share-group-offsets.ts'
+import { describeShareGroupOffsetsApi } from '../../../src/base/wire/generated/90-describe-share-group-offsets.ts'
+import { alterShareGroupOffsetsApi } from '../../../src/base/wire/generated/91-alter-share-group-offsets.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { Client, createTopic, offsetAt, produce } from '../../kit/client.ts'
 import { findCoordinators } from '../../kit/group-client.ts'

@@ -1,8 +1,8 @@
 // A transactional producer that sends one request at a time, with either transaction version (KIP-890).
 
+import { writeTxnMarkersApi } from '../../../src/base/wire/generated/27-write-txn-markers.ts'
+import { TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
 import { throwIfError } from '../../../src/client/client.ts'
-import { writeTxnMarkersApi } from '../../../src/wire/generated/27-write-txn-markers.ts'
-import { TRANSACTIONAL } from '../../../src/wire/record-batch.ts'
 import type { Client } from '../../kit/client.ts'
 import {
   addPartitions,

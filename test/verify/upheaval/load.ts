@@ -1,8 +1,8 @@
 // Writes to every partition with the Node API's defaults, which are acks=all and idempotence, and checks the records at the end.
 import type { Topic } from '../../../src/index.ts'
+import { connect, upTo } from '../../apps/node-api/package.ts'
 import { ClientHistory } from '../../kit/client-history.ts'
 import { retry } from '../../kit/until.ts'
-import { connect, upTo } from '../../node-api/package.ts'
 import { recordsOf } from '../lib/cluster-admin.ts'
 import { PATIENCE_MS, type RackedCluster } from './racked-cluster.ts'
 

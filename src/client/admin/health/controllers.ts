@@ -3,13 +3,13 @@
 // A node counts as alive only if it fetches metadata after the first request. So a node that was stopped a moment ago never passes, and
 // no threshold has to be guessed. A live node fetches every half second at least.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { realClock } from '../../../lib/real-env.ts'
-import { METADATA_PARTITION, METADATA_TOPIC } from '../../../model/ids.ts'
+import { realClock } from '../../../base/lib/real-env.ts'
+import { METADATA_PARTITION, METADATA_TOPIC } from '../../../base/model/ids.ts'
 import {
   type ListPartitionReassignmentsResponse,
   listPartitionReassignmentsApi,
-} from '../../../wire/generated/46-list-partition-reassignments.ts'
-import type { PartitionData, ReplicaState } from '../../../wire/generated/55-describe-quorum.ts'
+} from '../../../base/wire/generated/46-list-partition-reassignments.ts'
+import type { PartitionData, ReplicaState } from '../../../base/wire/generated/55-describe-quorum.ts'
 import { describeQuorum } from '../../apis.ts'
 import { type Client, throwIfError } from '../../client.ts'
 import { type Unknown, unknownOf } from '../../routing/brokers.ts'

@@ -1,6 +1,6 @@
 // Describes the damaged replicas that the brokers report. Pure.
-import { byUrgency, lossInWords } from '../../../model/damage.ts'
-import { isInternalTopic } from '../../../model/internal-topics.ts'
+import { byUrgency, lossInWords } from '../../../base/model/damage.ts'
+import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import { nameOf } from '../../partitions.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import type { ReplicaDamage } from './report.ts'

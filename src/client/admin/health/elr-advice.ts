@@ -1,6 +1,6 @@
 // Advises a cluster that was formatted without eligible leader replicas (KIP-966) to enable them.
-import { ELR_FEATURE } from '../../../model/ids.ts'
-import { apiVersionsApi } from '../../../wire/generated/18-api-versions.ts'
+import { ELR_FEATURE } from '../../../base/model/ids.ts'
+import { apiVersionsApi } from '../../../base/wire/generated/18-api-versions.ts'
 import { type Client, SOFTWARE } from '../../client.ts'
 
 export const ELR_ADVICE = {

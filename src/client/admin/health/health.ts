@@ -2,8 +2,8 @@
 //
 // Controllers, brokers and transactions are surveyed concurrently, and an unresponsive node is waited for once. So an outage costs one
 // timeout, however many nodes are down.
-import { Operation } from '../../../model/acl.ts'
-import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import { Operation } from '../../../base/model/acl.ts'
+import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
 import { describeBrokers, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'

@@ -2,7 +2,7 @@
 //
 // Invariant: a cluster is healthy only if everything about its nodes and partitions is known. A rolling upgrade stops the next node on this verdict.
 
-import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import type { SurveyedBroker } from './brokers.ts'

@@ -1,7 +1,7 @@
 // Sums up a cluster's mirrors, for `millrace mirror status`, `millrace status` and the console.
 
-import { groupBy } from '../../../lib/group-by.ts'
-import { currentLagOf, isCopying, isReadOnly } from '../../../model/mirror.ts'
+import { groupBy } from '../../../base/lib/group-by.ts'
+import { currentLagOf, isCopying, isReadOnly } from '../../../base/model/mirror.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { findingsOf, type MirrorView, queryMirrors, type ViewedTopic, viewMirrors } from '../mirrors.ts'

@@ -1,6 +1,6 @@
 // Explains why the worst of the unhealthy partitions have no leader or a shrunken ISR.
-import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
-import { describeTopicPartitionsApi } from '../../../wire/generated/75-describe-topic-partitions.ts'
+import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
+import { describeTopicPartitionsApi } from '../../../base/wire/generated/75-describe-topic-partitions.ts'
 import type { Client } from '../../client.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Cluster } from '../cluster.ts'

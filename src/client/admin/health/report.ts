@@ -1,7 +1,7 @@
 // The health of a cluster as `millrace status --json` prints it and the console gets it. Types only: the console's page is compiled
 // without Node.
 
-import type { DamagedReplica } from '../../../model/damage.ts'
+import type { DamagedReplica } from '../../../base/model/damage.ts'
 
 export interface ReplicaDamage extends DamagedReplica {
   readonly node: number

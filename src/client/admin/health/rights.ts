@@ -1,10 +1,10 @@
 // Finds out what the ACLs hide from the user who asks for a cluster's health. Brokers filter lists silently, and a verdict on a part of
 // the cluster must not pass for one on all of it.
-import { Operation } from '../../../model/acl.ts'
-import { ErrorCode } from '../../../model/error-codes.ts'
-import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
-import { describeTransactionsApi } from '../../../wire/generated/65-describe-transactions.ts'
-import { listConfigResourcesApi } from '../../../wire/generated/74-list-config-resources.ts'
+import { Operation } from '../../../base/model/acl.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
+import { describeTransactionsApi } from '../../../base/wire/generated/65-describe-transactions.ts'
+import { listConfigResourcesApi } from '../../../base/wire/generated/74-list-config-resources.ts'
 import { describeCluster } from '../../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client.ts'
 import { unknownOf } from '../../routing/brokers.ts'

@@ -2,7 +2,7 @@
 //
 // Invariant: another node counts only if it has fetched metadata since the check began. So a node that has just died or
 // frozen does not count, although it is still in its ISRs. Nor does a broker that nobody could reach as a leader.
-import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Controllers } from './controllers.ts'
 import type { Quorum } from './report.ts'

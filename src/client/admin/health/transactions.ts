@@ -1,6 +1,6 @@
 // Finds the transactions that only an operator can end (KIP-664). They block every read_committed consumer of their partitions.
-import { TRANSACTIONS_TOPIC } from '../../../model/ids.ts'
-import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import { TRANSACTIONS_TOPIC } from '../../../base/model/ids.ts'
+import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
 import type { TopicPartition } from '../../partitions.ts'
 import { type Unknown, unknownOf } from '../../routing/brokers.ts'

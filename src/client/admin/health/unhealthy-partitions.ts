@@ -1,5 +1,5 @@
 // Finds the partitions that are offline, under min.insync.replicas, or under-replicated.
-import type { MetadataResponseTopic } from '../../../wire/generated/03-metadata.ts'
+import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
 import { configsOf } from '../configs.ts'
 import type { Status, UnhealthyPartition } from './report.ts'

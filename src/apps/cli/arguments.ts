@@ -1,0 +1,49 @@
+// Parsers for the arguments and options that several commands share.
+import { InvalidArgumentError } from 'commander'
+import type { NamedValue } from '../../client/admin/configs.ts'
+import type { TopicChoice } from '../../client/partitions.ts'
+
+/** Parses an ISO 8601 date and time into milliseconds since 1970. */
+export function parseDatetime(text: string): number {
+  const [, datetime, zone = 'Z'] =
+    /^(\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:\d\d)?$/.exec(text) ?? []
+  const timestampMs = Date.parse(`${datetime}${zone}`)
+  // Negative timestamps have special meanings in ListOffsets.
+  if (!(timestampMs >= 0)) throw new InvalidArgumentError('It is not a date and time like 2026-01-31T12:00:00Z.')
+  return timestampMs
+}
+
+/** Parses `topic` or `topic:partition,...`. */
+export function parseTopicChoice(text: string): TopicChoice {
+  const [, topic, partitions] = /^([^:]+)(?::(\d{1,9}(?:,\d{1,9})*))?$/.exec(text) ?? []
+  if (topic === undefined) throw new InvalidArgumentError('It is not topic or topic:partition,...')
+  return { topic, partitions: partitions?.split(',').map(Number) ?? null }
+}
+
+export function parseOffset(text: string): number {
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(Number(text))) throw new InvalidArgumentError('It is not an offset.')
+  return Number(text)
+}
+
+/** Collects the values of a repeatable option. */
+export function collect(value: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, value]
+}
+
+/** Parses and collects a repeatable `name=value` option or argument. */
+export function collectConfig(text: string, earlier: readonly NamedValue[] = []): NamedValue[] {
+  const at = text.indexOf('=')
+  if (at < 1) throw new InvalidArgumentError('It is not name=value.')
+  return [...earlier, { name: text.slice(0, at), value: text.slice(at + 1) }]
+}
+
+/** Returns a parser for whole numbers from `min` to `max`. */
+export function integerParser(min: number, max: number): (text: string) => number {
+  return (text) => {
+    if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max)
+      throw new InvalidArgumentError(`It must be ${min} to ${max}.`)
+    return Number(text)
+  }
+}
+
+export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']

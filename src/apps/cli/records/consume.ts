@@ -1,0 +1,182 @@
+// `millrace consume`: prints the records of topics, one per line.
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
+import { ISOLATION_LEVELS, type IsolationLevel, type Start } from '../../../client/consumer/positions.ts'
+import type { TopicChoice } from '../../../client/partitions.ts'
+import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
+import { parseDatetime, parseOffset, parseTopicChoice } from '../arguments.ts'
+import { bootstrapped } from '../bootstrap.ts'
+import { showingProgress } from '../progress.ts'
+import { reportingErrors, routerOf } from '../remote.ts'
+import { decoderOf } from '../schema/coding.ts'
+import { type RegistryOptions, withRegistry } from '../schema/registry-client.ts'
+import { InputError, type Terminal } from '../terminal.ts'
+import { ENCODINGS } from './encodings.ts'
+import { parseOutputFormat } from './output-format.ts'
+import { printAlone, printInGroup, printShared, readingOf } from './printing.ts'
+import { type OutputOptions, RecordOutput } from './record-output.ts'
+import { FIELDS, type Field } from './record-text.ts'
+
+interface ConsumeOptions extends RegistryOptions, OutputOptions {
+  readonly decode?: boolean
+  readonly logicalTypes?: boolean
+  readonly from?: Start
+  readonly until?: Start
+  readonly untilEnd?: boolean
+  readonly group?: string
+  readonly share?: string
+  readonly release?: boolean
+  readonly reject?: boolean
+  readonly isolationLevel: IsolationLevel
+}
+
+/** After Ctrl-C, the output has this long to flush, and a group member this long to commit and leave. */
+const FLUSH_MS = 1000
+const LEAVE_MS = 3000
+
+export function addConsumeCommand(parent: Command, terminal: Terminal): void {
+  withRegistry(bootstrapped(parent.command('consume').description('Print the records of topics, one per line.')))
+    .argument('<topic[:partition,...]...>', 'topics, or some of their partitions', collectTopic)
+    .option(
+      '-f, --from <place>',
+      "where to start: 'beginning', 'end', an offset, -N for the last N offsets, or a time",
+      parseStart,
+    )
+    .option('-n, --count <number>', 'exit after this many records', parseOffset)
+    .option('-e, --until-end', 'exit at the current end of the topic')
+    .option('-u, --until <place>', 'exit before an offset, -N or a time, or at the current end', parseStart)
+    .option('-s, --show <field,...>', `fields to print before the value: ${FIELDS.join(', ')}`, parseFields)
+    .option('-g, --group <group>', 'join this consumer group, and resume at its committed offsets')
+    .addOption(
+      new Option('--share <group>', 'join this share group, and accept each printed record').conflicts([
+        'group',
+        'until',
+        'isolationLevel',
+      ]),
+    )
+    .addOption(new Option('--release', 'with --share, release each record instead').conflicts('reject'))
+    .option('--reject', 'with --share, reject each record instead')
+    .addOption(
+      new Option(
+        '--isolation-level <level>',
+        'read_uncommitted also prints the records of open and aborted transactions',
+      )
+        .choices(Object.keys(ISOLATION_LEVELS))
+        .default('read_committed'),
+    )
+    .option('--json', 'print each record as a JSON object')
+    .addOption(
+      new Option('-F, --format <string>', "print each record like kcat or rpk, as in '%t %p %o %k %s\\n'")
+        .argParser(parseOutputFormat)
+        .conflicts(['json', 'show']),
+    )
+    .addOption(
+      new Option('--encoding <name>', 'print keys and values in this encoding').choices(ENCODINGS).conflicts('json'),
+    )
+    .option(
+      '-d, --decode',
+      'print keys and values that have a schema as JSON (default: on a terminal, without --json, --format and --encoding)',
+    )
+    .option('--no-decode', 'print them as they are stored')
+    .addOption(
+      new Option(
+        '--logical-types',
+        "decode, with Avro's dates and times as text and not as numbers (default: on a terminal)",
+      ).implies({ decode: true }),
+    )
+    // These aliases are for users of kafka-console-consumer.
+    .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
+    .addOption(new Option('--max-messages <number>').argParser(parseOffset).hideHelp())
+    .action((choices: TopicChoice[], options: ConsumeOptions) =>
+      reportingErrors(terminal, () => consume(choices, options, terminal)),
+    )
+}
+
+async function consume(choices: readonly TopicChoice[], options: ConsumeOptions, terminal: Terminal): Promise<void> {
+  const streams = terminal.streams!
+  const { group, share, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
+  validate(choices, options)
+  const router = routerOf(options, terminal)
+  const { notify } = router
+  const isForPeople = streams.isShown && !(options.json || options.format || options.encoding)
+  const { decode = isForPeople, logicalTypes = isForPeople } = options
+  const decoder = decode ? await decoderOf({ ...options, logicalTypes }, options.decode === true, notify) : null
+  const all = choices.map(({ topic }) => new TopicLeaders(router, topic, 'consumer'))
+  const stopping = new AbortController()
+  let failure: unknown = null
+  const interrupt = () => {
+    stopping.abort()
+    setTimeout(() => output.abandon(), FLUSH_MS).unref()
+    setTimeout(() => router.close(), LEAVE_MS).unref()
+  }
+  const fail = (error: unknown) => {
+    failure = error
+    interrupt()
+  }
+  const output = new RecordOutput(options, streams, () => stopping.abort(), decoder && { decode: decoder, fail })
+  try {
+    for (const [i, leaders] of all.entries()) {
+      await leaders.open(fail)
+      const missing = choices[i]!.partitions?.find((partition) => partition >= leaders.partitionCount)
+      if (missing !== undefined) throw new InputError(`${leaders.topic} has no partition ${missing}`)
+    }
+    if ((options.count ?? options.maxMessages) === 0) return
+    streams.onInterrupt(interrupt)
+    const printing = { topics: all, output, untilEnd, stopped: stopping.signal }
+    if (share !== undefined) {
+      const { Accept, Release, Reject } = AcknowledgeType
+      await printShared(printing, share, options.release ? Release : options.reject ? Reject : Accept)
+    } else {
+      const start = from ?? (untilEnd || group !== undefined ? 'beginning' : 'end')
+      const reading = readingOf(printing, { start, until, isolation })
+      const chosen = choices.map(({ partitions }) => partitions)
+      // On a terminal the records show the progress themselves.
+      await showingProgress(
+        streams.isShown ? {} : terminal,
+        () => ({ ...reading.progress, unit: 'records' }),
+        () => (group === undefined ? printAlone(printing, reading, chosen) : printInGroup(printing, reading, group)),
+      )
+    }
+  } catch (error) {
+    failure ??= error
+  } finally {
+    router.close()
+  }
+  if (failure !== null) throw failure
+}
+
+function validate(choices: readonly TopicChoice[], { group, share, from, release, reject }: ConsumeOptions): void {
+  if ((group ?? share) !== undefined && choices.some(({ partitions }) => partitions !== null))
+    throw new InputError(
+      `partitions cannot be chosen with --${share === undefined ? 'group' : 'share'}: the group assigns them`,
+    )
+  if (share === undefined && (release || reject)) throw new InputError('--release and --reject need --share')
+  if (share !== undefined && from !== undefined)
+    throw new InputError(
+      '--from cannot be used with --share: `millrace group reset-offsets --share` sets where the group begins',
+    )
+}
+
+function collectTopic(text: string, earlier: readonly TopicChoice[] = []): TopicChoice[] {
+  const choice = parseTopicChoice(text)
+  if (earlier.some(({ topic }) => topic === choice.topic)) throw new InvalidArgumentError('It names a topic again.')
+  return [...earlier, choice]
+}
+
+function parseStart(text: string): Start {
+  if (text === 'beginning' || text === 'end') return text
+  if (/^-?\d+$/.test(text)) {
+    const number = Number(text)
+    if (!Number.isSafeInteger(number)) throw new InvalidArgumentError('It is not an offset.')
+    return text.startsWith('-') ? { last: -number } : { offset: number }
+  }
+  return { timestampMs: parseDatetime(text) }
+}
+
+function parseFields(text: string): Field[] {
+  return text.split(',').map((name) => {
+    const field = FIELDS.find((each) => each === name)
+    if (field === undefined) throw new InvalidArgumentError(`'${name}' is not one of ${FIELDS.join(', ')}.`)
+    return field
+  })
+}

@@ -1,0 +1,253 @@
+// `millrace produce`: lines of the standard input, or whole files, become records.
+import { createReadStream } from 'node:fs'
+import type { Readable } from 'node:stream'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { Codec, codecNamed } from '../../../base/model/codec.ts'
+import type { NamedValue } from '../../../client/admin/configs.ts'
+import { letterNumber, letterText } from '../../../client/dead-letter-headers.ts'
+import type { RecordHeader } from '../../../client/records.ts'
+import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
+import { COMPRESSIONS, collect, collectConfig } from '../arguments.ts'
+import { bootstrapped } from '../bootstrap.ts'
+import { type Amount, progressText, showingProgress } from '../progress.ts'
+import { reportingErrors, routerOf } from '../remote.ts'
+import { type Encode, type EncodingOptions, encoderOf } from '../schema/coding.ts'
+import { withRegistry } from '../schema/registry-client.ts'
+import { InputError, type Terminal } from '../terminal.ts'
+import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
+import { type InputFormat, type LineFields, parseInputFormat } from './input-format.ts'
+import { Lines } from './lines.ts'
+import { type GivenRecord, recordFromJson } from './record-json.ts'
+import { RecordSender } from './record-sender.ts'
+
+interface ProduceOptions extends EncodingOptions {
+  readonly keySeparator?: string
+  readonly partition?: number
+  readonly header?: readonly NamedValue[]
+  readonly raw?: boolean
+  readonly key?: string
+  readonly tombstone?: boolean
+  readonly file?: readonly string[]
+  readonly format?: InputFormat
+  readonly encoding?: Encoding
+  readonly compression?: string
+}
+
+/** This is far more than a broker accepts as a record. */
+const FILES_BYTES_MAX = 256 << 20
+
+/** Turns a line into a record. Returns null for a line that is skipped. */
+type ReadRecord = (line: Buffer) => GivenRecord | null
+
+export function addProduceCommand(parent: Command, terminal: Terminal): void {
+  withRegistry(bootstrapped(parent.command('produce').description('Produce each line of standard input as a record.')))
+    .argument('<topic>')
+    .option(
+      '-k, --key-separator <text>',
+      'the separator between key and value; without it, records have no key',
+      parseSeparator,
+    )
+    .option('-p, --partition <number>', 'produce to this partition (default: chosen by the key)', parsePartition)
+    .option('-H, --header <name=value>', 'add a header to each record; may be repeated', collectHeader)
+    .option('--json', 'read each line as a JSON record, as `consume --json` prints it')
+    .option('--raw', 'keep every byte except line feeds, including a byte order mark and the CR of CRLF')
+    .addOption(new Option('-K, --key <text>', 'the key of every record').conflicts(['keySeparator', 'json']))
+    .addOption(
+      new Option(
+        '-Z, --tombstone',
+        'produce an empty value as null; with --key, produce one tombstone and read nothing',
+      ).conflicts(['json', 'file']),
+    )
+    .addOption(
+      new Option('--file <path>', 'produce a whole file as one record; may be repeated')
+        .argParser(collect)
+        .conflicts(['keySeparator', 'json']),
+    )
+    .addOption(
+      new Option('-F, --format <string>', "split each line like rpk, as in '%p %k %v{base64}'")
+        .argParser(parseInputFormat)
+        .conflicts(['keySeparator', 'json', 'file']),
+    )
+    .addOption(
+      new Option('--encoding <name>', 'keys and values are given in this encoding')
+        .choices(ENCODINGS)
+        .conflicts(['json', 'file']),
+    )
+    .addOption(new Option('-z, --compression <codec>', 'compress the batches').choices(COMPRESSIONS))
+    .option(
+      '--schema [subject[:version]]',
+      'encode each value from JSON by a schema (default: the latest of TOPIC-value)',
+    )
+    .option('--key-schema [subject[:version]]', 'the same for keys (default: the latest of TOPIC-key)')
+    .option('--message <name>', "with --schema, the Protobuf message (default: the file's first)")
+    .action((topic: string, options: ProduceOptions) =>
+      reportingErrors(terminal, () => produceLines(topic, options, terminal)),
+    )
+}
+
+async function produceLines(topic: string, options: ProduceOptions, terminal: Terminal): Promise<void> {
+  const { input, inputRead } = terminal.streams!
+  const router = routerOf(options, terminal)
+  const leaders = new TopicLeaders(router, topic, 'producer')
+  const failing = new AbortController()
+  try {
+    const encode = await encoderOf(topic, options)
+    const given = (await recordsOfOptions(options))?.map((record) => encode?.(record) ?? record) ?? null
+    const readRecord = placingCopies(
+      encode === null ? readerOf(options) : encodingReader(readerOf(options), encode),
+      leaders,
+    )
+    await leaders.open((error) => failing.abort(error))
+    const sender = await RecordSender.start(leaders, failing, codecNamed(options.compression ?? '') ?? Codec.None)
+    // A failure ends the command also while it waits for input.
+    failing.signal.addEventListener('abort', () => input.destroy())
+    const sample = (): Amount => {
+      const read = inputRead?.() ?? null
+      const records = { done: sender.writtenCount, total: null, unit: 'records' } as const
+      return read === null ? records : { ...read, unit: 'bytes', detail: progressText(records, 0) }
+    }
+    // A user who types the input needs no progress line.
+    const isTyped = given === null && (input as { isTTY?: boolean }).isTTY === true
+    if (isTyped) terminal.writeError('each line is a record; press Ctrl-D to finish')
+    try {
+      await showingProgress(isTyped ? {} : terminal, sample, async () => {
+        try {
+          for (const record of given ?? []) sender.add(record)
+          if (given === null) await sendLines(input, new Lines(options.raw === true), sender, readRecord)
+        } finally {
+          // The records before an invalid line are still produced.
+          await sender.end()
+        }
+      })
+    } finally {
+      terminal.writeOut(`${topic}: ${sender.writtenCount} records written`)
+      const { uncertainCount } = sender
+      if (uncertainCount > 0)
+        router.notify(`${uncertainCount} more were sent and not acknowledged: they may have been written`)
+    }
+  } finally {
+    router.close()
+  }
+}
+
+async function sendLines(input: Readable, lines: Lines, sender: RecordSender, read: ReadRecord): Promise<void> {
+  const add = (line: Buffer) => {
+    try {
+      const record = read(line)
+      if (record !== null) sender.add(record)
+    } catch (error) {
+      throw new InputError(`line ${lines.number}: ${(error as Error).message}`)
+    }
+  }
+  for await (const bytes of input) {
+    for (const line of lines.take(bytes)) add(line)
+    await sender.room()
+  }
+  for (const line of lines.end()) add(line)
+}
+
+/** Resolves to null if the records come from standard input. Every file is read before anything is produced. */
+async function recordsOfOptions(options: ProduceOptions): Promise<GivenRecord[] | null> {
+  const { file: paths, key, tombstone, format } = options
+  if (tombstone && key !== undefined && format === undefined) return [{ ...commonOf(options), value: null }]
+  if (paths === undefined) return null
+  const records: GivenRecord[] = []
+  let bytesLeft = FILES_BYTES_MAX
+  for (const path of paths) {
+    const pieces: Buffer[] = []
+    try {
+      for await (const piece of createReadStream(path, { end: bytesLeft })) pieces.push(piece)
+    } catch (error) {
+      throw new InputError(`${path} cannot be read: ${(error as NodeJS.ErrnoException).code}`)
+    }
+    const value = Buffer.concat(pieces)
+    bytesLeft -= value.length
+    if (bytesLeft < 0) throw new InputError(`${path}: the files exceed ${FILES_BYTES_MAX >> 20} MiB`)
+    records.push({ ...commonOf(options), value })
+  }
+  return records
+}
+
+function commonOf({ key, encoding, partition, header = [] }: ProduceOptions) {
+  const headers: RecordHeader[] = header.map(({ name, value }) => ({ key: name, value: Buffer.from(value) }))
+  return { key: key === undefined ? null : decoded(Buffer.from(key), encoding), partition: partition ?? null, headers }
+}
+
+function readerOf(options: ProduceOptions): ReadRecord {
+  const { json, keySeparator, format, encoding, tombstone } = options
+  const common = commonOf(options)
+  const { partition, headers } = common
+  if (json) {
+    return (line) => {
+      const record = recordFromJson(line)
+      if (record === null) return null
+      return {
+        ...record,
+        ...(partition !== null && { partition, isCopy: false }),
+        headers: [...(record.headers ?? []), ...headers],
+      }
+    }
+  }
+  const recordOf = ({ value, ...fields }: LineFields): GivenRecord => {
+    if (value === undefined && !tombstone)
+      throw new InputError('--format has no %v: add --tombstone to produce tombstones')
+    return { ...common, ...fields, value: value === undefined || (tombstone && value.length === 0) ? null : value }
+  }
+  if (format !== undefined) return (line) => (line.length === 0 ? null : recordOf(format(line, encoding)))
+  if (keySeparator === undefined) return (line) => recordOf({ value: decoded(line, encoding) })
+  // A tab is hard to type in a shell, so `\t` stands for it.
+  const separator = Buffer.from(keySeparator.replaceAll('\\t', '\t'))
+  return (line) => {
+    const at = line.indexOf(separator)
+    if (at < 0 && /^[ \t]*$/.test(line.toString('latin1'))) return null
+    if (at < 0) throw new InputError(`it has no '${keySeparator}' after a key`)
+    return recordOf({
+      key: decoded(line.subarray(0, at), encoding),
+      value: decoded(line.subarray(at + separator.length), encoding),
+    })
+  }
+}
+
+/** A blank line is not JSON, and is skipped unless it stands for a tombstone. */
+function encodingReader(read: ReadRecord, encode: Encode): ReadRecord {
+  return (line) => {
+    const record = read(line)
+    return record === null || (record.value !== null && /^\s*$/.test(line.toString('latin1'))) ? null : encode(record)
+  }
+}
+
+/** A copy names a partition of the topic that it was read from, which may have more than this one. */
+function placingCopies(read: ReadRecord, leaders: TopicLeaders): ReadRecord {
+  let hasFolded = false
+  return (line) => {
+    const record = read(line)
+    if (!record?.isCopy) return record
+    const { topic, partitionCount, router } = leaders
+    // A dead letter that is copied back to its topic belongs in the partition that it came from.
+    const isReturning = letterText(record, 'topic') === topic
+    const partition = (isReturning ? letterNumber(record, 'partition') : null) ?? record.partition
+    if (partition === null) return record
+    if (partition >= partitionCount && !hasFolded) {
+      hasFolded = true
+      router.notify(`${topic} has no partition ${partition}: copies go to their partition modulo ${partitionCount}`)
+    }
+    // The records of a source partition stay together, and so in order.
+    return { ...record, partition: partition % partitionCount }
+  }
+}
+
+function parsePartition(text: string): number {
+  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('It is not a partition number.')
+  return Number(text)
+}
+
+function parseSeparator(text: string): string {
+  if (text === '') throw new InvalidArgumentError('It is empty.')
+  return text
+}
+
+/** Node has replaced the bytes of an argument that are not UTF-8. */
+function collectHeader(text: string, earlier?: readonly NamedValue[]): NamedValue[] {
+  if (text.includes('\ufffd')) throw new InvalidArgumentError('It is not UTF-8: --json takes headers of any bytes.')
+  return collectConfig(text, earlier)
+}

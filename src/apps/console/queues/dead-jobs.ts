@@ -1,0 +1,125 @@
+// Lists a share group's dead letters that have not been returned, and returns a single one.
+
+import { DEAD_LETTERS_TOPIC } from '../../../base/config/groups/dead-letter-topics.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
+import { FAILURE_CHARACTERS_MAX } from '../../../base/model/open-records.ts'
+import {
+  deadLetterTopicOf,
+  keeperOf,
+  keepRedrivePlace,
+  recordOfLetter,
+  redrivePlacesOf,
+} from '../../../client/admin/dead-letters.ts'
+import { shareOffsetsOf } from '../../../client/admin/share-groups.ts'
+import { hasCode, throwIfError } from '../../../client/client.ts'
+import { letterNumber, letterText } from '../../../client/dead-letter-headers.ts'
+import { nameOf } from '../../../client/partitions.ts'
+import type { Link } from '../broker-link.ts'
+import { BadRequest, type Body } from '../query.ts'
+import { readChosen } from '../records/chosen.ts'
+import { PartitionReader, type StoredRecord } from '../records/partition-reader.ts'
+import { Leaders } from '../records/partitions.ts'
+import type { Written } from '../records/responses.ts'
+import { writeOne } from '../records/writes.ts'
+import type { JobPage } from './job-page.ts'
+import type { Jobs } from './responses.ts'
+
+const NO_TOPIC = `The group has no dead-letter topic, so a job that is given up is dropped: set ${DEAD_LETTERS_TOPIC}.`
+
+export async function deadJobsOf(link: Link, group: string, page: JobPage): Promise<Jobs> {
+  const { cluster, registry } = link
+  const topic = await deadLetterTopicOf(cluster, group)
+  if (topic === null) return { jobs: [], next: null, problems: [NO_TOPIC] }
+  const leaders = await Leaders.of(link, topic)
+  const partitions = leaders.partitions.map((partition) => ({ topic, partition }))
+  const places = await redrivePlacesOf(cluster, group)
+  const starts = await cluster.offsets(partitions, EARLIEST)
+  const ends = await cluster.offsets(partitions, LATEST)
+  const stretches = partitions.map((each, i) => {
+    const { offset = 0, returned = [] } = places.get(nameOf(each)) ?? {}
+    const errorCode = starts[i]!.errorCode || ends[i]!.errorCode
+    return { ...each, offset: Math.max(offset, starts[i]!.offset), end: ends[i]!.offset, returned, errorCode }
+  })
+
+  return page.fill(stretches, async ({ partition, offset, end, returned, errorCode }) => {
+    throwIfError(errorCode)
+    const reader = new PartitionReader({ ...leaders.require(partition), registry }, null)
+    const next = await page.read(reader, offset, end, (letter) => {
+      if (letterText(letter, 'group') !== group || returned.includes(letter.offset)) return
+      const error = letterText(letter, 'failure') || letterText(letter, 'message')
+      page.add(topic, letter, {
+        deliveryCount: letterNumber(letter, 'delivery.count'),
+        error: error.slice(0, FAILURE_CHARACTERS_MAX),
+        origin: `${originOf(letter)}, offset ${letterText(letter, 'offset')}`.slice(0, FAILURE_CHARACTERS_MAX),
+      })
+    })
+    return next < end ? next : null
+  })
+}
+
+/** A retry reads the group's place and writes it back, so two at once would forget one another. */
+let lastRetry: Promise<unknown> = Promise.resolve()
+
+export function retryJob(link: Link, body: Body): Promise<{ value: Written; errors: [] }> {
+  const retrying = lastRetry.then(() => returnLetter(link, body))
+  lastRetry = retrying.catch(() => undefined)
+  return retrying
+}
+
+/**
+ * Appends a letter's record to the partition that it came from. The letter is marked as returned only afterwards, so a failure
+ * may double a job, and loses none.
+ */
+async function returnLetter(given: Link, body: Body): Promise<{ value: Written; errors: [] }> {
+  const link = { ...given, registry: undefined }
+  const { cluster } = link
+  const group = body.text('group')
+  const partition = body.count('partition')
+  const offset = body.count('offset')
+  if (partition === null || offset === null) throw new BadRequest('partition or offset is missing')
+  const topic = await deadLetterTopicOf(cluster, group)
+  if (topic === null) throw new BadRequest(NO_TOPIC)
+  const letter = (await readChosen(link, topic, `${partition}:${offset}`)).records[0]!
+
+  // Anybody who may write a dead letter could name another topic in it.
+  const read = await cluster.callGroupCoordinator(group, (coordinator) => shareOffsetsOf(coordinator, group))
+  const origin = read.find((each) => nameOf(each) === originOf(letter))
+  if (origin === undefined || letterText(letter, 'group') !== group) {
+    throw new BadRequest(`the letter is not from a partition that ${group} reads`)
+  }
+  const record = await recordOfLetter(letter, (original) => recordAt(link, origin, original))
+  if (record === null)
+    throw new BadRequest(`the letter has no copy of its job, and ${nameOf(origin)} no longer has that`)
+
+  const where = { topic, partition }
+  const [start] = await cluster.offsets([where], EARLIEST)
+  throwIfError(start!.errorCode)
+  const place = (await redrivePlacesOf(cluster, group)).get(nameOf(where)) ?? { offset: start!.offset, returned: [] }
+  if (offset < place.offset || place.returned.includes(offset)) throw new BadRequest('the job has been retried already')
+  const keep = (returned: readonly number[]) =>
+    cluster.callGroupCoordinator(keeperOf(group), (coordinator) =>
+      keepRedrivePlace(coordinator, group, where, { offset: place.offset, returned }),
+    )
+  // A user who may not keep the place finds out before anything is written.
+  await keep(place.returned)
+  const written = await writeOne(link, origin, record)
+  await keep([...place.returned, offset].filter((each) => each >= start!.offset)).catch((error: Error) => {
+    error.message = `the job is queued again, but stays in this list: ${error.message}`
+    throw error
+  })
+  return { value: written, errors: [] }
+}
+
+function originOf(letter: StoredRecord): string {
+  return `${letterText(letter, 'topic')}-${letterText(letter, 'partition')}`
+}
+
+async function recordAt(link: Link, { topic, partition }: { topic: string; partition: number }, offset: number) {
+  try {
+    return (await readChosen(link, topic, `${partition}:${offset}`)).records[0]
+  } catch (error) {
+    if (!hasCode(error, ErrorCode.OffsetOutOfRange)) throw error
+    return undefined
+  }
+}

@@ -1,0 +1,467 @@
+// The engine is the log, embedded in another program.
+//
+// The caller's thread is the control thread, and exchanges messages with the shards (caller-channels.ts). Shards are
+// worker threads, as a broker's are, unless everything runs on the caller's thread. The engine never ends its host
+// process.
+
+import { EventEmitter } from 'node:events'
+import type { Duplex } from 'node:stream'
+import { formatAddress } from '../../base/config/listeners.ts'
+import type { Settings } from '../../base/config/settings.ts'
+import { effectiveTopicConfig, topicConfigs, topicSettings } from '../../base/config/topic-configs.ts'
+import { asyncDispose } from '../../base/lib/async-dispose.ts'
+import { DirectoryInUseError as LockedError } from '../../base/lib/directory-lock.ts'
+import { realClock, realEnv } from '../../base/lib/real-env.ts'
+import { setImmediate } from '../../base/lib/timers.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { randomUuid } from '../../base/model/uuid.ts'
+import type { Native } from '../../base/native/contract.ts'
+import { loadNative, notePlatform } from '../../base/native/load.ts'
+import { createLog } from '../../base/observe/log.ts'
+import {
+  DirectoryInUseError,
+  EngineClosedError,
+  type EngineError,
+  InvalidTopicError,
+  LogDirectoryError,
+  LogReadError,
+  TopicNotFoundError,
+} from '../../client/log/errors.ts'
+import { watchUntilClosed } from '../../client/producer/exit-notice.ts'
+import { TopicTargets } from '../../client/producer/topic-targets.ts'
+import { PLAINTEXT } from '../../client/security.ts'
+import { type ImageCopy, type MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
+import { type EngineBroker, startForEngine } from '../../server/broker/broker.ts'
+import { ScratchDirectory } from '../../server/broker/directories/scratch-directory.ts'
+import { advertisedOf } from '../../server/broker/listeners.ts'
+import { Routes, type TopicRoute } from '../../storage/shard-storage/routes.ts'
+import { type ConnectOptions, SEND_TIMEOUT_MS } from '../node-api/connect.ts'
+import type { Consumer } from '../node-api/consumer.ts'
+import type { BatchOptions, ConsumedBatch, ConsumeOptions } from '../node-api/consuming.ts'
+import type { ConsumedRecord } from '../node-api/delivered.ts'
+import type { Job } from '../node-api/job.ts'
+import { type CloseOptions, closeTimeoutOf, type Log, type LogStats } from '../node-api/log.ts'
+import type { Handler } from '../node-api/member-options.ts'
+import { checkTopic, type RemoteLog } from '../node-api/remote-log.ts'
+import { Schemas } from '../node-api/schemas.ts'
+import type { TopicParts } from '../node-api/topic.ts'
+import type { Transaction, TransactionOptions } from '../node-api/transaction.ts'
+import type { WorkOptions } from '../node-api/working.ts'
+import { Appends } from './appends.ts'
+import { CallerChannels } from './caller-channels.ts'
+import { type ForwardOptions, forward } from './forward.ts'
+import { localLog } from './local-log.ts'
+import {
+  ENGINE_TOPIC_OPTIONS,
+  type EngineOptions,
+  type EngineSetup,
+  settingsOf,
+  setupOf,
+  type TopicOptions,
+} from './options.ts'
+import { REPAIR_POLL_MS, Reads } from './reads.ts'
+import { type Durability, TopicLog } from './topic-log.ts'
+
+/** The events of an engine, with their arguments. */
+export interface EngineEvents {
+  /** The directory has failed. The `LogDirectoryError` is emitted once, and only if there is a listener. */
+  error: [EngineError]
+}
+
+/** The records of one partition that the disk has lost. */
+export interface LostRecords {
+  /** The topic's name. */
+  readonly topic: string
+  /** The partition's number. */
+  readonly partition: number
+  /** Each has the offsets from `from` up to, but without, `to`. */
+  readonly holes: readonly {
+    /** The first lost offset. */
+    readonly from: number
+    /** The offset after the last lost one. */
+    readonly to: number
+  }[]
+}
+
+/**
+ * A log engine in this process.
+ *
+ * ```ts
+ * import { Engine } from 'millrace'
+ *
+ * const engine = await Engine.open({ dir: './events' })
+ * const log = await engine.topic('events', { partitions: 4, durability: 'os' })
+ * while (!log.append(0, { value: 'hello' })) await engine.ready()
+ * await log.flush()
+ * for await (const batch of log.read(0)) for (const record of batch) console.log(`${record.value}`)
+ * await engine.close()
+ * ```
+ *
+ * It emits one `error` event, a `LogDirectoryError`, when its directory fails (if someone listens; the host is never ended);
+ * every call rejects with it from then on, and what was pending does. It keeps the process alive until it is closed.
+ */
+export class Engine extends EventEmitter<EngineEvents> implements Log {
+  readonly #setup: EngineSetup
+  readonly #scratch: ScratchDirectory | null
+  readonly #settings: Settings
+  readonly #env = realEnv()
+  readonly #native: Native = loadNative()
+  readonly #image = new MetadataImage()
+  readonly #logs = new WeakMap<TopicRoute, { readonly parts: TopicParts; readonly log: TopicLog }>()
+  #routes = new Routes(1)
+  #broker!: EngineBroker
+  #caller!: CallerChannels
+  #appends!: Appends
+  #reads!: Reads
+  #unwatch!: () => void
+  #schemas: Schemas
+  /** It is made for the first group or transaction. */
+  #client: RemoteLog | null = null
+  #failure: EngineError | null = null
+  #hasFailed = false
+  #closed: Promise<void> | null = null
+
+  private constructor(settings: Settings, setup: EngineSetup, scratch: ScratchDirectory | null) {
+    super()
+    this.#settings = settings
+    this.#setup = setup
+    this.#scratch = scratch
+    this.#schemas = new Schemas(setup.registry, PLAINTEXT)
+  }
+
+  /**
+   * Opens the directory, and recovers it after a crash. Rejects with a `DirectoryInUseError` if it is open already, a
+   * `LogDirectoryError` if it can't be opened, or a `SettingsError` that names every invalid setting.
+   */
+  static async open(options: EngineOptions): Promise<Engine> {
+    const setup = setupOf(options)
+    notePlatform()
+    const scratch = setup.memory ? await ScratchDirectory.make(true) : null
+    try {
+      const settings = settingsOf(options, setup, scratch?.path ?? options.dir!)
+      scratch?.requireRoom(settings, setup.shards || 1)
+      const engine = new Engine(settings, setup, scratch)
+      await engine.#start()
+      return engine
+    } catch (error) {
+      await scratch?.remove()
+      throw error
+    }
+  }
+
+  /** The `host:port` of the first of `listeners`, or null without them. */
+  get bootstrap(): string | null {
+    const [listener] = advertisedOf(this.#settings, this.#broker.listeners)
+    return listener === undefined ? null : formatAddress(listener)
+  }
+
+  /** The URL of the engine's own schema registry, or null. It is the default of `registry`. */
+  get schemaRegistryUrl(): string | null {
+    return this.#broker.schemaRegistryUrl
+  }
+
+  /**
+   * Returns the topic of this name, and creates it if needed. Rejects with an `InvalidTopicError` if it can't be
+   * created, or if it exists with other partitions or another durability than the options name.
+   */
+  async topic<Value = Uint8Array | string>(name: string, options: TopicOptions = {}): Promise<TopicLog<Value>> {
+    this.#check()
+    checkTopic('engine.topic', name, options, ENGINE_TOPIC_OPTIONS)
+    if (isInternalTopic(name)) throw new InvalidTopicError(`${name} is an internal topic`)
+    const encode = options.schema ? await this.#schemas.encoderOf(name, options.schema) : null
+    if (this.#routes.topicByName(name) === undefined) await this.#create(name, options)
+    const route = this.#routes.topicByName(name)
+    if (route === undefined) throw new TopicNotFoundError(`${name} was deleted`)
+    const { partitions = route.partitions.length, durability } = options
+    if (partitions !== route.partitions.length) {
+      throw new InvalidTopicError(`${name} has ${route.partitions.length} partitions, not ${partitions}`)
+    }
+    const { log, parts } = this.#logs.get(route) ?? this.#open(route)
+    if (durability !== undefined && durability !== log.durability) {
+      throw new InvalidTopicError(`the durability of ${name} is ${log.durability}, not ${durability}`)
+    }
+    return encode === null
+      ? (log as unknown as TopicLog<Value>)
+      : new TopicLog({ ...parts, encode }, () => log.durability)
+  }
+
+  consume<Value = Buffer>(options: ConsumeOptions, handler: Handler<ConsumedRecord<Value>>): Consumer {
+    return this.#local.consume(options, handler)
+  }
+
+  consumeBatches<Value = Buffer>(options: BatchOptions, handler: Handler<ConsumedBatch<Value>>): Consumer {
+    return this.#local.consumeBatches(options, handler)
+  }
+
+  work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
+    return this.#local.work(options, handler)
+  }
+
+  async transaction<Result>(
+    id: string,
+    body: (tx: Transaction) => Result | Promise<Result>,
+    options?: TransactionOptions,
+  ): Promise<Result> {
+    return this.#local.transaction(id, body, options)
+  }
+
+  /**
+   * Copies a topic's records to a cluster, at least once, and resumes after outages and restarts. Given the options of
+   * `connect`, it also begins while the cluster is down. A record that the cluster refuses for what it is gets passed, and
+   * counted as given up.
+   */
+  forward(topic: string, remote: Log | ConnectOptions, options: ForwardOptions = {}): Consumer {
+    if (remote === this && (options?.to ?? topic) === topic)
+      throw new TypeError(`${topic} cannot be forwarded to itself`)
+    return forward(this, topic, remote, options, this.#setup.onNotice)
+  }
+
+  /** @internal */
+  openConnection(): Duplex {
+    this.#check()
+    return this.#broker.connect()
+  }
+
+  /** Returns the names of all topics but the internal ones. */
+  topics(): string[] {
+    return [...this.#routes.topics()].filter(({ isInternal }) => !isInternal).map(({ image }) => image.name)
+  }
+
+  /** Deletes the topic and its records. Rejects with a `TopicNotFoundError` if there is none. */
+  async deleteTopic(name: string): Promise<void> {
+    this.#check()
+    const [deleted] = await this.#submit('delete-topics', { topics: [{ name, topicId: null }] })
+    const error = deleted?.error ?? null
+    if (error?.code === ErrorCode.UnknownTopicOrPartition) throw new TopicNotFoundError(`there is no topic ${name}`)
+    if (error !== null) throw new InvalidTopicError(error.message)
+  }
+
+  /**
+   * Gives up the records that the disk has lost, so that reads go on after them. Resolves to what was given up, and with
+   * `dryRun` to what would be. It waits for the repairs that are under way. It rejects with a `LogReadError` if a partition
+   * stays damaged, after it has given up the losses of the others.
+   */
+  async acceptLoss({ dryRun = false }: { readonly dryRun?: boolean } = {}): Promise<LostRecords[]> {
+    this.#check()
+    let { replicas } = await this.#broker.losses.damage(true)
+    while (replicas.some(({ state, problem }) => state === 'repairing' && problem === null)) {
+      await realClock.sleep(REPAIR_POLL_MS)
+      this.#check()
+      replicas = (await this.#broker.losses.damage(true)).replicas
+    }
+    const lost = replicas.filter(({ state }) => state === 'lost')
+    const refusals = dryRun ? [] : await this.#broker.losses.acceptLosses(lost)
+    for (const replica of replicas) {
+      const reason = replica.state === 'lost' ? refusals[lost.indexOf(replica)] : replica.problem
+      if (reason) throw new LogReadError(`${replica.topic}-${replica.partition} stays damaged: ${reason}`)
+    }
+    return lost.map(({ topic, partition, holes }) => ({ topic, partition, holes }))
+  }
+
+  /** Returns the counters of the records that were appended or sent. */
+  stats(): LogStats {
+    const { acknowledgedCount, failedCount, pendingCount } = this.#appends.accumulator
+    const { acknowledged = 0, failed = 0, pending = 0 } = this.#client?.stats() ?? {}
+    return {
+      acknowledged: acknowledged + acknowledgedCount,
+      failed: failed + failedCount,
+      pending: pending + pendingCount,
+    }
+  }
+
+  /** Resolves when there is room for records again, after `append` has returned false. */
+  async ready(): Promise<void> {
+    await this.#appends.accumulator.room()
+    if (this.#client !== null && this.#closed === null) await this.#client.ready()
+  }
+
+  /**
+   * Closes the consumers, writes and fsyncs all appended records, and then releases the directory. Later calls reject with an
+   * `EngineClosedError`. It is safe to call this twice, and after a failure. Rejects with a `LogDirectoryError` if the
+   * directory fails meanwhile; the next opening then recovers all acknowledged records. It also rejects if an `append` has failed
+   * that no `flush` has reported. A time limit applies to consumers and transactions, and not to the writing.
+   */
+  close(options?: CloseOptions): Promise<void> {
+    closeTimeoutOf(options)
+    // A later call may bring a shorter limit. The first call has the client's result.
+    if (this.#closed !== null) this.#client?.close(options).catch(() => undefined)
+    this.#closed ??= this.#close(options)
+    return this.#closed
+  }
+
+  /** Closes the engine at the end of a block with `await using engine = await Engine.open(…)`. */
+  [asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  get #local(): RemoteLog {
+    this.#check()
+    const { arenaBytes: memoryBytes, onNotice } = this.#setup
+    this.#client ??= localLog(() => this.openConnection(), {
+      schemas: this.#schemas,
+      memoryBytes,
+      sendTimeoutMs: SEND_TIMEOUT_MS,
+      onNotice,
+      engineAccumulator: this.#appends.accumulator,
+    })
+    return this.#client
+  }
+
+  async #start(): Promise<void> {
+    const { arenaBytes, shards, hasListeners, registry } = this.#setup
+    const log = createLog({ level: this.#settings['millrace.log.level'], thread: 'main' })
+    // The stand-in has no doorbell between threads.
+    const where = shards === 0 || this.#native.kind === 'stand-in' ? 'here' : 'workers'
+    this.#routes = new Routes(where === 'here' ? 1 : shards)
+    this.#image.listen({
+      topicCreated: (topic) => this.#routes.addTopic(topic),
+      partitionAdded: (topic, partition) => void this.#routes.addPartition(topic, partition),
+      topicDeleted: (topic) => void this.#routes.removeTopic(topic),
+    })
+    const onImage = (copy: ImageCopy) => this.#image.begin(copy)
+    const onMetadata = (batch: MetadataBatch) => this.#image.apply(batch)
+    try {
+      this.#broker = await startForEngine(this.#settings, log, where, { arenaBytes, hasListeners, onImage, onMetadata })
+    } catch (error) {
+      throw asOpenError(error as Error)
+    }
+    const metadataVersion = () => this.#image.version
+    this.#caller = new CallerChannels({
+      native: this.#native,
+      shared: this.#broker.shared,
+      metadataVersion,
+      onTick: () => this.#appends.onTick(),
+      onFailure: (error) => this.#fail(error),
+    })
+    const { crc32c } = this.#native
+    this.#appends = new Appends({ ...this.#setup, caller: this.#caller, crc32c, metadataVersion })
+    this.#unwatch = watchUntilClosed(this.#appends.accumulator)
+    this.#reads = new Reads(this.#caller, crc32c)
+    if (registry.length === 0 && this.schemaRegistryUrl !== null)
+      this.#schemas = new Schemas([this.schemaRegistryUrl], PLAINTEXT)
+    this.#broker.failed.then((error) => this.#fail(error))
+  }
+
+  /** Each topic has one set of open batches, which keeps the order of its records. */
+  #open(route: TopicRoute) {
+    const { name } = route.image
+    const server = (property: string) => this.#settings.given[property]
+    const configs = () => this.#image.configs.ofTopic(name)
+    // A client of the listeners may change the durability.
+    let known = { version: Number.NaN, isOs: false }
+    const durability = (): Durability => {
+      const { version } = this.#image
+      if (version !== known.version)
+        known = {
+          version,
+          isOs: effectiveTopicConfig(topicConfigs.get('millrace.durability')!, configs(), server).value === 'os',
+        }
+      return known.isOs ? 'os' : 'durable'
+    }
+    const targets = new TopicTargets(this.#appends.accumulator, {
+      name,
+      // A batch needs contiguous memory, which a fragmented arena must still have.
+      batchBytesMax: Math.min(topicSettings(configs(), server).maxMessageBytes, this.#setup.arenaBytes / 2),
+      partitionCount: () => route.partitions.length,
+      hasLeader: () => true,
+      // With acks=all the shard responds after the fsync, and with acks=1 after the write.
+      sinkOf: (partition) => this.#appends.sinkOf(route.partitions[partition]!, () => (durability() === 'os' ? 1 : -1)),
+    })
+    const parts: TopicParts = {
+      targets,
+      encode: null,
+      decode: (record) => this.#schemas.decode(name, record),
+      readsOf: (target, isolation) =>
+        isolation === 'read_uncommitted'
+          ? this.#reads.of(route.partitions[target.partition]!, target)
+          : this.#local.partsOf(name).then(({ readsOf }) => readsOf(target, isolation)),
+    }
+    const opened = { parts, log: new TopicLog(parts, durability) }
+    this.#logs.set(route, opened)
+    return opened
+  }
+
+  async #create(name: string, { partitions = 1, durability = 'durable', config = {} }: TopicOptions): Promise<void> {
+    const configs = Object.entries({ ...config, 'millrace.durability': durability })
+    const topic = {
+      name,
+      topicId: randomUuid((count) => this.#env.random.bytes(count)),
+      partitionCount: partitions,
+      replicationFactor: 1,
+      assignments: [],
+      configs: configs.map(([key, value]) => ({ name: key, value: `${value}` })),
+    }
+    const [created] = await this.#submit('create-topics', { topics: [topic], validateOnly: false })
+    const error = created?.error ?? null
+    if (error !== null && error.code !== ErrorCode.TopicAlreadyExists) throw new InvalidTopicError(error.message)
+  }
+
+  #submit: EngineBroker['submit'] = async (type, command) => {
+    try {
+      return await this.#broker.submit(type, command)
+    } catch (error) {
+      throw this.#failure ?? asDirectoryError(error as Error)
+    }
+  }
+
+  async #close(options: CloseOptions | undefined): Promise<void> {
+    try {
+      // The last handlers may still append.
+      if (this.#client !== null) await this.#client.close(options)
+    } finally {
+      await this.#shutDown().finally(() => this.#scratch?.remove())
+    }
+  }
+
+  async #shutDown(): Promise<void> {
+    const [appends, reads] = [this.#appends, this.#reads]
+    const closing = new EngineClosedError()
+    this.#failure ??= closing
+    appends.accumulator.refuse(closing)
+    // The shards respond to all requests in flight. Only readers that wait for new records are rejected.
+    if (!this.#hasFailed) await Promise.race([appends.accumulator.settled(), this.#broker.failed])
+    await reads.settle(closing)
+    appends.fail(closing)
+    this.#caller.fail(closing)
+    try {
+      if (this.#hasFailed) await this.#broker.abandon()
+      else await this.#broker.shutDown()
+    } catch (error) {
+      throw asDirectoryError(error as Error)
+    } finally {
+      this.#caller.close()
+      this.#unwatch()
+    }
+    // The failure of the directory has been reported by every call since.
+    const { unreported } = appends.accumulator
+    if (unreported !== null && !this.#hasFailed) throw unreported
+  }
+
+  #check(): void {
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  #fail(error: Error): void {
+    if (this.#hasFailed) return
+    this.#hasFailed = true
+    const failure = asDirectoryError(error)
+    this.#failure ??= failure
+    this.#appends.fail(failure)
+    this.#client?.abort(failure)
+    this.#caller.fail(failure)
+    // The event is emitted outside the tick. Without a listener, an `error` event would end the host process.
+    setImmediate(() => {
+      if (this.listenerCount('error') > 0) this.emit('error', failure)
+    })
+  }
+}
+
+function asOpenError(error: Error): EngineError {
+  if (error instanceof LockedError) return new DirectoryInUseError(error.message, { cause: error })
+  return asDirectoryError(error)
+}
+
+function asDirectoryError(error: Error): LogDirectoryError {
+  return new LogDirectoryError(error.message, { cause: error })
+}

@@ -1,0 +1,218 @@
+// The read side of the engine. A shard responds to a fetch with a table of slices, in arenas and in segment files. The
+// bytes are copied out, and the holds are released at once.
+//
+// Owner: the calling thread.
+import { read as readDescriptor } from 'node:fs'
+import { promisify } from 'node:util'
+import type { Crc32c } from '../../base/lib/crc32c.ts'
+import { fromWords } from '../../base/lib/int64.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../../base/memory/slices.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { LATEST, verifyMark } from '../../base/model/offset-marks.ts'
+import { type EngineError, LogReadError, readError } from '../../client/log/errors.ts'
+import { batchesOf } from '../../client/log/log-batch.ts'
+import type { AppendTarget } from '../../client/producer/batch.ts'
+import { plausiblePartOf } from '../../client/suspect-batches.ts'
+import { FetchMessage, FetchResponseMessage } from '../../server/shard/cross-shard/messages/fetch.ts'
+import { OwnerCallMessage, OwnerResultMessage } from '../../server/shard/cross-shard/messages/owner-call.ts'
+import { HIGH_WATERMARK } from '../../storage/log/read/commit-limit.ts'
+import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
+import type { PartitionReads } from '../node-api/partition-reads.ts'
+import type { CallerChannels } from './caller-channels.ts'
+
+const NO_EPOCH = -1
+/** A fetch is retried after this backoff if the shard had no memory for the response. */
+const MEMORY_RETRY_MS = 5
+
+/** A read waits this long for a repair. A disk needs 18 MB/s to read and write a segment of 1 GiB in that time. */
+const REPAIR_MS_MAX = 120_000
+export const REPAIR_POLL_MS = 50
+const LOST = 'CORRUPT_MESSAGE'
+
+/** A partition to read from. */
+interface ReadTarget {
+  readonly route: PartitionRoute
+  readonly name: string
+}
+
+interface Fetched {
+  /**
+   * Whole batches, the first of which holds the offset. It is empty at the log's end, or if the shard had no memory for
+   * a response.
+   */
+  readonly bytes: Buffer
+  readonly highWatermark: number
+}
+
+export class Reads {
+  readonly #caller: CallerChannels
+  readonly #crc32c: Crc32c
+  readonly #inFlight = new Set<Promise<unknown>>()
+  #failure: EngineError | null = null
+
+  constructor(caller: CallerChannels, crc32c: Crc32c) {
+    this.#crc32c = crc32c
+    this.#caller = caller
+  }
+
+  of(route: PartitionRoute, appended: AppendTarget): PartitionReads {
+    const target = { route, name: appended.name }
+    // A reader that has reached the end waits before it fetches again.
+    let endOffset = Number.NaN
+    return {
+      // The end includes acknowledged records that are not yet below the high watermark, for which a read then waits.
+      offsetAt: async (timestamp) =>
+        Math.max(timestamp === LATEST ? appended.acknowledgedOffset : -1, await this.#offsetFor(target, timestamp)),
+      fetch: async (offset, bytesMax, signal) => {
+        if (offset >= endOffset) await this.#grown(target, endOffset, signal)
+        if (signal?.aborted) return { batches: [], nextOffset: offset }
+        const { highWatermark, ...found } = await this.#read(target, offset, bytesMax).catch((error) =>
+          this.#readAtDamage(error, target, offset, signal),
+        )
+        endOffset = highWatermark
+        return found
+      },
+      close() {},
+    }
+  }
+
+  async #read(target: ReadTarget, offset: number, bytesMax: number) {
+    const { bytes, highWatermark } = await this.#track(() => this.#fetch(target, offset, bytesMax))
+    if (bytes.length === 0 && offset < highWatermark) await realClock.sleep(MEMORY_RETRY_MS)
+    const length = await this.#plausibleLength(target, bytes, offset)
+    return { highWatermark, ...batchesOf(bytes.subarray(0, length), offset, this.#crc32c, target.name) }
+  }
+
+  /** Has the shard check a batch whose base offset is in doubt. Rejects if the first batch is damaged. */
+  async #plausibleLength(target: ReadTarget, bytes: Uint8Array, offset: number): Promise<number> {
+    const { length, suspectOffset } = plausiblePartOf(bytes, offset, false)
+    if (suspectOffset === null) return length
+    const readableOffset = await this.#offsetFor(target, verifyMark(suspectOffset)).catch(() => null)
+    if (length > 0) return length
+    if (readableOffset !== offset) throw new LogReadError(`${target.name}: the batch at offset ${offset} is corrupt`)
+    return plausiblePartOf(bytes, offset, true).length
+  }
+
+  /**
+   * Reads the intact batches before the damage one by one. At the damage it has the shard check its files, and waits for
+   * their repair. It rejects if the records are lost, or if the shard finds them intact.
+   */
+  async #readAtDamage(first: Error, target: ReadTarget, offset: number, signal: AbortSignal | undefined) {
+    const untilMs = realClock.nowMs() + REPAIR_MS_MAX
+    for (let error = first, attempts = 0; ; attempts++) {
+      if (!(error instanceof LogReadError) || error.cause === LOST || signal?.aborted || realClock.nowMs() > untilMs)
+        throw error
+      if (attempts > 0) {
+        const readable = await this.#offsetFor(target, verifyMark(offset)).catch(() => null)
+        if (readable === offset) return this.#read(target, offset, 1)
+        await realClock.sleep(REPAIR_POLL_MS)
+      }
+      try {
+        return await this.#read(target, offset, 1)
+      } catch (next) {
+        error = next as Error
+      }
+    }
+  }
+
+  /**
+   * Resolves when records may be read beyond `highWatermark`, when the partition is gone, or when the signal aborts.
+   */
+  async #grown({ route }: ReadTarget, highWatermark: number, signal: AbortSignal | undefined): Promise<void> {
+    if (signal?.aborted) return
+    if (this.#failure !== null) throw this.#failure
+    const { changed, cancel } = this.#caller.watch(route.shard, route.handle, highWatermark)
+    signal?.addEventListener('abort', cancel)
+    try {
+      await changed
+    } finally {
+      signal?.removeEventListener('abort', cancel)
+    }
+  }
+
+  /** Rejects new reads, and resolves when those in flight are done. */
+  async settle(reason: EngineError): Promise<void> {
+    this.#failure ??= reason
+    await Promise.allSettled(this.#inFlight)
+  }
+
+  async #fetch({ route, name }: ReadTarget, offset: number, bytesMax: number): Promise<Fetched> {
+    const request = new FetchMessage()
+    request.handle = route.handle
+    request.fetchOffset = offset
+    request.bytesMax = bytesMax
+    request.currentLeaderEpoch = request.lastFetchedEpoch = NO_EPOCH
+    request.supportsZstd = true
+    const response = await this.#caller.request(route.shard, request, new FetchResponseMessage())
+    if (response.error === ErrorCode.CorruptMessage) {
+      throw new LogReadError(`${name}: the disk has lost the records at offset ${offset}. See engine.acceptLoss`, {
+        cause: LOST,
+      })
+    }
+    if (response.error !== ErrorCode.None) throw readError(response.error, name, offset)
+    const { highWatermark, tableOffset, rows, byteLength } = response
+    // The bytes get memory of their own, since the caller may keep them.
+    const bytes = Buffer.allocUnsafeSlow(byteLength)
+    if (rows === 0) return { bytes, highWatermark }
+    const { arenas, holds } = this.#caller
+    try {
+      await this.#copy(bytes, route.shard, tableOffset, rows)
+    } catch (cause) {
+      throw new LogReadError(`${name}: a read of its segment failed`, { cause })
+    } finally {
+      releaseSlices(arenas, holds, route.shard, tableOffset, rows)
+    }
+    return { bytes, highWatermark }
+  }
+
+  async #copy(into: Buffer, shard: number, tableOffset: number, rows: number): Promise<void> {
+    const { arenas } = this.#caller
+    const words = arenas[shard]!.words
+    let position = 0
+    for (let i = 0, row = tableOffset >> 2; i < rows; i++, row += SLICE_ROW_WORDS) {
+      if (words[row] === SLICE_MEMORY) {
+        const [offset, length] = [words[row + 2]!, words[row + 3]!]
+        into.set(arenas[words[row + 1]!]!.bytes.subarray(offset, offset + length), position)
+        position += length
+      } else {
+        const length = words[row + 4]!
+        const part = into.subarray(position, position + length)
+        await readWhole(words[row + 1]!, part, fromWords(words[row + 2]!, words[row + 3]!))
+        position += length
+      }
+    }
+  }
+
+  async #offsetFor({ route, name }: ReadTarget, timestamp: number): Promise<number> {
+    const request = new OwnerCallMessage<'offsetFor'>()
+    request.handle = route.handle
+    request.method = 'offsetFor'
+    request.argument = { timestamp, currentLeaderEpoch: NO_EPOCH, isolation: HIGH_WATERMARK, timeoutMs: 0 }
+    const { result } = await this.#track(() =>
+      this.#caller.request(route.shard, request, new OwnerResultMessage<'offsetFor'>()),
+    )
+    if (result.error !== ErrorCode.None) throw readError(result.error, name, timestamp)
+    return result.offset
+  }
+
+  #track<Result>(begin: () => Promise<Result>): Promise<Result> {
+    if (this.#failure !== null) return Promise.reject(this.#failure)
+    const work = begin()
+    this.#inFlight.add(work)
+    const forget = () => this.#inFlight.delete(work)
+    work.then(forget, forget)
+    return work
+  }
+}
+
+const readSome = promisify(readDescriptor)
+
+/** The descriptor is a segment's, held for us: the shard does not close it meanwhile. */
+async function readWhole(descriptor: number, into: Buffer, position: number): Promise<void> {
+  for (let done = 0; done < into.length; ) {
+    const { bytesRead } = await readSome(descriptor, into, done, into.length - done, position + done)
+    if (bytesRead === 0) throw new Error(`the segment ends before ${position + into.length}`)
+    done += bytesRead
+  }
+}

@@ -1,0 +1,17 @@
+// The exports of `millrace/client`.
+export * as apis from '../../client/apis.ts'
+export { Client, type ClientOptions, RefusedError } from '../../client/client.ts'
+export { type Address, AuthenticationError, ConnectionError } from '../../client/connection.ts'
+export {
+  type FetchedRecord,
+  fetchRecords,
+  produceRecords,
+  type RecordHeader,
+  type RecordToProduce,
+} from '../../client/records.ts'
+export type { ClientTlsOptions, PasswordLogin, TokenLogin } from '../../client/security.ts'
+export type { Admin } from './admin/admin.ts'
+export type * from './admin/shapes.ts'
+export { type ConnectOptions, connect } from './connect.ts'
+export type { RemoteLog, RemoteTopicOptions } from './remote-log.ts'
+export * from './shared-exports.ts'

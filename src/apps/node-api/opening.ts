@@ -1,0 +1,117 @@
+// Finds and creates topics, and sets a group's configs, while brokers may be failing over.
+
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { configsOf, type NamedValue, type Resource, setConfigs } from '../../client/admin/configs.ts'
+import { createTopic, type NewTopic } from '../../client/admin/topics.ts'
+import { type Client, hasCode, throwIfError } from '../../client/client.ts'
+import { InvalidTopicError, TopicNotFoundError, UnsupportedError } from '../../client/log/errors.ts'
+import { metadataOf, NO_LEADER } from '../../client/routing/metadata.ts'
+import {
+  Failures,
+  ignoreTransient,
+  isTransient,
+  mayPass,
+  RETRY_TIMEOUT_MS,
+  retrying,
+} from '../../client/routing/retries.ts'
+import type { Router } from '../../client/routing/router.ts'
+import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
+
+const PROPAGATION_MS = 5000
+
+export type GivenConfigs = Readonly<Record<string, string | number | boolean>>
+
+export function namedValues(configs: GivenConfigs): NamedValue[] {
+  return Object.entries(configs).map(([name, value]) => ({ name, value: `${value}` }))
+}
+
+export class Opening {
+  readonly #router: Router
+  readonly #signal: AbortSignal
+  readonly #timeoutMs: number
+  #turn = 0
+
+  constructor(router: Router, signal: AbortSignal, timeoutMs = RETRY_TIMEOUT_MS) {
+    this.#router = router
+    this.#signal = signal
+    this.#timeoutMs = timeoutMs
+  }
+
+  async leadersOf(
+    topic: string,
+    role: 'producer' | 'consumer',
+    onLost: (error: unknown) => void,
+  ): Promise<TopicLeaders> {
+    const leaders = new TopicLeaders(this.#router, topic, role)
+    await this.retry(topic, () => {
+      // A program may consume a topic in the turn in which it has created it.
+      return leaders.open(onLost, true).catch((cause) => {
+        if (hasCode(cause, ErrorCode.UnknownTopicOrPartition))
+          throw new TopicNotFoundError(`there is no topic ${topic}`)
+        throw hasCode(cause, ErrorCode.InvalidTopicException) ? new InvalidTopicError(cause.message, { cause }) : cause
+      })
+    })
+    return leaders
+  }
+
+  /** A topic that exists needs no right to create it. */
+  createIfMissing(topic: string, options: NewTopic): Promise<void> {
+    return this.#atAny(topic, async (broker) => {
+      if ((await metadataOf(broker, [topic])).topics[0]?.errorCode !== ErrorCode.UnknownTopicOrPartition) return
+      const { errorCode = ErrorCode.None, errors } = await createTopic(broker, topic, options)
+      if (mayPass(errorCode)) throwIfError(errorCode)
+      if (errors.length > 0 && errorCode !== ErrorCode.TopicAlreadyExists) throw new InvalidTopicError(errors.join())
+      this.#router.createdTopics.add(topic)
+    })
+  }
+
+  topicConfigs(topic: string): Promise<Map<string, string | null>> {
+    return this.#atAny(topic, (broker) => describe(broker, { topic }))
+  }
+
+  groupConfigs(group: string): Promise<Map<string, string | null>> {
+    return this.#atAny(`group ${group}`, (broker) => describe(broker, { group }))
+  }
+
+  /** Resolves when the topics' leaders have the configs, because a group's first fetch decides where it begins. */
+  async configureGroup(group: string, configs: GivenConfigs, topics: readonly TopicLeaders[]): Promise<void> {
+    const wanted = namedValues(configs)
+    const hasAll = async (broker: Client) => {
+      const found = await describe(broker, { group })
+      return wanted.every(({ name, value }) => found.get(name) === value)
+    }
+    await this.#atAny(`group ${group}`, async (broker) => {
+      if (await hasAll(broker)) return
+      const { errors, errorCode = ErrorCode.None } = await setConfigs(broker, { group }, wanted)
+      if (mayPass(errorCode)) throwIfError(errorCode)
+      if (errors.length > 0) throw new UnsupportedError(`group ${errors.join()}`)
+    })
+    const leaderIds = new Set(
+      topics.flatMap((leaders) =>
+        Array.from({ length: leaders.partitionCount }, (_, i) => leaders.leadershipOf(i).leaderId),
+      ),
+    )
+    leaderIds.delete(NO_LEADER)
+    const policy = {
+      timeoutMs: PROPAGATION_MS,
+      mayRetry: (error: unknown) => isTransient(error) && !this.#signal.aborted,
+    }
+    const check = async (leader: Client) => (await hasAll(leader)) || throwIfError(ErrorCode.RequestTimedOut)
+    for (const id of leaderIds)
+      await retrying(policy, () => topics[0]!.atLeader(id, check, 'any')).catch(ignoreTransient)
+  }
+
+  retry<Result>(subject: string, attempt: () => Promise<Result>): Promise<Result> {
+    return new Failures(subject, this.#router.notify, this.#timeoutMs).retry(this.#signal, attempt)
+  }
+
+  #atAny<Result>(subject: string, send: (broker: Client) => Promise<Result>): Promise<Result> {
+    return this.retry(subject, () => this.#router.atAny(this.#turn++, send))
+  }
+}
+
+async function describe(broker: Client, resource: Resource): Promise<Map<string, string | null>> {
+  const [result] = await configsOf(broker, [resource], null)
+  throwIfError(result!.errorCode, result!.errorMessage)
+  return new Map(result!.configs.map(({ name, value }) => [name, value]))
+}

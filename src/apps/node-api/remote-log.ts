@@ -1,0 +1,300 @@
+// A `Log` behind Kafka's protocol: a cluster, or the engine's own shards for its groups and transactions.
+
+import { checkOptions, checkWholeNumber } from '../../base/config/options.ts'
+import { asyncDispose } from '../../base/lib/async-dispose.ts'
+import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
+import { untilAborted } from '../../base/lib/until-aborted.ts'
+import { Codec } from '../../base/model/codec.ts'
+import {
+  EngineClosedError,
+  type EngineError,
+  HandlerTimeoutError,
+  InvalidTopicError,
+  inDoubt,
+  SendTimeoutError,
+  TransactionError,
+  withUnstored,
+} from '../../client/log/errors.ts'
+import type { Accumulator } from '../../client/producer/accumulator.ts'
+import { watchUntilClosed } from '../../client/producer/exit-notice.ts'
+import { IdempotentIdentity } from '../../client/producer/identity.ts'
+import { accumulatorWithin, Sender, type SenderOptions } from '../../client/producer/sender.ts'
+import type { SecuredAddress } from '../../client/routing/connect.ts'
+import type { Dial } from '../../client/routing/connections.ts'
+import { metadataOf } from '../../client/routing/metadata.ts'
+import { Router } from '../../client/routing/router.ts'
+import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
+import { PLAINTEXT } from '../../client/security.ts'
+import { Admin } from './admin/admin.ts'
+import type { Consumer, ConsumerContext } from './consumer.ts'
+import { type BatchOptions, type ConsumedBatch, type ConsumeOptions, consume, consumeBatches } from './consuming.ts'
+import type { ConsumedRecord } from './delivered.ts'
+import type { Job } from './job.ts'
+import { type CloseOptions, closeTimeoutOf, type Log, type LogStats, type LogTopicOptions } from './log.ts'
+import type { Handler } from './member-options.ts'
+import { namedValues, Opening } from './opening.ts'
+import { LeaderReads } from './partition-reads.ts'
+import { Schemas } from './schemas.ts'
+import { Topic, type TopicParts } from './topic.ts'
+import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
+import { type WorkOptions, work } from './working.ts'
+
+/** The options of a topic in a cluster. With none of `partitions`, `replicas` and `config`, the brokers decide whether to create it. */
+export interface RemoteTopicOptions extends LogTopicOptions {
+  /** The replication factor of a new topic. The default is the brokers'. */
+  readonly replicas?: number
+}
+
+/** @internal */
+export interface RemoteSettings {
+  readonly bootstrap: readonly SecuredAddress[]
+  readonly dial: Dial
+  readonly clientId: string
+  readonly schemas?: Schemas
+  readonly memoryBytes: number
+  readonly sendTimeoutMs: number
+  readonly codec?: number
+  readonly onNotice?: ((message: string) => void) | undefined
+  readonly beforeJoin?: ConsumerContext['beforeJoin']
+  /** The engine appends through this one, and not through its client. */
+  readonly engineAccumulator?: Accumulator
+}
+
+/** @internal */
+export const TOPIC_OPTIONS = { partitions: null, config: ['object'], schema: ['boolean', 'object'] } as const
+const TRANSACTIONAL_IDS_MAX = 1000
+const CLOSED = 'the log is closed'
+
+/** A connection to a cluster of millrace or Apache Kafka; `connect` makes it. It keeps the process alive until it is closed. */
+export class RemoteLog implements Log {
+  /** Manages the cluster's topics, configs, groups and offsets. */
+  readonly admin: Admin
+  /** @internal */
+  readonly opening: Opening
+  readonly #context: ConsumerContext
+  readonly #sending: SenderOptions
+  readonly #sender: Sender
+  readonly #leaders = new Map<string, Promise<TopicLeaders>>()
+  readonly #producers = new Map<string, TransactionalProducer>()
+  readonly #unwatch: () => void
+  /** It is aborted when the time limit of `close` has passed. */
+  readonly #overdue = new AbortController()
+  #closed: Promise<void> | null = null
+
+  /** @internal */
+  constructor(settings: RemoteSettings) {
+    const { bootstrap, dial, clientId, memoryBytes, sendTimeoutMs, beforeJoin } = settings
+    const { codec = Codec.None, onNotice = warn, schemas = new Schemas([], PLAINTEXT) } = settings
+    const notify = harmless(onNotice)
+    const router = new Router(bootstrap, {
+      clientId,
+      notify,
+      dial,
+      closedMessage: CLOSED,
+      isService: true,
+      checksCluster: true,
+    })
+    // Fetched records have their own half, so that they cannot keep a handler from sending.
+    const bytesMax = Math.floor(memoryBytes / 2)
+    const topic = async (name: string) => new Topic(await this.partsOf(name))
+    const accumulator = accumulatorWithin(bytesMax)
+    const accumulators = [accumulator, settings.engineAccumulator ?? []].flat()
+    const budget = { bytesMax, usedBytes: 0 }
+    const isRemote = settings.engineAccumulator === undefined
+    this.#context = { router, isRemote, schemas, accumulators, beforeJoin, topic, budget, open: new Set() }
+    this.#sending = { router, codec, timeoutMs: sendTimeoutMs, accumulator }
+    this.#sender = new Sender(this.#sending, new IdempotentIdentity(router))
+    this.opening = new Opening(router, router.closed, sendTimeoutMs)
+    this.admin = new Admin(router, dial, { clientId, security: bootstrap[0]?.security }, (name) => this.#refresh(name))
+    this.#unwatch = watchUntilClosed(this.#sending.accumulator)
+  }
+
+  async topic<Value = Uint8Array | string>(name: string, options: RemoteTopicOptions = {}): Promise<Topic<Value>> {
+    this.#check()
+    checkTopic('log.topic', name, options, { ...TOPIC_OPTIONS, replicas: null })
+    const { partitions, replicas, config, schema } = options
+    if (replicas !== undefined) checkWholeNumber('replicas', replicas, 1, 32_767)
+    const encode = await this.#context.schemas.encoderOf(name, schema)
+    if ((partitions ?? replicas ?? config) !== undefined)
+      await this.opening.createIfMissing(name, {
+        partitions,
+        replicationFactor: replicas,
+        config: namedValues(config ?? {}),
+      })
+    const topic = new Topic<Value>({ ...(await this.partsOf(name)), encode })
+    // The topic may have grown, or have been created again, since it was first opened.
+    if (partitions !== undefined && partitions !== topic.partitions) await this.#refresh(name)
+    if (partitions !== undefined && partitions !== topic.partitions)
+      throw new InvalidTopicError(`${name} has ${topic.partitions} partitions, not ${partitions}`)
+    return topic
+  }
+
+  consume<Value = Buffer>(options: ConsumeOptions, handler: Handler<ConsumedRecord<Value>>): Consumer {
+    return consume(this.#joining, options, handler)
+  }
+
+  consumeBatches<Value = Buffer>(options: BatchOptions, handler: Handler<ConsumedBatch<Value>>): Consumer {
+    return consumeBatches(this.#joining, options, handler)
+  }
+
+  work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
+    return work(this.#joining, options, handler)
+  }
+
+  async transaction<Result>(
+    id: string,
+    body: (tx: Transaction) => Result | Promise<Result>,
+    options: TransactionOptions = {},
+  ): Promise<Result> {
+    this.#check()
+    if (typeof id !== 'string' || id === '' || typeof body !== 'function')
+      throw new TypeError('transaction takes a transactional id and a function')
+    checkOptions('transaction', options, { timeoutMs: null })
+    const { timeoutMs = 60_000 } = options
+    checkWholeNumber('timeoutMs', timeoutMs, 1, 2 ** 30)
+    return (this.#producers.get(id) ?? this.#addProducer(id)).run(body, timeoutMs)
+  }
+
+  ready(): Promise<void> {
+    return this.#sending.accumulator.room()
+  }
+
+  /** Returns the counters of the records that were sent. */
+  stats(): LogStats {
+    const { acknowledgedCount, failedCount, pendingCount } = this.#sending.accumulator
+    return { acknowledged: acknowledgedCount, failed: failedCount, pending: pendingCount }
+  }
+
+  /**
+   * Closes the consumers, and waits for transactions and unacknowledged records. Rejects if a consumer could not commit, or if
+   * an `append` has failed that no `flush` has reported. It is safe to call this twice.
+   */
+  close(options?: CloseOptions): Promise<void> {
+    const timeoutMs = closeTimeoutOf(options)
+    this.#closed ??= this.#close()
+    if (timeoutMs !== undefined && !this.#context.router.closed.aborted) {
+      for (const consumer of this.#context.open) consumer.limitClosing(timeoutMs)
+      const timer = setTimeout(() => this.#overdue.abort(), timeoutMs)
+      this.#context.router.closed.addEventListener('abort', () => clearTimeout(timer))
+    }
+    return this.#closed
+  }
+
+  /** Closes it, at the end of a block with `await using log = await connect(…)`. */
+  [asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** @internal Resolves when a broker has responded. */
+  async reach(): Promise<void> {
+    const { router } = this.#context
+    await router.atAny(0, async (broker, address) => router.learn(await metadataOf(broker, []), address))
+  }
+
+  /** @internal Ends everything at once. */
+  abort(reason: EngineError): void {
+    for (const consumer of this.#context.open) consumer.fail(reason)
+    this.#sending.accumulator.refuse(reason)
+    void this.#sender.close(reason)
+    this.#context.router.close()
+    this.#unwatch()
+  }
+
+  /** @internal */
+  async partsOf(name: string, sender = this.#sender): Promise<TopicParts> {
+    if (!this.#leaders.has(name)) {
+      const opened = this.opening.leadersOf(name, 'producer', () => undefined)
+      this.#leaders.set(name, opened)
+      opened.catch(() => this.#leaders.delete(name))
+    }
+    const leaders = await this.#leaders.get(name)!
+    return {
+      targets: sender.targetsOf(leaders),
+      encode: null,
+      decode: (record) => this.#context.schemas.decode(name, record),
+      readsOf: ({ partition }, isolation) => new LeaderReads(leaders, partition, isolation, this.#check),
+    }
+  }
+
+  async #refresh(name: string): Promise<void> {
+    await this.opening.retry(name, async () => (await this.#leaders.get(name))?.refresh())
+  }
+
+  /** A producer is never dropped, because it would forget that it is fenced. */
+  #addProducer(id: string): TransactionalProducer {
+    if (this.#producers.size >= TRANSACTIONAL_IDS_MAX)
+      throw new TransactionError(
+        `a log takes ${TRANSACTIONAL_IDS_MAX} transactional ids: use each for many transactions`,
+      )
+    const producer = new TransactionalProducer(id, this.#sending, async (...of) => new Topic(await this.partsOf(...of)))
+    this.#producers.set(id, producer)
+    return producer
+  }
+
+  get #joining(): ConsumerContext {
+    if (this.#closed !== null) throw new EngineClosedError(CLOSED)
+    return this.#context
+  }
+
+  readonly #check = (): void => this.#sending.accumulator.check()
+
+  /** The handlers that are still running may send. */
+  async #close(): Promise<void> {
+    const { accumulator } = this.#sending
+    const closing = new EngineClosedError(CLOSED)
+    const consumers = [...this.#context.open]
+    const ending = Promise.allSettled(consumers.map((consumer) => consumer.close()))
+    const finish = async () => {
+      await ending
+      await Promise.all(Array.from(this.#producers.values(), (producer) => producer.close(closing)))
+      accumulator.refuse(closing)
+      await accumulator.settled()
+    }
+    await Promise.race([finish(), untilAborted(this.#overdue.signal)])
+
+    const { unreported, pendingCount } = accumulator
+    const hasTransaction = [...this.#producers.values()].some(({ isBusy }) => isBusy)
+    for (const consumer of consumers) consumer.cutOff()
+    const ends = await ending
+    this.abort(closing)
+    if (pendingCount > 0) {
+      const count = pendingCount + (unreported?.unstoredCount ?? 0)
+      throw withUnstored(inDoubt(new SendTimeoutError('the time limit of close has passed')), count)
+    }
+    if (unreported !== null) throw unreported
+    if (hasTransaction) throw inDoubt(new TransactionError('the time limit of close has passed during a transaction'))
+    for (const end of ends) if (end.status === 'rejected') throw end.reason
+    const abortedCount = consumers.reduce((sum, { abortedCount }) => sum + abortedCount, 0)
+    if (abortedCount > 0) {
+      throw new HandlerTimeoutError(`the time limit of close has passed, and handlers were aborted: ${abortedCount}`)
+    }
+  }
+}
+
+/** A logger that fails must not take a consumer with it, and the notice must not be lost. */
+function harmless(onNotice: (message: string) => void): (message: string) => void {
+  return (message) => {
+    try {
+      onNotice(message)
+    } catch (error) {
+      warn(`${message} (onNotice has failed: ${(error as Error)?.message ?? error})`)
+    }
+  }
+}
+
+/** @internal */
+export function checkTopic(
+  call: string,
+  name: string,
+  options: LogTopicOptions,
+  kinds: Parameters<typeof checkOptions>[2],
+): void {
+  if (typeof name !== 'string') throw new TypeError('the name of a topic is a string')
+  checkOptions(call, options, kinds)
+  if (options.partitions !== undefined) checkWholeNumber('partitions', options.partitions, 1, 100_000)
+}
+
+/** @internal */
+export function warn(message: string): void {
+  process.emitWarning(message, 'MillraceWarning')
+}

@@ -1,0 +1,107 @@
+// Tells a program what happens to its consumer: by its `onError`, by events, and otherwise by notices.
+import type { EventEmitter } from 'node:events'
+import { realClock } from '../../base/lib/real-env.ts'
+import { FencedError } from '../../client/log/errors.ts'
+import type { Notify } from '../../client/routing/retries.ts'
+import { stackOf } from './failure-text.ts'
+import type { FailurePlace, MemberSettings } from './member-options.ts'
+
+/** One partition of a topic. */
+export interface PartitionName {
+  /** The topic's name. */
+  readonly topic: string
+  /** The partition's number. */
+  readonly partition: number
+}
+
+/** A record or a job that no handler will get again. */
+export interface GivenUp extends PartitionName {
+  /** The record's offset. */
+  readonly offset: number
+  /** How often it was tried. */
+  readonly attempts: number
+  /** The last attempt has thrown this error. It is undefined if the handler has released or rejected its job. */
+  readonly error: unknown
+}
+
+/** The events of a consumer, with their arguments. */
+export interface ConsumerEvents {
+  /** A consumer group has given it these partitions. None of their handlers has run yet. */
+  assigned: [partitions: PartitionName[]]
+  /** It no longer has these partitions. Their handlers have ended, or are aborted. */
+  revoked: [partitions: PartitionName[]]
+  /** Without a listener, this is a notice. */
+  givenUp: [record: GivenUp]
+}
+
+/** An outage makes every handler fail. Ten notices in ten seconds show its cause, and leave the log readable. */
+const FAILURE_NOTICES_MAX = 10
+const FAILURE_WINDOW_MS = 10_000
+
+/** @internal */
+export class Reports {
+  failedCount = 0
+  givenUpCount = 0
+  readonly #settings: MemberSettings
+  readonly #events: EventEmitter<ConsumerEvents>
+  readonly #notify: Notify
+  #windowEndMs = 0
+  #noticeCount = 0
+  #omittedCount = 0
+
+  constructor(settings: MemberSettings, events: EventEmitter<ConsumerEvents>, notify: Notify) {
+    this.#settings = settings
+    this.#events = events
+    this.#notify = notify
+  }
+
+  notify(message: string): void {
+    this.#notify(`group ${this.#settings.group}: ${message}`)
+  }
+
+  /** Throws, or rejects, if the consumer is to end. */
+  onError(error: unknown, place: FailurePlace): unknown {
+    this.failedCount++
+    // No retry can succeed after this.
+    if (error instanceof FencedError) throw error
+    const { onError } = this.#settings
+    return onError === undefined ? this.#noteFailure(error, place) : onError(error, place)
+  }
+
+  onChange(change: 'assigned' | 'revoked', partitions: PartitionName[]): void {
+    this.#emit(change, partitions)
+  }
+
+  /** `fate` ends the notice. It is null if the program has decided itself, and needs none. */
+  onGivenUp(givenUp: GivenUp, fate: string | null): void {
+    const { topic, partition, offset, attempts } = givenUp
+    this.givenUpCount++
+    if (this.#events.listenerCount('givenUp') > 0) this.#emit('givenUp', givenUp)
+    else if (fate !== null)
+      this.notify(`${topic}-${partition}: offset ${offset} is given up after attempt ${attempts}, ${fate}`)
+  }
+
+  #noteFailure(error: unknown, { topic, partition, offset }: FailurePlace): void {
+    if (realClock.nowMs() >= this.#windowEndMs) {
+      this.#windowEndMs = realClock.nowMs() + FAILURE_WINDOW_MS
+      this.#noticeCount = 0
+    }
+    if (++this.#noticeCount > FAILURE_NOTICES_MAX) {
+      this.#omittedCount++
+      return
+    }
+    const what = offset === null ? 'offsets.load' : `the handler of offset ${offset}`
+    const others = this.#omittedCount > 0 ? `, as have ${this.#omittedCount} without a notice` : ''
+    this.#omittedCount = 0
+    this.notify(`${topic}-${partition}: ${what} has failed${others}: ${stackOf(error)}`)
+  }
+
+  /** A listener only watches, so neither its error nor its rejection ends the consumer. */
+  #emit<Name extends keyof ConsumerEvents>(name: Name, argument: ConsumerEvents[Name][0]): void {
+    const events = this.#events as EventEmitter
+    for (const listener of events.rawListeners(name)) {
+      const call = async () => listener.call(events, argument)
+      call().catch((error) => this.notify(`a listener of ${name} has failed: ${stackOf(error)}`))
+    }
+  }
+}

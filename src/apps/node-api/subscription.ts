@@ -1,0 +1,74 @@
+// The topics of one consumer: those that it names, and those that its patterns match now.
+
+import { TopicNotFoundError } from '../../client/log/errors.ts'
+import { metadataOf } from '../../client/routing/metadata.ts'
+import { ignoreTransient, pause } from '../../client/routing/retries.ts'
+import type { Router } from '../../client/routing/router.ts'
+import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
+import type { Opening } from './opening.ts'
+
+/** Each look lists all topics of the cluster. A topic that is found late still begins at its first record. */
+const MATCH_MS = 5000
+
+export class Subscription {
+  readonly topics = new Map<string, TopicLeaders>()
+  readonly #names: readonly string[]
+  readonly #patterns: readonly RegExp[]
+  /** The consumer writes to this topic, so no pattern takes it. */
+  readonly #excluded: string | undefined
+  readonly #router: Router
+  readonly #opening: Opening
+  readonly #ending = new AbortController()
+  #turn = 0
+
+  constructor(wanted: readonly (string | RegExp)[], excluded: string | undefined, router: Router, opening: Opening) {
+    this.#names = wanted.filter((each) => typeof each === 'string')
+    this.#patterns = wanted.filter((each) => typeof each !== 'string')
+    this.#excluded = excluded
+    this.#router = router
+    this.#opening = opening
+  }
+
+  /** Afterwards `onFailure` gets any error that ends the consumer, as the deletion of a named topic does. */
+  async open(onFailure: (error: unknown) => void): Promise<void> {
+    for (const name of this.#names) await this.#add(name, onFailure)
+    if (this.#patterns.length === 0) return
+    await this.#opening.retry('the list of topics', () => this.#addMatches())
+    this.#keepMatching().catch(onFailure)
+  }
+
+  close(): void {
+    this.#ending.abort()
+    for (const leaders of this.topics.values()) leaders.close()
+  }
+
+  async #keepMatching(): Promise<void> {
+    const { signal } = this.#ending
+    for (await pause(MATCH_MS, signal); !signal.aborted; await pause(MATCH_MS, signal)) {
+      await this.#addMatches().catch(ignoreTransient)
+    }
+  }
+
+  async #addMatches(): Promise<void> {
+    const { topics } = await this.#router.atAny(this.#turn++, (broker) => metadataOf(broker, null))
+    for (const { name, isInternal } of topics) {
+      if (name === null || isInternal || name === this.#excluded || this.topics.has(name)) continue
+      // Unlike `test`, this keeps no position in a global pattern.
+      if (!this.#patterns.some((pattern) => name.search(pattern) >= 0)) continue
+      await this.#add(name, () => this.#remove(name)).catch((error) => {
+        if (!(error instanceof TopicNotFoundError)) throw error
+      })
+    }
+  }
+
+  async #add(name: string, onLost: (error: unknown) => void): Promise<void> {
+    const leaders = await this.#opening.leadersOf(name, 'consumer', onLost)
+    if (this.#ending.signal.aborted) leaders.close()
+    else this.topics.set(name, leaders)
+  }
+
+  #remove(name: string): void {
+    this.topics.get(name)?.close()
+    this.topics.delete(name)
+  }
+}

@@ -1,0 +1,197 @@
+// `transaction`: records in several partitions, and the offsets of what they were made from, that are committed together.
+
+import { groupBy } from '../../base/lib/group-by.ts'
+import { Limited } from '../../base/lib/limited.ts'
+import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { hasCode } from '../../client/client.ts'
+import type { Mark } from '../../client/consumer/partition-work.ts'
+import { type EngineError, FencedError, inDoubt, TransactionError } from '../../client/log/errors.ts'
+import type { RecordInput, SentRecord } from '../../client/log/records.ts'
+import { Sender, type SenderOptions } from '../../client/producer/sender.ts'
+import { TransactionSession } from '../../client/producer/transaction-session.ts'
+import { onAbort, retrying } from '../../client/routing/retries.ts'
+import type { ConsumedBatch } from './consuming.ts'
+import { type ConsumedRecord, Delivered, type Source } from './delivered.ts'
+import type { SendOptions, Topic } from './topic.ts'
+
+/** The options of `transaction`. */
+export interface TransactionOptions {
+  /** A transaction that is not ready to commit after this time is aborted. The default is a minute. */
+  readonly timeoutMs?: number
+}
+
+/** An open transaction. */
+export interface Transaction {
+  /**
+   * Sends a record, whose bytes must not change until the promise settles. The commit waits for it, and if it fails the
+   * transaction is aborted, so the caller need not await it.
+   */
+  send<Value = Uint8Array | string>(
+    topic: string | Topic<Value>,
+    record: RecordInput<Value>,
+    options?: SendOptions,
+  ): Promise<SentRecord>
+  /** Commits the group's offset after this record or batch with the transaction. That fails if the partition has another owner by then. */
+  consumed(delivered: ConsumedRecord<unknown> | ConsumedBatch<unknown>): void
+}
+
+/** The coordinator waits this much longer, because its own abort would fence the producer. */
+const COORDINATOR_GRACE_MS = 10_000
+const STALE_EPOCH_MS = 10_000
+
+type OpenTopic = (name: string, sender: Sender) => Promise<Topic>
+
+/** @internal The producer of one transactional id. */
+export class TransactionalProducer {
+  readonly #options: SenderOptions
+  readonly #openTopic: OpenTopic
+  readonly #session: TransactionSession
+  readonly #turns = new Limited(1)
+  #sender: Sender | null = null
+  #openCount = 0
+
+  constructor(id: string, options: SenderOptions, openTopic: OpenTopic) {
+    this.#options = options
+    this.#openTopic = openTopic
+    this.#session = new TransactionSession(options.router, id)
+    onAbort(options.router.closed, () => void this.#sender?.close(new TransactionError('the log is closed')))
+  }
+
+  run<Result>(body: (tx: Transaction) => Result | Promise<Result>, timeoutMs: number): Promise<Result> {
+    this.#openCount++
+    return this.#turns.run(() => this.#run(body, timeoutMs).finally(() => this.#openCount--))
+  }
+
+  get isBusy(): boolean {
+    return this.#openCount > 0
+  }
+
+  /** Resolves when the transactions that were begun have ended. */
+  close(reason: EngineError): Promise<void> {
+    return this.#turns.run(async () => this.#sender?.close(reason))
+  }
+
+  async #run<Result>(body: (tx: Transaction) => Result | Promise<Result>, timeoutMs: number): Promise<Result> {
+    const session = this.#session
+    const fail = (error: unknown) => Promise.reject(this.#failure(error))
+    if (await session.begin(timeoutMs + COORDINATOR_GRACE_MS).catch(fail)) {
+      await this.#sender?.close(new TransactionError('the producer has a new epoch'))
+      this.#sender = new Sender(this.#options, session)
+    }
+    const sender = this.#sender!
+    const tx = new OpenTransaction((name) => this.#openTopic(name, sender))
+    let timer: NodeJS.Timeout | undefined
+    const overdue = new Promise<never>((_, reject) => {
+      timer = setTimeout(() => reject(this.#failure(new Error(`it has taken over ${timeoutMs} ms`))), timeoutMs)
+    })
+    overdue.catch(() => undefined)
+    try {
+      const result = await Promise.race([overdue, body(tx)])
+      await Promise.race([overdue, tx.end().catch(fail)])
+      await this.#addOffsets(tx).catch(fail)
+      await session
+        .commit()
+        .catch((error) => (session.isEndInDoubt ? Promise.reject(inDoubt(this.#failure(error))) : fail(error)))
+      return result
+    } catch (error) {
+      tx.isOpen = false
+      await sender.close(new TransactionError(`transaction ${session.transactionalId} is aborted`))
+      await session.abort()
+      throw error !== null && error === tx.failure ? this.#failure(error) : error
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+
+  async #addOffsets({ offsets }: OpenTransaction): Promise<void> {
+    for (const [group, all] of groupBy(offsets.values(), (each) => each.group)) {
+      const identity = () => {
+        const lost = all.find(({ of }) => of.isLost)
+        if (lost !== undefined) throw new Error(`this member of group ${group.groupId} no longer has ${lost.of.name}`)
+        return { memberId: group.member.memberId, generationId: group.member.epoch, groupInstanceId: group.instanceId }
+      }
+      const mayRetry = (error: unknown) => {
+        group.heartbeatSoon()
+        return hasCode(error, ErrorCode.IllegalGeneration, ErrorCode.StaleMemberEpoch)
+      }
+      const owner = { groupId: group.groupId, coordinator: group.coordinator, identity }
+      const rows = all.map(({ of: { topic, partition }, offset, epoch }) => ({ topic, partition, offset, epoch }))
+      await group.committed()
+      await retrying({ timeoutMs: STALE_EPOCH_MS, mayRetry }, () => this.#session.addOffsets(owner, rows))
+    }
+  }
+
+  #failure(error: unknown): EngineError {
+    const { message, cause = error } = error as Error
+    const Failure = hasCode(cause, ErrorCode.ProducerFenced, ErrorCode.InvalidProducerEpoch)
+      ? FencedError
+      : TransactionError
+    return new Failure(`transaction ${this.#session.transactionalId}: ${message}`, { cause: error })
+  }
+}
+
+class OpenTransaction implements Transaction {
+  isOpen = true
+  /** The error of the first send that has failed. */
+  failure: unknown = null
+  readonly offsets = new Map<Source['of'], Source & Mark>()
+  readonly #openTopic: (name: string) => Promise<Topic>
+  readonly #topics = new Map<string, Promise<Topic>>()
+  #pendingCount = 0
+  #onIdle: (() => void) | null = null
+
+  constructor(openTopic: (name: string) => Promise<Topic>) {
+    this.#openTopic = openTopic
+  }
+
+  send<Value>(topic: string | Topic<Value>, record: RecordInput<Value>, options?: SendOptions): Promise<SentRecord> {
+    this.#requireOpen()
+    const sent = this.#send(topic, record, options)
+    this.#pendingCount++
+    sent.then(this.#onSettled, this.#onFailed)
+    return sent
+  }
+
+  consumed(delivered: object): void {
+    this.#requireOpen()
+    const end = Delivered.after(delivered)
+    if (end === null)
+      throw new TypeError('consumed takes the record or batch that consume or consumeBatches has passed to a handler')
+    if (!end.isOrdered)
+      throw new TypeError("consumed cannot be used with order: 'key', where earlier records may be unfinished")
+    end.of.isTransactional = true
+    if (end.offset > (this.offsets.get(end.of)?.offset ?? -1)) this.offsets.set(end.of, end)
+  }
+
+  /** Resolves when every send is acknowledged. */
+  async end(): Promise<void> {
+    this.isOpen = false
+    if (this.#pendingCount > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve))
+    if (this.failure !== null) throw this.failure
+  }
+
+  async #send<Value>(
+    topic: string | Topic<Value>,
+    given: RecordInput<Value>,
+    options?: SendOptions,
+  ): Promise<SentRecord> {
+    const [name, record] =
+      typeof topic === 'string' ? [topic, given as RecordInput] : [topic.name, topic.encoded(given)]
+    if (!this.#topics.has(name)) this.#topics.set(name, this.#openTopic(name))
+    return (await this.#topics.get(name)!).send(record, options)
+  }
+
+  #requireOpen(): void {
+    if (!this.isOpen) throw new TransactionError('the transaction has ended')
+  }
+
+  readonly #onSettled = (): void => {
+    if (--this.#pendingCount === 0) this.#onIdle?.()
+  }
+
+  readonly #onFailed = (error: unknown): void => {
+    if (this.failure === null) this.failure = error
+    this.#onSettled()
+  }
+}

@@ -1,0 +1,74 @@
+// Locks a data directory against other brokers and engines, also those in other containers, and against Apache Kafka.
+//
+// There are two locks. One is Kafka's, on the file `.lock`, which every process that mounts the directory sees. It
+// needs the add-on, and a file system with locks. The other is a listening socket, named for the directory's device and
+// inode. It always works, but only within one network namespace. Both are released when
+// the process ends, however it ends.
+import { closeSync, openSync } from 'node:fs'
+import { createServer, type Server } from 'node:net'
+import { DiskError } from './env.ts'
+import { listenLocally, localSocketPath } from './local-sockets.ts'
+
+export class DirectoryInUseError extends Error {
+  override name = 'DirectoryInUseError'
+}
+
+/** See base/native/contract.ts. */
+export type LockFile = (descriptor: number) => void
+
+const HELD_BY_ANOTHER = ['EAGAIN', 'EACCES']
+/** Errors from a file system without locks. */
+const NOT_POSSIBLE = ['ENOSYS', 'EINVAL', 'ENOLCK', 'ENOTSUP']
+/** Errors from a directory that this process cannot write to. */
+const NOT_WRITABLE = ['EROFS', 'EACCES']
+
+/** Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. A `purpose` names an independent lock. */
+export async function lockDirectory(path: string, lockFile: LockFile, purpose = ''): Promise<() => void> {
+  const server = await lockName(path, purpose)
+  try {
+    const descriptor = lockPath(path, lockFile, purpose)
+    return () => {
+      if (descriptor !== null) closeSync(descriptor)
+      server.close()
+    }
+  } catch (error) {
+    server.close()
+    throw error
+  }
+}
+
+async function lockName(path: string, purpose: string): Promise<Server> {
+  const server = createServer((socket) => socket.destroy())
+  try {
+    await listenLocally(server, localSocketPath(path, purpose))
+  } catch (error) {
+    const { code, syscall } = error as NodeJS.ErrnoException
+    if (syscall === 'stat') throw new DiskError('stat', path, code!, error)
+    throw code === 'EADDRINUSE' ? inUse(path) : error
+  }
+  server.unref()
+  return server
+}
+
+/**
+ * Returns null if the file cannot be locked here. Node opens the descriptor, so it also closes it when the thread ends.
+ */
+function lockPath(path: string, lockFile: LockFile, purpose: string): number | null {
+  const file = `${path}/${purpose}.lock`
+  let descriptor: number | null = null
+  try {
+    descriptor = openSync(file, 'a')
+    lockFile(descriptor)
+    return descriptor
+  } catch (error) {
+    if (descriptor !== null) closeSync(descriptor)
+    const { code, syscall } = error as NodeJS.ErrnoException
+    if (syscall === 'fcntl' && HELD_BY_ANOTHER.includes(code!)) throw inUse(path)
+    if ((syscall === 'fcntl' ? NOT_POSSIBLE : NOT_WRITABLE).includes(code!)) return null
+    throw new DiskError('lock', file, code!, error)
+  }
+}
+
+function inUse(path: string): DirectoryInUseError {
+  return new DirectoryInUseError(`${path} is in use by another process`)
+}

@@ -1,0 +1,69 @@
+// Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only `changeableDefaults` and
+// stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
+// only be deleted. Pure.
+import { BALANCE_PAUSED, brokerStates, validateBalanceScope } from '../../../base/config/balance-definitions.ts'
+import { changeableDefaults, problemOfDynamicValue } from '../../../base/config/changeable-defaults.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts'
+import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import { clearedBy, IN_SYNC_MIN, isElrEnabled } from '../eligible-replicas.ts'
+import type { ControllerState, Outcome } from '../state.ts'
+import { applyChange, configRecords } from './config-changes.ts'
+
+export function alterBrokerConfigs(
+  state: ControllerState,
+  { brokers, isWhole, validateOnly }: CommandOf<'alter-broker-configs'>,
+): Outcome<ResultOf<'alter-broker-configs'>> {
+  const records: MetadataRecord[] = []
+  const result = brokers.map((broker) => ({ name: broker.name, error: alter(state, broker, isWhole, records) }))
+  return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], result }
+}
+
+/** Adds the records of the changes, or returns the error. */
+function alter(
+  state: ControllerState,
+  { name: resourceName, changes }: ConfigChanges,
+  isWhole: boolean,
+  records: MetadataRecord[],
+): ApiError | null {
+  const before: ResourceConfigs = state.image.configs.of(RESOURCE_BROKER, resourceName) ?? new Map()
+  // A client that replaces all configs to change one does not mean to end a drain, a removal or a pause.
+  const isState = (name: string) => brokerStates.has(name) || name === BALANCE_PAUSED
+  const after = new Map(isWhole ? [...before].filter(([name]) => isState(name)) : before)
+  for (const change of changes) {
+    const error = applyChange(change, after, changeableDefaults.get(change.name))
+    if (error !== null) return error
+  }
+  const changed = [...configRecords(RESOURCE_BROKER, resourceName, before, after)]
+  for (const { name, value } of changed) {
+    const message = value === null ? null : validateBalanceScope(name, resourceName)
+    if (message !== null) return { code: ErrorCode.InvalidConfig, message }
+    const error = validateValue(name, value) ?? validateMinIsr(state, resourceName, name, value)
+    if (error !== null) return error
+  }
+  records.push(...changed)
+  return null
+}
+
+/** The caller has already rejected values for all other settings. */
+function validateValue(name: string, value: string | null): ApiError | null {
+  if (value === null || !changeableDefaults.has(name)) return null
+  const problem = problemOfDynamicValue(name, value)
+  if (problem === null) return null
+  const message = `Invalid value ${value} for configuration ${name}: it ${problem}`
+  return { code: ErrorCode.InvalidConfig, message }
+}
+
+/** With eligible leader replicas (KIP-966), all brokers must use one `min.insync.replicas`. */
+function validateMinIsr(
+  state: ControllerState,
+  resourceName: string,
+  name: string,
+  value: string | null,
+): ApiError | null {
+  if (name !== IN_SYNC_MIN || !isElrEnabled(state) || (state.settings.cluster ?? null) === null) return null
+  const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidConfig, message })
+  if (resourceName !== '') return invalid(`Broker-level ${IN_SYNC_MIN} cannot be altered while ELR is enabled.`)
+  return value === null ? invalid(`Cluster-level ${IN_SYNC_MIN} cannot be removed while ELR is enabled.`) : null
+}

@@ -1,0 +1,88 @@
+// Decides AlterConfigs and IncrementalAlterConfigs for resources that exist only by their configs: groups, and subscriptions to the
+// metrics of clients. Pure.
+
+import {
+  DEAD_LETTERS_ENABLE,
+  DEAD_LETTERS_TOPIC,
+  isSetterConfig,
+  takesDeadLetters,
+  validateDeadLetterTopic,
+} from '../../../base/config/groups/dead-letter-topics.ts'
+import { GROUP_CONFIGS, validateGroupConfig, validateGroupConfigs } from '../../../base/config/groups/group-configs.ts'
+import { SUBSCRIPTION_CONFIGS, subscriptionOf } from '../../../base/config/metric-subscriptions.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { ConfigRecord } from '../../../base/wire/generated/metadata-records.ts'
+import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
+import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import type { ControllerState, Outcome } from '../state.ts'
+import { applyChange, configRecords } from './config-changes.ts'
+
+type Result = Outcome<ResultOf<'alter-group-configs'>>
+
+interface Kind {
+  readonly type: number
+  readonly definitions: ReadonlyMap<string, { readonly type: string; readonly default: string | null }>
+  validate(after: ResourceConfigs, changed: readonly ConfigRecord[]): ApiError | null
+}
+
+export function alterGroupConfigs(state: ControllerState, command: CommandOf<'alter-group-configs'>): Result {
+  const settingOf = (name: string) => command.settings[name]!
+  const validate: Kind['validate'] = (after, changed) => {
+    const problems = changed.map(({ name, value }) =>
+      value === null || isSetterConfig(name)
+        ? null
+        : (validateGroupConfig(name, value, settingOf) ??
+          (name === DEAD_LETTERS_TOPIC ? validateTarget(state, value.trim()) : null)),
+    )
+    const message = problems.find((each) => each !== null) ?? validateGroupConfigs(after, settingOf)
+    return message === null ? null : { code: ErrorCode.InvalidConfig, message }
+  }
+  return alterAll(state, command.groups, command, { type: RESOURCE_GROUP, definitions: GROUP_CONFIGS, validate })
+}
+
+/** A dead-letter topic may be created after the config that names it. */
+function validateTarget({ image }: ControllerState, topic: string): string | null {
+  if (image.topics.byName(topic) === undefined) return null
+  const configs = image.configs.ofTopic(topic)
+  return takesDeadLetters(configs)
+    ? validateDeadLetterTopic(configs)
+    : `The topic ${topic} takes dead letters only with ${DEAD_LETTERS_ENABLE}=true`
+}
+
+export function alterSubscriptions(state: ControllerState, command: CommandOf<'alter-subscriptions'>): Result {
+  const validate: Kind['validate'] = (after, changed) => {
+    const message = subscriptionOf(
+      new Map([...after].filter(([name]) => definitions.has(name) || changed.some((each) => each.name === name))),
+    )
+    if (typeof message !== 'string') return null
+    return { code: message.startsWith('Illegal') ? ErrorCode.InvalidConfig : ErrorCode.InvalidRequest, message }
+  }
+  const definitions = new Map(Object.entries(SUBSCRIPTION_CONFIGS))
+  return alterAll(state, command.subscriptions, command, { type: RESOURCE_CLIENT_METRICS, definitions, validate })
+}
+
+function alterAll(
+  { image }: ControllerState,
+  resources: readonly ConfigChanges[],
+  { isWhole, validateOnly }: { readonly isWhole: boolean; readonly validateOnly: boolean },
+  { type, definitions, validate }: Kind,
+): Result {
+  const records: ConfigRecord[] = []
+  const alter = ({ name, changes }: ConfigChanges): ApiError | null => {
+    const before = image.configs.of(type, name) ?? new Map<string, string>()
+    // An unknown config is not described, so only a request that names it removes it.
+    const after = new Map(
+      isWhole ? [...before].filter(([key]) => !definitions.has(key) && !isSetterConfig(key)) : before,
+    )
+    const unapplied = changes
+      .map((change) => applyChange(change, after, definitions.get(change.name)))
+      .find((each) => each !== null)
+    if (unapplied !== undefined) return unapplied
+    const changed = [...configRecords(type, name, before, after)]
+    const error = changed.length === 0 ? null : validate(after, changed)
+    if (error === null) records.push(...changed)
+    return error
+  }
+  const result = resources.map((resource) => ({ name: resource.name, error: alter(resource) }))
+  return { records: validateOnly ? [] : records, result }
+}

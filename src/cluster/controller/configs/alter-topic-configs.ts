@@ -1,0 +1,87 @@
+// Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
+// error leaves that topic unchanged, and does not affect the others. Pure.
+import { isTrue, RESTORE_CONFIGS, TIERED, validateTieringChange } from '../../../base/config/tier/topic-tiering.ts'
+import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { isInternalTopic } from '../../../base/model/internal-topics.ts'
+import { isLocalConfig, isReadOnly, readOnlyMessage } from '../../../base/model/mirror.ts'
+import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
+import { mirrorStateOf } from '../../metadata/mirrors.ts'
+import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import { clearedBy } from '../eligible-replicas.ts'
+import type { ControllerState, Outcome } from '../state.ts'
+import { validateTopicName } from '../topic-names.ts'
+import { applyChange, configRecords } from './config-changes.ts'
+
+export function alterTopicConfigs(
+  state: ControllerState,
+  { topics, isWhole, validateOnly }: CommandOf<'alter-topic-configs'>,
+): Outcome<ResultOf<'alter-topic-configs'>> {
+  const records: MetadataRecord[] = []
+  const result = topics.map((topic) => ({ name: topic.name, error: alter(state, topic, isWhole, records) }))
+  return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], result }
+}
+
+/** Adds the records of the changes, or returns the error. */
+function alter(
+  state: ControllerState,
+  { name, changes }: ConfigChanges,
+  isWhole: boolean,
+  records: MetadataRecord[],
+): ApiError | null {
+  const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
+  // An unknown config is not described, so only a request that names it removes it.
+  const after = new Map(
+    isWhole ? [...before].filter(([key]) => RESTORE_CONFIGS.includes(key) || !topicConfigs.has(key)) : before,
+  )
+  for (const change of changes) {
+    const error = applyChange(change, after, topicConfigs.get(change.name))
+    if (error !== null) return error
+  }
+  const error =
+    validateName(name) ??
+    validateConfigs(before, after) ??
+    validateInternalTopic(name, after) ??
+    validateExistence(state, name)
+  if (error !== null) return error
+  const changed = [...configRecords(RESOURCE_TOPIC, name, before, after)]
+  const [mirror, copied] = [mirrorStateOf(state.image, name), changed.find((each) => !isLocalConfig(each.name))]
+  if (isReadOnly(mirror) && copied !== undefined)
+    return {
+      code: ErrorCode.PolicyViolation,
+      message: `${copied.name} follows the source. ${readOnlyMessage(name, mirror)}`,
+    }
+  records.push(...changed)
+  return null
+}
+
+function validateName(name: string): ApiError | null {
+  if (name === '') return { code: ErrorCode.InvalidRequest, message: 'Default topic resources are not allowed.' }
+  const message = validateTopicName(name)
+  return message === null ? null : { code: ErrorCode.InvalidTopicException, message }
+}
+
+function validateConfigs(before: ResourceConfigs, configs: ResourceConfigs): ApiError | null {
+  // What another release has stored must not block other changes.
+  const judged = [...configs].filter(([name, value]) => topicConfigs.has(name) || before.get(name) !== value)
+  const message = validateTopicConfigs(new Map(judged)) ?? validateTieringChange(before, configs)
+  return message === null ? null : { code: ErrorCode.InvalidConfig, message }
+}
+
+/** An internal topic must survive a power cut, and no consumer group may hold back its retention. */
+function validateInternalTopic(name: string, configs: ResourceConfigs): ApiError | null {
+  if (!isInternalTopic(name)) return null
+  const invalid = (why: string): ApiError => ({
+    code: ErrorCode.InvalidConfig,
+    message: `The internal topic '${name}' ${why}.`,
+  })
+  if (configs.get('millrace.durability')?.trim() === 'os') return invalid('is durable')
+  if (isTrue(configs, TIERED)) return invalid('cannot be tiered')
+  return configs.get('millrace.retention.hold.groups')?.trim() ? invalid('waits for no group') : null
+}
+
+function validateExistence(state: ControllerState, name: string): ApiError | null {
+  if (state.image.topics.byName(name) !== undefined) return null
+  return { code: ErrorCode.UnknownTopicOrPartition, message: `The topic '${name}' does not exist.` }
+}

@@ -1,0 +1,165 @@
+// Decides CreateTopics: names, partition counts, assignments and configs. One topic's error does not affect the others.
+// Pure.
+import { TIER_FIRST_EPOCH } from '../../base/config/tier/topic-tiering.ts'
+import { validateTopicConfigs } from '../../base/config/topic-configs.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { METADATA_TOPIC } from '../../base/model/ids.ts'
+import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
+import { RESOURCE_TOPIC } from '../metadata/configs.ts'
+import {
+  type Assignment,
+  automaticAssignment,
+  isApiError,
+  newPartition,
+  validateManualAssignment,
+} from './assignment.ts'
+import type { ApiError, CommandOf, CreatedTopic, NewTopic, ResultOf } from './commands.ts'
+import { DirectoryChoice } from './directory-choice.ts'
+import { clearedBy } from './eligible-replicas.ts'
+import type { ControllerState, Outcome } from './state.ts'
+import { collisionKey, validateTopicName } from './topic-names.ts'
+
+/** A request asks for the broker's default with this value. */
+const DEFAULT = -1
+
+export function createTopics(
+  state: ControllerState,
+  { topics, validateOnly }: CommandOf<'create-topics'>,
+): Outcome<ResultOf<'create-topics'>> {
+  const occurrences = new Map<string, number>()
+  for (const { name } of topics) occurrences.set(name, (occurrences.get(name) ?? 0) + 1)
+  const firstPosition = state.image.topics.partitionCount
+  const directories = new DirectoryChoice(state)
+  const plan: Plan = { records: [], created: new Map(), firstPosition, partitionCount: 0, directories }
+  const result: CreatedTopic[] = []
+  /** Each topic is one part, so a topic that is visible is complete. */
+  function* changes(): Generator<readonly MetadataRecord[], void> {
+    for (const topic of topics) {
+      const times = occurrences.get(topic.name)
+      if (times === 1) result.push(createTopic(state, topic, plan))
+      else if (times !== undefined) result.push(repeated(topic.name))
+      // A name that the request repeats gets one response.
+      if (times !== 1) occurrences.delete(topic.name)
+      const records = plan.records.splice(0)
+      if (!validateOnly) yield records
+    }
+  }
+  return { records: changes(), result }
+}
+
+/** Accumulates what the earlier topics of this command have added. */
+interface Plan {
+  /** The records of the current topic. */
+  readonly records: MetadataRecord[]
+  /** Placement continues after the partitions that existed before the command. */
+  readonly firstPosition: number
+  /** The names of the created topics, by collision key. */
+  readonly created: Map<string, string>
+  partitionCount: number
+  readonly directories: DirectoryChoice
+}
+
+function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): CreatedTopic {
+  const { name, topicId } = topic
+  const configs = new Map(topic.configs.map((each) => [each.name, each.value]))
+  const error = validateName(state, name, plan) ?? validateConfigs(configs)
+  if (error !== null) return { name, error }
+  const assignment = assignmentOf(state, topic, plan)
+  if (isApiError(assignment)) return { name, error: assignment }
+
+  plan.created.set(collisionKey(name), name)
+  plan.partitionCount += assignment.length
+  plan.records.push({ type: 'TopicRecord', name, topicId })
+  const configRecords = Array.from(configs, ([key, value]): MetadataRecord => {
+    return { type: 'ConfigRecord', resourceType: RESOURCE_TOPIC, resourceName: name, name: key, value }
+  })
+  plan.records.push(...configRecords, ...clearedBy(state, configRecords))
+  const leaderEpoch = Number(configs.get(TIER_FIRST_EPOCH) ?? 0)
+  for (const [partition, replicas] of assignment.entries()) {
+    plan.records.push(
+      Object.assign(newPartition(state, topicId, partition, replicas, plan.directories), { leaderEpoch }),
+    )
+  }
+  return {
+    name,
+    error: null,
+    topicId,
+    partitionCount: assignment.length,
+    replicationFactor: assignment[0]!.length,
+    configs: configs as ReadonlyMap<string, string>,
+  }
+}
+
+function validateName(state: ControllerState, name: string, plan: Plan): ApiError | null {
+  const message = validateTopicName(name)
+  if (message !== null) return { code: ErrorCode.InvalidTopicException, message }
+  if (name === METADATA_TOPIC) {
+    return {
+      code: ErrorCode.TopicAuthorizationFailed,
+      message: `Topic '${name}' is reserved for the cluster's metadata.`,
+    }
+  }
+  if (state.image.topics.byName(name) !== undefined) {
+    return { code: ErrorCode.TopicAlreadyExists, message: `Topic '${name}' already exists.` }
+  }
+  const existing = state.collidingTopic(name) ?? plan.created.get(collisionKey(name))
+  if (existing === undefined) return null
+  const collision = `Topic '${name}' collides with existing topic: ${existing}`
+  return { code: ErrorCode.InvalidTopicException, message: collision }
+}
+
+function validateConfigs(configs: ReadonlyMap<string, string | null>): ApiError | null {
+  const message = validateTopicConfigs(configs)
+  return message === null ? null : { code: ErrorCode.InvalidConfig, message }
+}
+
+function assignmentOf(state: ControllerState, topic: NewTopic, plan: Plan): Assignment {
+  if (topic.assignments.length > 0) return manualAssignment(state, topic)
+  if (topic.replicationFactor < DEFAULT || topic.replicationFactor === 0) {
+    return {
+      code: ErrorCode.InvalidReplicationFactor,
+      message: 'Replication factor must be larger than 0, or -1 to use the default value.',
+    }
+  }
+  if (topic.partitionCount < DEFAULT || topic.partitionCount === 0) {
+    return {
+      code: ErrorCode.InvalidPartitions,
+      message: 'Number of partitions was set to an invalid non-positive value.',
+    }
+  }
+  const { partitionCountDefault, replicationFactorDefault, partitionsPerCommandMax } = state.settings
+  const count = topic.partitionCount === DEFAULT ? partitionCountDefault : topic.partitionCount
+  const factor = topic.replicationFactor === DEFAULT ? replicationFactorDefault : topic.replicationFactor
+  if (plan.partitionCount + count > partitionsPerCommandMax) {
+    return { code: ErrorCode.PolicyViolation, message: 'Excessively large number of partitions per request.' }
+  }
+  return automaticAssignment(state, plan.firstPosition + plan.partitionCount, count, factor)
+}
+
+function manualAssignment(state: ControllerState, topic: NewTopic): Assignment {
+  const given = 'A manual partition assignment was specified, but'
+  if (topic.replicationFactor !== DEFAULT) {
+    return { code: ErrorCode.InvalidRequest, message: `${given} replication factor was not set to -1.` }
+  }
+  if (topic.partitionCount !== DEFAULT) {
+    return { code: ErrorCode.InvalidRequest, message: `${given} numPartitions was not set to -1.` }
+  }
+  const sorted = [...topic.assignments].sort((a, b) => a.partition - b.partition)
+  for (const [index, { partition, replicas }] of sorted.entries()) {
+    if (partition === sorted[index - 1]?.partition) {
+      const message = `Found multiple manual partition assignments for partition ${partition}`
+      return { code: ErrorCode.InvalidReplicaAssignment, message }
+    }
+    if (partition !== index) {
+      const message = 'partitions should be a consecutive 0-based integer sequence'
+      return { code: ErrorCode.InvalidReplicaAssignment, message }
+    }
+    const error = validateManualAssignment(state, partition, replicas, sorted[0]!.replicas.length)
+    if (error !== null) return error
+  }
+  return sorted.map(({ replicas }) => replicas)
+}
+
+function repeated(name: string): CreatedTopic {
+  return { name, error: { code: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' } }
+}

@@ -1,0 +1,64 @@
+// Decides the life of delegation tokens (KIP-48, KIP-900). Pure: the handlers bring the time, and find a token by its HMAC.
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { DelegationTokenRecord, MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import type { CommandOf, ResultOf } from '../commands.ts'
+import type { ControllerState, Outcome } from '../state.ts'
+
+const REMOVALS_PER_SWEEP_MAX = 10_000
+const NO_TIMESTAMP = -1
+/** Any user may create tokens, and every thread of every node keeps them. So one owner gets only a part of the room. */
+const TOKENS_MAX = 20_000
+const OWNER_TOKENS_MAX = 2000
+const TOKEN_CHARACTERS_MAX = 8192
+const OWNER_CHARACTERS_MAX = 512 << 10
+
+export function createToken({ image }: ControllerState, { token }: CommandOf<'create-token'>): Outcome<ErrorCode> {
+  const { tokens } = image.security
+  const owned = [...tokens.values(), token].filter(({ owner }) => owner === token.owner)
+  const fits =
+    tokens.size < TOKENS_MAX &&
+    owned.length <= OWNER_TOKENS_MAX &&
+    charactersOf(token) <= TOKEN_CHARACTERS_MAX &&
+    owned.reduce((sum, each) => sum + charactersOf(each), 0) <= OWNER_CHARACTERS_MAX
+  return fits ? { records: [token], result: ErrorCode.None } : { records: [], result: ErrorCode.PolicyViolation }
+}
+
+/** Renews or expires a token. Only its owner and its renewers may. */
+export function changeTokenExpiry(
+  { image }: ControllerState,
+  { tokenId, principal, periodMs, wallMs }: CommandOf<'change-token-expiry'>,
+): Outcome<ResultOf<'change-token-expiry'>> {
+  const failed = (errorCode: ErrorCode) => ({ records: [], result: { errorCode, expiryTimestampMs: NO_TIMESTAMP } })
+  const done = (record: MetadataRecord, expiryTimestampMs: number) => {
+    return { records: [record], result: { errorCode: ErrorCode.None, expiryTimestampMs } }
+  }
+  const token = tokenId === null ? undefined : image.security.tokens.get(tokenId)
+  if (token === undefined) return failed(ErrorCode.DelegationTokenNotFound)
+  if (token.owner !== principal && !token.renewers.includes(principal))
+    return failed(ErrorCode.DelegationTokenOwnerMismatch)
+  if (periodMs < 0) return done(removalOf(token), wallMs)
+  if (hasExpired(token, wallMs)) return failed(ErrorCode.DelegationTokenExpired)
+  const expirationTimestamp = Math.min(token.maxTimestamp, wallMs + periodMs)
+  return done({ ...token, expirationTimestamp }, expirationTimestamp)
+}
+
+export function removeExpiredTokens(
+  { image }: ControllerState,
+  { wallMs }: CommandOf<'remove-expired-tokens'>,
+): Outcome<ResultOf<'remove-expired-tokens'>> {
+  const expired = [...image.security.tokens.values()].filter((token) => hasExpired(token, wallMs))
+  const removed = expired.slice(0, REMOVALS_PER_SWEEP_MAX)
+  return { records: removed.map(removalOf), result: removed }
+}
+
+export function removalOf({ tokenId }: DelegationTokenRecord): MetadataRecord {
+  return { type: 'RemoveDelegationTokenRecord', tokenId }
+}
+
+function charactersOf({ owner, renewers }: DelegationTokenRecord): number {
+  return renewers.reduce((sum, { length }) => sum + 1 + length, owner.length)
+}
+
+function hasExpired({ maxTimestamp, expirationTimestamp }: DelegationTokenRecord, wallMs: number): boolean {
+  return Math.min(maxTimestamp, expirationTimestamp) < wallMs
+}

@@ -1,0 +1,54 @@
+// Reads what the balancer keeps in the metadata. All of it is config records, so every release and Apache Kafka can replay it. Pure.
+
+import { BROKER_STATE } from '../../base/config/balance-definitions.ts'
+import type { Settings } from '../../base/config/settings.ts'
+import { NO_BROKER } from '../../base/model/ids.ts'
+import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
+import { HIDDEN_BROKER, RESOURCE_BROKER } from './configs.ts'
+import type { MetadataImage } from './image.ts'
+import { dynamicSetting, storedTopicDefault } from './topic-defaults.ts'
+
+/** The mode of a cluster whose settings name none. */
+export const DEFAULT_MODE = 'millrace.balance.default'
+/** The id and epoch of the one slow broker. So the mark ends with its process, whichever release the controller has. */
+export const SLOW_BROKER = 'millrace.balance.slow'
+
+export type BalanceSettings = Readonly<ReturnType<typeof balanceSettings>>
+
+export function balanceSettings(image: MetadataImage, file: Settings) {
+  const { configs } = image
+  return {
+    mode:
+      dynamicSetting(configs, file, 'millrace.balance.mode') ??
+      (hiddenConfigs(image).get(DEFAULT_MODE) === 'auto' ? 'auto' : 'plan'),
+    paused: dynamicSetting(configs, file, 'millrace.balance.paused'),
+    lostMs: dynamicSetting(configs, file, 'millrace.balance.lost.ms'),
+    imbalanceMs: dynamicSetting(configs, file, 'millrace.balance.imbalance.ms'),
+    diskShare: dynamicSetting(configs, file, 'millrace.balance.disk.percent') / 100,
+    bytesPerSecond: dynamicSetting(configs, file, 'millrace.balance.bytes.per.second'),
+    slowMs: dynamicSetting(configs, file, 'millrace.balance.slow.ms'),
+    movesLeaders: file['auto.leader.rebalance.enable'],
+  }
+}
+
+const NONE: ReadonlyMap<string, string> = new Map()
+
+export function hiddenConfigs({ configs }: MetadataImage): ReadonlyMap<string, string> {
+  return configs.of(RESOURCE_BROKER, HIDDEN_BROKER) ?? NONE
+}
+
+export function hiddenRecord(name: string, value: string | null): MetadataRecord {
+  return { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, resourceName: HIDDEN_BROKER, name, value }
+}
+
+export function slowBrokerOf(image: MetadataImage): number {
+  const [id = NO_BROKER, epoch = -1] = hiddenConfigs(image).get(SLOW_BROKER)?.split(':').map(Number) ?? []
+  return image.brokers.get(id)?.epoch === epoch ? id : NO_BROKER
+}
+
+/** Returns why the broker leads only where no other can; null for an ordinary broker. */
+export function avoidanceOf(image: MetadataImage, id: number): 'drained' | 'leaving' | 'slow' | null {
+  const state = storedTopicDefault(image.configs, id, BROKER_STATE)
+  if (state?.isForThisBroker) return state.value as 'drained' | 'leaving'
+  return id !== NO_BROKER && id === slowBrokerOf(image) ? 'slow' : null
+}

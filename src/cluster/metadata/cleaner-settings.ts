@@ -1,0 +1,44 @@
+// The cleaner's settings as they are now: the metadata's, or else those of the broker's file. Pure.
+import type { Settings } from '../../base/config/settings.ts'
+import { type ConfigsImage, RESOURCE_BROKER } from './configs.ts'
+import type { MetadataImage } from './image.ts'
+import { dynamicSetting } from './topic-defaults.ts'
+
+/** The memory and the rate are those of all threads together. */
+export interface CleanerSettings {
+  readonly isEnabled: boolean
+  readonly threads: number
+  readonly backoffMs: number
+  readonly mapBytes: number
+  readonly mapLoadFactor: number
+  readonly bufferBytes: number
+  readonly bytesPerSecond: number
+}
+
+export function cleanerSettings(configs: Pick<ConfigsImage, 'of'>, file: Settings): CleanerSettings {
+  const threads = dynamicSetting(configs, file, 'log.cleaner.threads')
+  return {
+    isEnabled: file['log.cleaner.enable'] && threads > 0,
+    threads,
+    backoffMs: dynamicSetting(configs, file, 'log.cleaner.backoff.ms'),
+    mapBytes: dynamicSetting(configs, file, 'log.cleaner.dedupe.buffer.size'),
+    mapLoadFactor: dynamicSetting(configs, file, 'log.cleaner.io.buffer.load.factor'),
+    bufferBytes: dynamicSetting(configs, file, 'log.cleaner.io.buffer.size'),
+    bytesPerSecond: dynamicSetting(configs, file, 'log.cleaner.io.max.bytes.per.second'),
+  }
+}
+
+/** Calls `apply` now, and after each change of the settings of brokers. */
+export function followCleanerSettings(
+  image: MetadataImage,
+  file: Settings,
+  apply: (settings: CleanerSettings) => void,
+): void {
+  const update = () => apply(cleanerSettings(image.configs, file))
+  image.listen({
+    configsChanged: (resourceType) => {
+      if (resourceType === RESOURCE_BROKER) update()
+    },
+  })
+  update()
+}

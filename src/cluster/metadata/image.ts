@@ -1,0 +1,273 @@
+// The image is the cluster's metadata as of one offset of the metadata log. It is built by applying records in order.
+// Pure.
+//
+// The control thread and every shard each own an image, and apply the same batches. An image is changed in place, since
+// all its readers are on its own thread: a batch is applied whole between two ticks, so code that reads without
+// awaiting sees one version. After an await it must look objects up again, as they may be outdated or deleted.
+//
+// Invariants: `offset` never goes back. The records between BeginTransactionRecord and EndTransactionRecord become
+// visible with the latter, all at once, or never. Listeners are notified after the last record of a batch is applied.
+
+import { assert } from '../../base/lib/assert.ts'
+import { type AboutPartition, alikeRecord } from '../../base/wire/alike-records.ts'
+import type { RegisterControllerRecord } from '../../base/wire/generated/metadata-records.ts'
+import type { AnyMetadataRecord, KeptRecord } from '../../base/wire/metadata-record.ts'
+import { type BrokerImage, BrokersImage } from './brokers.ts'
+import { ConfigsImage, type ConfiguredResource, HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
+import { type ImageListener, Notices } from './listener.ts'
+import { MetadataError } from './metadata-error.ts'
+import { isSecurityRecord, SecurityImage, type SecurityRecord } from './security.ts'
+import { type TopicImage, TopicsImage } from './topics.ts'
+
+/** Committed records as they pass between threads. This is plain data, fit for postMessage. */
+export interface MetadataBatch {
+  /** The offset of the last record. */
+  readonly offset: number
+  readonly epoch: number
+  readonly records: readonly AnyMetadataRecord[]
+  /**
+   * A record in this map stands for that many more, which say the same of the following partitions. Only the start of a
+   * lone node reads its log in this way, and only its image needs those records.
+   */
+  readonly repeats?: ReadonlyMap<AnyMetadataRecord, number>
+  /** The same records as one batch of the log, if its bytes are at hand. They must not be changed. */
+  readonly bytes?: Uint8Array
+  /** More batches follow before the image has everything up to `offset`. */
+  readonly isPart?: boolean
+}
+
+/**
+ * An image as plain data, fit for postMessage. Another thread starts from it, and so does a new active controller.
+ * Partitions in the same state share one object, so the copy is small. Kept records are left out.
+ */
+export interface ImageCopy {
+  readonly version: number
+  readonly offset: number
+  readonly epoch: number
+  readonly nextProducerId: number
+  readonly features: ReadonlyMap<string, number>
+  readonly brokers: readonly BrokerImage[]
+  readonly controllers: ReadonlyMap<number, RegisterControllerRecord>
+  readonly configs: readonly ConfiguredResource[]
+  readonly topics: readonly TopicImage[]
+  readonly security: readonly SecurityRecord[]
+  /** The records of an open transaction so far; null outside of one. */
+  readonly transaction: readonly AnyMetadataRecord[] | null
+}
+
+export class MetadataImage {
+  readonly topics = new TopicsImage()
+  readonly brokers = new BrokersImage()
+  readonly configs = new ConfigsImage()
+  readonly security = new SecurityImage()
+  /** The finalized feature levels by name. A level of 0 is not stored. */
+  readonly features: ReadonlyMap<string, number>
+  /** The latest registration of each controller, by id. */
+  readonly controllers: ReadonlyMap<number, RegisterControllerRecord>
+  private readonly registeredControllers = new Map<number, RegisterControllerRecord>()
+  private readonly featureLevels = new Map<string, number>()
+  private readonly notices = new Notices()
+  /** These records are held back until their transaction ends. It is null outside of one. */
+  private transaction: AnyMetadataRecord[] | null = null
+  private keptRecords: KeptRecord[] = []
+  private batchCount = 0
+  private appliedOffset = -1
+  private appliedEpoch = 0
+  private producerIdsFrom = 0
+
+  constructor() {
+    this.features = this.featureLevels
+    this.controllers = this.registeredControllers
+  }
+
+  /** Counts the batches. Threads that began with the same copy have the same metadata when they have the same version. */
+  get version(): number {
+    return this.batchCount
+  }
+
+  /** The offset of the last applied record; -1 before the first. */
+  get offset(): number {
+    return this.appliedOffset
+  }
+
+  /** The leader epoch of the last record applied. */
+  get epoch(): number {
+    return this.appliedEpoch
+  }
+
+  /** The first producer id that no allocated block contains. */
+  get nextProducerId(): number {
+    return this.producerIdsFrom
+  }
+
+  /** The records that millrace stores for Apache Kafka without interpreting them, in the log's order. */
+  get kept(): readonly KeptRecord[] {
+    return this.keptRecords
+  }
+
+  /** Replaces all kept records, since a snapshot has all of them. */
+  replaceKept(records: Iterable<KeptRecord>): void {
+    this.keptRecords = [...records]
+  }
+
+  get inTransaction(): boolean {
+    return this.transaction !== null
+  }
+
+  listen(listener: ImageListener): void {
+    this.notices.add(listener)
+  }
+
+  /** The copy must be posted at once, because it shares objects that may change. */
+  copy(): ImageCopy {
+    const { version, offset, epoch, nextProducerId, features, brokers, controllers, configs, topics, transaction } =
+      this
+    return {
+      version,
+      offset,
+      epoch,
+      nextProducerId,
+      features,
+      brokers: [...brokers.all()],
+      controllers,
+      configs: [...configs.all()],
+      topics: [...topics.all()],
+      security: [...this.security.records()],
+      transaction,
+    }
+  }
+
+  /** Starts an empty image from `copy`. Listeners are notified of its topics and partitions. */
+  begin(copy: ImageCopy): void {
+    assert(this.appliedOffset < 0, 'an image begins once')
+    for (const [name, level] of copy.features) this.featureLevels.set(name, level)
+    for (const broker of copy.brokers) this.brokers.add(broker)
+    for (const [id, controller] of copy.controllers) this.registeredControllers.set(id, controller)
+    for (const resource of copy.configs) this.configs.add(resource)
+    for (const each of copy.topics) this.topics.addCopy(each)
+    for (const record of copy.security) this.security.apply(record)
+    this.transaction = copy.transaction === null ? null : [...copy.transaction]
+    this.producerIdsFrom = copy.nextProducerId
+    this.batchCount = copy.version
+    this.appliedOffset = copy.offset
+    this.appliedEpoch = copy.epoch
+    this.notices.deliverAll(this.topics.all(), copy.offset)
+  }
+
+  apply({ offset, epoch, records, repeats, isPart = false }: MetadataBatch): void {
+    if (offset <= this.appliedOffset) {
+      throw new MetadataError(`metadata up to offset ${offset} comes after ${this.appliedOffset}`)
+    }
+    const aclsVersion = this.security.acls.version
+    for (const record of records) {
+      this.applyRecord(record)
+      if (repeats?.has(record)) this.repeat(record as AboutPartition, repeats.get(record)!)
+    }
+    if (this.security.acls.version !== aclsVersion) this.notices.aclsChanged()
+    this.batchCount++
+    if (!isPart) {
+      this.appliedOffset = offset
+      this.appliedEpoch = epoch
+    }
+    this.notices.deliver(this.appliedOffset)
+  }
+
+  /** Applies `record`, which was just applied, to the next `count` partitions too. */
+  private repeat(record: AboutPartition, count: number): void {
+    const end = record.partitionId + 1 + count
+    const isSeen = this.transaction !== null || this.notices.areHeard
+    let partitionId = isSeen ? record.partitionId + 1 : this.topics.repeat(record, end)
+    for (; partitionId < end; partitionId++) this.applyRecord(alikeRecord(record, partitionId))
+  }
+
+  private applyRecord(record: AnyMetadataRecord): void {
+    switch (record.type) {
+      case 'BeginTransactionRecord':
+        if (this.transaction !== null) throw new MetadataError('a metadata transaction begins within another')
+        this.transaction = []
+        return
+      case 'EndTransactionRecord':
+      case 'AbortTransactionRecord': {
+        const held = this.transaction
+        if (held === null) throw new MetadataError('a metadata transaction ends that never began')
+        this.transaction = null
+        if (record.type === 'EndTransactionRecord') for (const each of held) this.change(each)
+        return
+      }
+      default:
+        if (this.transaction === null) this.change(record)
+        else this.transaction.push(record)
+    }
+  }
+
+  private change(record: AnyMetadataRecord): void {
+    switch (record.type) {
+      case 'TopicRecord':
+        this.notices.topicCreated(this.topics.add(record))
+        break
+      case 'PartitionRecord': {
+        const before = this.topics.byId(record.topicId)?.partitions.length
+        const topic = this.topics.putPartition(record)
+        if (record.partitionId === before) this.notices.partitionAdded(topic, record.partitionId)
+        else this.notices.partitionChanged(topic, record.partitionId)
+        break
+      }
+      case 'PartitionChangeRecord':
+        this.notices.partitionChanged(this.topics.changePartition(record), record.partitionId)
+        break
+      case 'RemoveTopicRecord': {
+        const topic = this.topics.remove(record.topicId)
+        this.configs.removeAll(RESOURCE_TOPIC, topic.name)
+        this.notices.topicDeleted(topic)
+        break
+      }
+      case 'ConfigRecord':
+        this.configs.set(record)
+        this.notices.configsChanged(record.resourceType, record.resourceName)
+        if (record.resourceType === RESOURCE_BROKER && record.resourceName === HIDDEN_BROKER)
+          this.notices.hiddenConfigChanged(record.name)
+        break
+      case 'RegisterBrokerRecord':
+        this.brokers.register(record)
+        break
+      case 'UnregisterBrokerRecord':
+        this.brokers.unregister(record.brokerId, record.brokerEpoch)
+        break
+      case 'FenceBrokerRecord':
+        this.brokers.setFenced(record.id, record.epoch, true)
+        break
+      case 'UnfenceBrokerRecord':
+        this.brokers.setFenced(record.id, record.epoch, false)
+        break
+      case 'BrokerRegistrationChangeRecord':
+        this.brokers.change(record)
+        break
+      case 'FeatureLevelRecord':
+        if (record.featureLevel === 0) this.featureLevels.delete(record.name)
+        else this.featureLevels.set(record.name, record.featureLevel)
+        break
+      case 'ProducerIdsRecord':
+        this.producerIdsFrom = record.nextProducerId
+        break
+      case 'ClearElrRecord':
+        for (const [topic, partition] of this.topics.clearEligibleReplicas(record.topicName)) {
+          this.notices.partitionChanged(topic, partition)
+        }
+        break
+      case 'KeptRecord':
+        this.keptRecords.push(record)
+        break
+      case 'RegisterControllerRecord':
+        this.registeredControllers.set(record.controllerId, record)
+        break
+      case 'UnregisterControllerRecord':
+        this.registeredControllers.delete(record.controllerId)
+        break
+      case 'NoOpRecord':
+        break
+      default:
+        if (!isSecurityRecord(record)) throw new MetadataError(`a ${record.type} has no meaning here`)
+        this.security.apply(record)
+    }
+  }
+}

@@ -1,0 +1,271 @@
+// Holds the topics and partitions of the metadata image, by name and by id. image.ts says who may change it and when.
+//
+// Invariants: a topic's partitions are numbered 0..n-1 without a hole; a name and an id lead to the same object.
+
+import type { Uuid } from '../../base/model/uuid.ts'
+import type { AboutPartition } from '../../base/wire/alike-records.ts'
+import type { PartitionChangeRecord, PartitionRecord, TopicRecord } from '../../base/wire/generated/metadata-records.ts'
+import { MetadataError } from './metadata-error.ts'
+
+/** A partition's state is immutable, so partitions in the same state share one object. */
+export interface PartitionImage {
+  readonly leader: number
+  readonly leaderEpoch: number
+  readonly partitionEpoch: number
+  /** This is 1 while a leader recovers from an unclean election, and otherwise 0 (KIP-704). */
+  readonly leaderRecoveryState: number
+  readonly replicas: readonly number[]
+  readonly isr: readonly number[]
+  readonly addingReplicas: readonly number[]
+  readonly removingReplicas: readonly number[]
+  /** The log directory of each replica, in the order of `replicas`. */
+  readonly directories: readonly Uuid[]
+  readonly eligibleLeaderReplicas: readonly number[]
+  readonly lastKnownElr: readonly number[]
+}
+
+export interface TopicImage {
+  readonly name: string
+  readonly topicId: Uuid
+  readonly partitions: readonly PartitionImage[]
+}
+
+interface MutableTopicImage extends TopicImage {
+  readonly partitions: PartitionImage[]
+}
+
+const NONE: readonly number[] = Object.freeze([])
+/** With this value a PartitionChangeRecord keeps the leader and its epoch. */
+const LEADER_UNCHANGED = -2
+const RECOVERY_STATE_UNCHANGED = -1
+/** This must be a power of two. */
+const STATE_SLOTS = 4096
+/**
+ * Replicas are placed round-robin, so the first partitions of a copied topic have most of its states. A state that is
+ * missed only takes its memory twice.
+ */
+const SAMPLED_PARTITIONS = 32
+
+export class TopicsImage {
+  private readonly names = new Map<string, MutableTopicImage>()
+  private readonly ids = new Map<Uuid, MutableTopicImage>()
+  /** The latest state of each hash slot. A partition that reaches the same state shares the object. */
+  private readonly recentStates: PartitionImage[] = []
+  /** The last change of each state, and its result. Partitions in one state mostly change alike. */
+  private readonly lastChanges = new WeakMap<PartitionImage, [PartitionChangeRecord, PartitionImage]>()
+  /** The state that the last change was applied to. */
+  private lastChanged: PartitionImage | null = null
+  private partitionTotal = 0
+
+  get count(): number {
+    return this.names.size
+  }
+
+  get partitionCount(): number {
+    return this.partitionTotal
+  }
+
+  byName(name: string): TopicImage | undefined {
+    return this.names.get(name)
+  }
+
+  byId(topicId: Uuid): TopicImage | undefined {
+    return this.ids.get(topicId)
+  }
+
+  /** Returns the topics in the order of their creation. */
+  all(): IterableIterator<TopicImage> {
+    return this.names.values()
+  }
+
+  add(record: TopicRecord): TopicImage {
+    if (this.names.has(record.name) || this.ids.has(record.topicId)) {
+      throw new MetadataError(`topic ${record.name} (${record.topicId}) is created although its name or id is taken`)
+    }
+    const topic: MutableTopicImage = { name: record.name, topicId: record.topicId, partitions: [] }
+    this.names.set(topic.name, topic)
+    this.ids.set(topic.topicId, topic)
+    return topic
+  }
+
+  /** Copies a topic from another image. */
+  addCopy({ name, topicId, partitions }: TopicImage): TopicImage {
+    const topic: MutableTopicImage = { name, topicId, partitions: [...partitions] }
+    this.names.set(name, topic)
+    this.ids.set(topicId, topic)
+    this.partitionTotal += partitions.length
+    for (const state of new Set(partitions.slice(0, SAMPLED_PARTITIONS))) this.shared(state)
+    return topic
+  }
+
+  remove(topicId: Uuid): TopicImage {
+    const topic = this.known(topicId)
+    this.names.delete(topic.name)
+    this.ids.delete(topicId)
+    this.partitionTotal -= topic.partitions.length
+    return topic
+  }
+
+  /** Adds a partition, or replaces the whole state of an existing one. */
+  putPartition(record: PartitionRecord): TopicImage {
+    const topic = this.known(record.topicId)
+    if (!(record.partitionId >= 0 && record.partitionId <= topic.partitions.length)) {
+      throw new MetadataError(
+        `partition ${topic.name}-${record.partitionId} leaves a hole after ${topic.partitions.length} partitions`,
+      )
+    }
+    if (record.partitionId === topic.partitions.length) this.partitionTotal++
+    topic.partitions[record.partitionId] = this.shared(partitionState(record))
+    return topic
+  }
+
+  /**
+   * Applies the fields that the record sets. Every change bumps the partition epoch, and an election bumps the leader
+   * epoch.
+   */
+  changePartition(record: PartitionChangeRecord): TopicImage {
+    const topic = this.known(record.topicId)
+    const partition = topic.partitions[record.partitionId]
+    if (partition === undefined) {
+      throw new MetadataError(`partition ${topic.name}-${record.partitionId} is changed but does not exist`)
+    }
+    const last = this.lastChanges.get(partition)
+    const after =
+      last !== undefined && isSameChange(last[0], record) ? last[1] : this.shared(changed(partition, record))
+    if (after !== last?.[1]) this.lastChanges.set(partition, [record, after])
+    this.lastChanged = partition
+    topic.partitions[record.partitionId] = after
+    return topic
+  }
+
+  /**
+   * Gives the partitions after that of `record`, up to before `end`, the state that `record` has just produced. Returns
+   * the first partition that is left, since a change has the same result only for partitions that were in the same
+   * state.
+   */
+  repeat(record: AboutPartition, end: number): number {
+    const { partitions } = this.known(record.topicId)
+    const after = partitions[record.partitionId]!
+    let next = record.partitionId + 1
+    if (record.type === 'PartitionRecord') {
+      this.partitionTotal += Math.max(0, end - partitions.length)
+      while (next < end) partitions[next++] = after
+    } else while (next < end && partitions[next] === this.lastChanged) partitions[next++] = after
+    return next
+  }
+
+  /** Clears the ELR of one topic, or of all for the empty name. Yields the partitions that had one. */
+  *clearEligibleReplicas(name: string): Generator<[TopicImage, number]> {
+    const topic = this.names.get(name)
+    if (name !== '' && topic === undefined) throw new MetadataError(`no topic has the name ${name}`)
+    for (const each of topic === undefined ? this.names.values() : [topic]) {
+      for (const [number, partition] of each.partitions.entries()) {
+        if (partition.eligibleLeaderReplicas.length + partition.lastKnownElr.length === 0) continue
+        const partitionEpoch = partition.partitionEpoch + 1
+        const cleared = { ...partition, partitionEpoch, eligibleLeaderReplicas: NONE, lastKnownElr: NONE }
+        each.partitions[number] = this.shared(cleared)
+        yield [each, number]
+      }
+    }
+  }
+
+  private shared(state: PartitionImage): PartitionImage {
+    const slot = hashOf(state) & (STATE_SLOTS - 1)
+    const recent = this.recentStates[slot]
+    if (recent !== undefined && isSamePartition(recent, state)) return recent
+    this.recentStates[slot] = state
+    return state
+  }
+
+  private known(topicId: Uuid): MutableTopicImage {
+    const topic = this.ids.get(topicId)
+    if (topic === undefined) throw new MetadataError(`no topic has the id ${topicId}`)
+    return topic
+  }
+}
+
+export function partitionState(record: PartitionRecord): PartitionImage {
+  return {
+    leader: record.leader,
+    leaderEpoch: record.leaderEpoch,
+    partitionEpoch: record.partitionEpoch,
+    leaderRecoveryState: record.leaderRecoveryState,
+    replicas: record.replicas,
+    isr: record.isr,
+    addingReplicas: record.addingReplicas.length === 0 ? NONE : record.addingReplicas,
+    removingReplicas: record.removingReplicas.length === 0 ? NONE : record.removingReplicas,
+    directories: record.directories,
+    eligibleLeaderReplicas: record.eligibleLeaderReplicas ?? NONE,
+    lastKnownElr: record.lastKnownElr ?? NONE,
+  }
+}
+
+function changed(partition: PartitionImage, record: PartitionChangeRecord): PartitionImage {
+  const isElected = record.leader !== LEADER_UNCHANGED
+  const isRecoveryKept = record.leaderRecoveryState === RECOVERY_STATE_UNCHANGED
+  return {
+    leader: isElected ? record.leader : partition.leader,
+    leaderEpoch: partition.leaderEpoch + (isElected ? 1 : 0),
+    partitionEpoch: partition.partitionEpoch + 1,
+    leaderRecoveryState: isRecoveryKept ? partition.leaderRecoveryState : record.leaderRecoveryState,
+    replicas: record.replicas ?? partition.replicas,
+    isr: record.isr ?? partition.isr,
+    addingReplicas: record.addingReplicas ?? partition.addingReplicas,
+    removingReplicas: record.removingReplicas ?? partition.removingReplicas,
+    directories: record.directories ?? partition.directories,
+    eligibleLeaderReplicas: record.eligibleLeaderReplicas ?? partition.eligibleLeaderReplicas,
+    lastKnownElr: record.lastKnownElr ?? partition.lastKnownElr,
+  }
+}
+
+/** Says whether two records make the same change to their partitions. */
+export function isSameChange(one: PartitionChangeRecord, other: PartitionChangeRecord): boolean {
+  return (
+    one.leader === other.leader &&
+    one.leaderRecoveryState === other.leaderRecoveryState &&
+    isSameList(one.isr, other.isr) &&
+    isSameList(one.replicas, other.replicas) &&
+    isSameList(one.addingReplicas, other.addingReplicas) &&
+    isSameList(one.removingReplicas, other.removingReplicas) &&
+    isSameList(one.directories, other.directories) &&
+    isSameList(one.eligibleLeaderReplicas, other.eligibleLeaderReplicas) &&
+    isSameList(one.lastKnownElr, other.lastKnownElr)
+  )
+}
+
+function hashOf({ leader, leaderEpoch, partitionEpoch, replicas, isr, directories }: PartitionImage): number {
+  let hash = leader + 31 * leaderEpoch + 997 * partitionEpoch
+  for (const id of replicas) hash = (Math.imul(hash, 31) + id) | 0
+  for (const id of isr) hash = (Math.imul(hash, 31) + id) | 0
+  for (const id of directories) hash = (Math.imul(hash, 31) + id.charCodeAt(0) + 64 * id.charCodeAt(1)) | 0
+  hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b)
+  return hash ^ (hash >>> 13)
+}
+
+export function isSamePartition(one: PartitionImage, other: PartitionImage): boolean {
+  if (one === other) return true
+  return (
+    one.leader === other.leader &&
+    one.leaderEpoch === other.leaderEpoch &&
+    one.partitionEpoch === other.partitionEpoch &&
+    one.leaderRecoveryState === other.leaderRecoveryState &&
+    isSameList(one.replicas, other.replicas) &&
+    isSameList(one.isr, other.isr) &&
+    isSameList(one.addingReplicas, other.addingReplicas) &&
+    isSameList(one.removingReplicas, other.removingReplicas) &&
+    isSameList(one.directories, other.directories) &&
+    isSameList(one.eligibleLeaderReplicas, other.eligibleLeaderReplicas) &&
+    isSameList(one.lastKnownElr, other.lastKnownElr)
+  )
+}
+
+export function isSameList<Item>(one: readonly Item[] | null, other: readonly Item[] | null): boolean {
+  if (one === other) return true
+  if (one === null || other === null || one.length !== other.length) return false
+  for (let i = 0; i < one.length; i++) if (one[i] !== other[i]) return false
+  return true
+}
+
+export function isReassigned({ addingReplicas, removingReplicas }: PartitionImage): boolean {
+  return addingReplicas.length + removingReplicas.length > 0
+}

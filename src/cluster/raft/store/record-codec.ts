@@ -1,0 +1,161 @@
+// Encodes and decodes the batches of the metadata log. An encoder reuses its buffer.
+import type { Crc32c } from '../../../base/lib/crc32c.ts'
+import { alikeRecord, isAboutPartition, isAlike, PARTITION_ID_AT } from '../../../base/wire/alike-records.ts'
+import { readLeaderChangeMessage } from '../../../base/wire/generated/raft-records.ts'
+import { type AnyMetadataRecord, readMetadataRecord, writeMetadataRecord } from '../../../base/wire/metadata-record.ts'
+import { Reader } from '../../../base/wire/reader.ts'
+import {
+  batchBaseOffset,
+  batchBytes,
+  batchIsControl,
+  batchLastOffset,
+  batchLeaderEpoch,
+  ControlType,
+} from '../../../base/wire/record-batch.ts'
+import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
+import { RecordCursor } from '../../../base/wire/record-cursor.ts'
+import { Writer } from '../../../base/wire/writer.ts'
+import type { MetadataBatch } from '../../metadata/image.ts'
+import { isSameChange } from '../../metadata/topics.ts'
+import type { VoterSet } from '../machine/log-outline.ts'
+import type { Voter } from '../machine/replicas.ts'
+import { readVoters } from './control-batches.ts'
+
+/**
+ * Decoding a record may allocate this many times its bytes, plus a minimum. Larger counts are rejected before they are
+ * allocated.
+ */
+const DECODE_FACTOR = 64
+const DECODE_BYTES_MIN = 4096
+
+export class MetadataEncoder {
+  private readonly builder: RecordBatchBuilder
+  private readonly writer = new Writer()
+  /** The record that was added last, and its bytes in the writer. */
+  private last: AnyMetadataRecord | null = null
+  private value = this.writer.written()
+
+  constructor(crc32c: Crc32c) {
+    this.builder = new RecordBatchBuilder(crc32c)
+  }
+
+  get bytes(): number {
+    return this.builder.bytes
+  }
+
+  begin(baseOffset: number, leaderEpoch: number): void {
+    this.builder.begin({ baseOffset, leaderEpoch })
+  }
+
+  add(record: AnyMetadataRecord, timestampMs: number): void {
+    const { writer, last } = this
+    const areChanges = record.type === 'PartitionChangeRecord' && last?.type === record.type
+    if (areChanges && record.topicId === last.topicId && isSameChange(record, last)) {
+      writer.view.setInt32(writer.start + PARTITION_ID_AT, record.partitionId)
+    } else {
+      // The writer has no whole record if this one throws.
+      this.last = null
+      writer.rewind()
+      writeMetadataRecord(writer, record)
+      this.last = record
+      this.value = writer.written()
+    }
+    this.builder.add({ timestampMs, value: this.value })
+  }
+
+  /** The encoder owns the returned bytes, and reuses them at the next `begin`. */
+  finish(): Uint8Array {
+    return this.builder.finish()
+  }
+}
+
+export class MetadataDecoder {
+  /** The ids of the quorum's voters, by the last control record that names them; null if none did. */
+  voterIds: readonly number[] | null = null
+  /** The voters that the decoded batches name, by rising offset. */
+  voterSets: VoterSet[] = []
+  private readonly cursor = new RecordCursor()
+  private readonly reader = new Reader()
+
+  /**
+   * Decodes a batch whose CRC was checked. Control records advance the offset, and may name the voters. With
+   * `isFolded`, the batch gets `repeats` in place of the records that these stand for.
+   */
+  decode(bytes: Uint8Array, view: DataView, at: number, isFolded = false): MetadataBatch {
+    const records: AnyMetadataRecord[] = []
+    const repeats = isFolded ? new Map<AnyMetadataRecord, number>() : null
+    if (batchIsControl(view, at)) this.learn(bytes, view, at)
+    else {
+      this.cursor.reset(bytes, view, at, at + batchBytes(view, at))
+      for (let isMore = this.cursor.next(); isMore; ) isMore = this.readRun(bytes, view, records, repeats)
+    }
+    const batch = { offset: batchLastOffset(view, at), epoch: batchLeaderEpoch(view, at), records }
+    return repeats === null || repeats.size === 0 ? batch : { ...batch, repeats }
+  }
+
+  /**
+   * Reads the record at the cursor, and the following ones that say the same of the next partitions. Returns false at
+   * the batch's end.
+   */
+  private readRun(
+    bytes: Uint8Array,
+    view: DataView,
+    records: AnyMetadataRecord[],
+    repeats: Map<AnyMetadataRecord, number> | null,
+  ): boolean {
+    const { cursor } = this
+    const { valueOffset, valueLength } = cursor
+    const first = readMetadataRecord(this.value(bytes, view))
+    records.push(first)
+    if (!isAboutPartition(first)) return cursor.next()
+    let count = 0
+    let isMore = cursor.next()
+    for (; isMore; isMore = cursor.next()) {
+      if (cursor.valueLength !== valueLength || !isAlike(view, cursor.valueOffset, valueOffset, valueLength)) break
+      if (view.getInt32(cursor.valueOffset + PARTITION_ID_AT) !== first.partitionId + count + 1) break
+      count++
+      if (repeats === null) records.push(alikeRecord(first, first.partitionId + count))
+    }
+    if (count > 0) repeats?.set(first, count)
+    return isMore
+  }
+
+  /** Returns the voter set that this batch names, or null. */
+  votersIn(bytes: Uint8Array, view: DataView, at: number): readonly Voter[] | null {
+    if (!batchIsControl(view, at)) return null
+    let voters: readonly Voter[] | null = null
+    this.cursor.reset(bytes, view, at, at + batchBytes(view, at))
+    while (this.cursor.next()) {
+      if (this.cursor.controlType === ControlType.KRaftVoters) voters = readVoters(this.value(bytes, view))
+    }
+    return voters
+  }
+
+  isSnapshotFooter(bytes: Uint8Array, view: DataView, at: number): boolean {
+    if (!batchIsControl(view, at)) return false
+    this.cursor.reset(bytes, view, at, at + batchBytes(view, at))
+    return this.cursor.next() && this.cursor.controlType === ControlType.SnapshotFooter
+  }
+
+  private learn(bytes: Uint8Array, view: DataView, at: number): void {
+    const voters = this.votersIn(bytes, view, at)
+    if (voters !== null) {
+      this.voterSets.push({ offset: batchBaseOffset(view, at), voters })
+      this.voterIds = voters.map(({ id }) => id)
+      return
+    }
+    this.cursor.reset(bytes, view, at, at + batchBytes(view, at))
+    if (!this.cursor.next() || this.cursor.controlType !== ControlType.LeaderChange) return
+    const reader = this.value(bytes, view)
+    const version = reader.view.getInt16(reader.position)
+    this.voterIds = readLeaderChangeMessage(reader, version).voters.map(({ voterId }) => voterId)
+  }
+
+  /** Returns a reader for the value of the record at the cursor. */
+  private value(bytes: Uint8Array, view: DataView): Reader {
+    const { valueOffset, valueLength } = this.cursor
+    const end = valueOffset + Math.max(0, valueLength)
+    this.reader.reset(bytes, view, valueOffset, end, DECODE_BYTES_MIN + DECODE_FACTOR * (end - valueOffset))
+    return this.reader
+  }
+}

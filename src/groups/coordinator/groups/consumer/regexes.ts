@@ -1,0 +1,146 @@
+// Resolves the regular expressions that members subscribe to, in slices that do not hold up the shard.
+//
+// An expression matches only the topics that its last subscriber to send a heartbeat may describe. It is resolved again when a topic is
+// created or deleted, and after `group.consumer.regex.refresh.interval.ms`, which is when changed ACLs take effect.
+import { type LinearPattern, linearPattern } from '../../../../base/lib/linear-pattern.ts'
+import { isSameValue } from '../../../../base/lib/same-value.ts'
+import type { Caller } from '../../../../base/model/caller.ts'
+import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { Timer, type Turn } from '../../turn.ts'
+import type { GroupMachineOptions } from '../contract.ts'
+import type { Groups } from '../groups.ts'
+import { type Cause, rebalanceMember } from '../history.ts'
+import type { ConsumerGroup } from './group.ts'
+import type { Member } from './member.ts'
+import type { Membership } from './membership.ts'
+
+/** Clients join all their patterns into one. */
+const REGEX_CHARACTERS_MAX = 4000
+/** The work of a slice: characters of names, times the size of the compiled pattern. */
+const SLICE_WORK = 40_000
+
+interface Subscriber {
+  caller: Caller
+  /** The count of changes to topics when the last resolution began, or -1 if none has. */
+  topicsVersion: number
+  resolvedMs: number
+}
+
+interface Job {
+  readonly group: ConsumerGroup
+  readonly regex: string
+  readonly subscriber: Subscriber
+  readonly cause: Cause
+  readonly matched: string[]
+  /** The job has these from its first slice on. */
+  work?: { readonly names: Iterator<string>; readonly pattern: LinearPattern | null }
+}
+
+export function isValidRegex(regex: string): boolean {
+  return linearPattern(regex, REGEX_CHARACTERS_MAX) !== null
+}
+
+export class Regexes {
+  readonly #turn: Turn
+  readonly #groups: Groups
+  readonly #membership: Membership
+  readonly #options: GroupMachineOptions
+  readonly #subscribers = new WeakMap<ConsumerGroup, Map<string, Subscriber>>()
+  /** A subscriber has one job at most. They are in the order of their turns. */
+  readonly #jobs = new Map<Subscriber, Job>()
+  readonly #timer = new Timer(() => this.#runSlice())
+  #topicsVersion = 0
+
+  constructor(turn: Turn, groups: Groups, membership: Membership, options: GroupMachineOptions) {
+    this.#turn = turn
+    this.#groups = groups
+    this.#membership = membership
+    this.#options = options
+  }
+
+  /** Returns whether the member waits for its expression to be resolved. */
+  onHeartbeat(group: ConsumerGroup, { id, subscription }: Member, caller: Caller): boolean {
+    const regex = subscription.subscribedTopicRegex
+    if (!regex) return false
+    const subscribers = this.#subscribers.get(group) ?? new Map<string, Subscriber>()
+    const subscriber = subscribers.get(regex) ?? { caller, topicsVersion: -1, resolvedMs: 0 }
+    if (!subscribers.has(regex)) {
+      for (const known of subscribers.keys()) if (!group.regexes.has(known)) subscribers.delete(known)
+      this.#subscribers.set(group, subscribers.set(regex, subscriber))
+    }
+    subscriber.caller = caller
+    const isResolved = group.resolved.has(regex)
+    const isOld =
+      this.#turn.nowMs - subscriber.resolvedMs >= this.#options.settings.consumerGroup(group.id).regexRefreshMs
+    if (isResolved && !isOld && subscriber.topicsVersion === this.#topicsVersion) return false
+    const kind =
+      group.home.history.open === null && group.members.get(id)!.current.previousEpoch <= 0 ? 'join' : 'subscription'
+    const own = { kind, member: rebalanceMember(id, subscription), reason: 'it has a new regular expression' } as const
+    this.#begin(group, regex, subscriber, isResolved ? MATCHES_CHANGED : own)
+    return !isResolved
+  }
+
+  onTopicsChanged(groups: readonly ConsumerGroup[]): void {
+    this.#topicsVersion++
+    for (const group of groups)
+      for (const [regex, subscriber] of this.#subscribers.get(group) ?? [])
+        this.#begin(group, regex, subscriber, MATCHES_CHANGED)
+  }
+
+  #begin(group: ConsumerGroup, regex: string, subscriber: Subscriber, cause: Cause): void {
+    if (this.#jobs.has(subscriber)) return
+    this.#jobs.set(subscriber, { group, regex, subscriber, cause, matched: [] })
+    this.#turn.schedule(this.#timer, 0)
+  }
+
+  #runSlice(): void {
+    const { topics } = this.#options
+    const [job] = this.#jobs.values()
+    if (job === undefined) return
+    const { group, regex, subscriber, matched } = job
+    this.#jobs.delete(subscriber)
+    if (this.#groups.find(group.id) === group && group.regexes.has(regex)) {
+      if (job.work === undefined) {
+        job.work = { names: topics.names()[Symbol.iterator](), pattern: linearPattern(regex, REGEX_CHARACTERS_MAX) }
+        subscriber.topicsVersion = this.#topicsVersion
+      }
+      const { names, pattern } = job.work
+      // Apache Kafka may have accepted an expression that is too large here. It keeps the topics that it has.
+      let isDone = pattern === null
+      for (let work = 0; work < SLICE_WORK && !isDone; ) {
+        const next = names.next()
+        if (next.done) isDone = true
+        else {
+          work += next.value.length * pattern!.size
+          if (pattern!.matches(next.value) && topics.mayDescribe(subscriber.caller, next.value))
+            matched.push(next.value)
+        }
+      }
+      if (!isDone) this.#jobs.set(subscriber, job)
+      else this.#finish(job, pattern === null ? (group.resolved.get(regex)?.topics ?? []) : matched)
+    }
+    if (this.#jobs.size > 0) this.#turn.schedule(this.#timer, 1)
+  }
+
+  /** After a failure, the next heartbeat begins anew. */
+  #finish({ group, regex, subscriber, cause }: Job, matched: readonly string[]): void {
+    subscriber.resolvedMs = this.#turn.nowMs
+    const topics = [...new Set(matched)].sort()
+    const old = group.resolved.get(regex)
+    const isSame = isSameValue([...(old?.topics ?? [])].sort(), topics)
+    if (old !== undefined && isSame) return
+    const edit = this.#membership.edit(group)
+    const { heldBytes } = group.home.memory
+    // With a version of -1, Apache Kafka resolves the expression again when it takes over.
+    edit.resolve(regex, { topics, version: -1, timestamp: this.#turn.wallMs })
+    if (!isSame) edit.causes.push(cause)
+    edit.advanceEpoch()
+    if (this.#membership.commit(edit, heldBytes) !== ErrorCode.None) subscriber.topicsVersion = -1
+  }
+}
+
+const MATCHES_CHANGED: Cause = {
+  kind: 'topics',
+  member: null,
+  reason: 'a regular expression matches other topics than before',
+}

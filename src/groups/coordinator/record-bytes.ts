@@ -1,0 +1,19 @@
+// Positions a reader at the key or value of a coordinator's record.
+//
+// During a load, millions of records lie side by side in a few large buffers, so one view is kept for the whole current buffer.
+import type { Reader } from '../../base/wire/reader.ts'
+
+/** Decoding a record may allocate this multiple of its size, plus the minimum below. */
+const DECODE_FACTOR = 64
+const DECODE_BYTES_MIN = 4096
+
+let all = new Uint8Array(0)
+let view = new DataView(all.buffer)
+
+export function openBytes(reader: Reader, { buffer, byteOffset, length }: Uint8Array): void {
+  if (buffer !== view.buffer) {
+    all = new Uint8Array(buffer as ArrayBuffer)
+    view = new DataView(buffer as ArrayBuffer)
+  }
+  reader.reset(all, view, byteOffset, byteOffset + length, DECODE_BYTES_MIN + DECODE_FACTOR * length)
+}

@@ -1,0 +1,85 @@
+// DescribeLogDirs (key 35), versions 1-5. Runs on the control thread, which collects the log sizes from every shard.
+//
+//   v4  total and usable bytes       v5  cordoned directories
+
+import { Operation } from '../../base/model/acl.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import {
+  type DescribeLogDirsRequest,
+  type DescribeLogDirsResponse,
+  describeLogDirsCodec,
+} from '../../base/wire/generated/35-describe-log-dirs.ts'
+import { metadataNotices } from '../../cluster/metadata/notices.ts'
+import { defineControlApi, type LogSize } from './define-api.ts'
+import { serveMirrorQuery } from './mirrors.ts'
+
+const PROBLEM_LENGTH_MAX = 1000
+
+export const describeLogDirs = defineControlApi(
+  describeLogDirsCodec,
+  async (request, context) => {
+    const nothing = { errorCode: ErrorCode.None, results: [], tiers: null, queueNotices: [], loads: null }
+    if (request.onlyLoad) return { ...nothing, loads: [context.load()].filter((load) => load !== null) }
+    if (request.mirrorQuery) return { ...nothing, mirrorResult: await serveMirrorQuery(request.mirrorQuery, context) }
+    if (request.onlyConnections) return { ...nothing, ...(await context.connections()) }
+    const isRequested = filterOf(request)
+    const directories = await context.describeLogDirs()
+    const results = directories.map(({ path, hasFailed, totalBytes, usableBytes, logs }) => ({
+      errorCode: hasFailed ? ErrorCode.KafkaStorageError : ErrorCode.None,
+      logDir: path,
+      topics: byTopic(logs.filter(isRequested)),
+      totalBytes,
+      usableBytes,
+      isCordoned: context.isCordoned(path),
+    }))
+    // `millrace status` names no topic, and other callers should not pay for a pass over all configs.
+    const notices = request.topics?.length === 0 ? metadataNotices(context.image) : []
+    const [tier, tierAdvice = []] = [await context.tier(), context.store?.advice()]
+    return {
+      errorCode: ErrorCode.None,
+      results,
+      queueNotices: (await context.queueNotices()).map(({ group, topic, partition, text }) =>
+        `share group ${group} in ${topic}-${partition}: ${text}`.slice(0, PROBLEM_LENGTH_MAX),
+      ),
+      loads: null,
+      ...(tierAdvice.length > 0 && { tierAdvice }),
+      ...(context.mirrors?.isActive && { hasMirrors: true }),
+      ...(notices.length > 0 && { metadataNotices: notices.map((text) => text.slice(0, PROBLEM_LENGTH_MAX)) }),
+      ...(request.probe !== undefined && { seesProbe: (await context.store?.seesProbe(request.probe)) ?? false }),
+      tiers: tier && [
+        { ...tier, pendingMs: Math.round(tier.pendingMs), problem: tier.problem?.slice(0, PROBLEM_LENGTH_MAX) ?? null },
+      ],
+    }
+  },
+  {
+    clusterOperation: Operation.Describe,
+    errorResponse: ({ code }) => ({ errorCode: code, results: [], loads: null, tiers: null, queueNotices: [] }),
+  },
+)
+
+function filterOf({ topics }: DescribeLogDirsRequest): (log: LogSize) => boolean {
+  if (topics === null) return () => true
+  // A client may name a topic once for each of its partitions.
+  const requested = new Map(topics.map(({ topic }) => [topic, new Set<number>()]))
+  for (const { topic, partitions } of topics) for (const partition of partitions) requested.get(topic)!.add(partition)
+  return ({ topic, partition }) => requested.get(topic)?.has(partition) ?? false
+}
+
+function byTopic(logs: readonly LogSize[]): DescribeLogDirsResponse['results'][number]['topics'] {
+  const topics = new Map<string, LogSize[]>()
+  for (const log of logs) {
+    const known = topics.get(log.topic)
+    if (known === undefined) topics.set(log.topic, [log])
+    else known.push(log)
+  }
+  return Array.from(topics, ([name, partitions]) => ({
+    name,
+    partitions: partitions.map(({ partition, bytes }) => ({
+      partitionIndex: partition,
+      partitionSize: bytes,
+      // No lag is reported, and there are no future replicas: a replica never moves between log directories.
+      offsetLag: 0,
+      isFutureKey: false,
+    })),
+  }))
+}

@@ -1,0 +1,121 @@
+// Batches that are rejected because of some of their records, and the errors of those records (KIP-467).
+//
+// The codes below replace Kafka's between shards, and never reach the wire. The connection's shard still holds the
+// records when it gets one, so it can find the invalid ones for the response.
+import { decompressedBatch } from '../../base/compression/record-batches.ts'
+import type { TopicSettings } from '../../base/config/topic-configs.ts'
+import { Codec } from '../../base/model/codec.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { PartitionProduceResponse } from '../../base/wire/generated/00-produce.ts'
+import {
+  batchAttributes,
+  batchBaseTimestamp,
+  batchCompression,
+  LOG_APPEND_TIME,
+  NO_TIMESTAMP,
+} from '../../base/wire/record-batch.ts'
+import { RecordCursor } from '../../base/wire/record-cursor.ts'
+
+/** INVALID_RECORD: the topic is compacted. */
+export const RECORDS_WITHOUT_KEY = -100
+/** INVALID_TIMESTAMP: a timestamp is outside the allowed range. */
+export const RECORDS_WITH_INVALID_TIMESTAMP = -101
+/** INVALID_RECORD: the topic has schema validation, which the batch fails, or which this broker cannot do. */
+export const RECORDS_WITH_UNKNOWN_SCHEMA = -102
+export const NO_SCHEMA_REGISTRY = -103
+
+const MESSAGES: Readonly<Record<number, string>> = {
+  [RECORDS_WITHOUT_KEY]: 'The topic is compacted, and records of the batch have no key.',
+  [RECORDS_WITH_INVALID_TIMESTAMP]: 'The batch has records with an invalid timestamp.',
+  [RECORDS_WITH_UNKNOWN_SCHEMA]:
+    "The topic validates schemas, and a record has no schema id that is registered under the topic's subject.",
+  [NO_SCHEMA_REGISTRY]: 'The topic validates schemas, and its leader has no millrace.schema.registry.listener.',
+}
+
+/** The limit on decompressing a batch to find its invalid records, which blocks the shard. */
+const DECOMPRESSED_BYTES_MAX = 1 << 20
+
+export function isRecordError(error: number): boolean {
+  return error <= RECORDS_WITHOUT_KEY && error >= NO_SCHEMA_REGISTRY
+}
+
+/** Maps an internal code to the one that the client gets. */
+export function errorOnWire(error: number): number {
+  if (!isRecordError(error)) return error
+  return error === RECORDS_WITH_INVALID_TIMESTAMP ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord
+}
+
+/** The location of a batch. */
+export interface BatchPlace {
+  readonly bytes: Uint8Array
+  readonly view: DataView
+  readonly at: number
+  readonly end: number
+}
+
+/** The rules and the time that the records were validated against. */
+export interface Validation {
+  readonly settings: TopicSettings
+  readonly validatedAtMs: number
+}
+
+/** Sets the batch's error message, and adds record errors up to `countMax`. A large compressed batch gets only the message. */
+export function addRecordErrors(
+  response: PartitionProduceResponse,
+  error: number,
+  batch: BatchPlace,
+  validation: Validation,
+  countMax: number,
+): void {
+  const isKeyless = error === RECORDS_WITHOUT_KEY
+  response.errorMessage = MESSAGES[error]!
+  if (!isKeyless && error !== RECORDS_WITH_INVALID_TIMESTAMP) return
+  const plain = decompressed(batch)
+  if (plain === null) return
+  const { bytes, view, at, end } = plain
+  const isLogAppendTime = !isKeyless && (batchAttributes(view, at) & LOG_APPEND_TIME) !== 0
+  const baseTimestamp = batchBaseTimestamp(view, at)
+  const cursor = new RecordCursor()
+  cursor.reset(bytes, view, at, end)
+  for (let index = 0; response.recordErrors.count < countMax && cursor.next(); index++) {
+    const message = isKeyless
+      ? validateKey(cursor)
+      : validateTimestamp(baseTimestamp + cursor.timestampDelta, isLogAppendTime, validation)
+    if (message === null) continue
+    const recordError = response.recordErrors.add()
+    recordError.batchIndex = index
+    recordError.batchIndexErrorMessage = message
+  }
+}
+
+function decompressed(batch: BatchPlace): BatchPlace | null {
+  const { bytes, view, at, end } = batch
+  if (batchCompression(view, at) === Codec.None) return batch
+  try {
+    const plain = decompressedBatch(bytes.subarray(at, end), DECOMPRESSED_BYTES_MAX)
+    return { bytes: plain, view: new DataView(plain.buffer), at: 0, end: plain.length }
+  } catch {
+    return null
+  }
+}
+
+function validateKey({ keyLength }: RecordCursor): string | null {
+  return keyLength < 0 ? 'The topic is compacted, and the record has no key.' : null
+}
+
+function validateTimestamp(
+  timestamp: number,
+  isLogAppendTime: boolean,
+  { settings, validatedAtMs }: Validation,
+): string | null {
+  const { logAppendTime, messageTimestampBeforeMaxMs, messageTimestampAfterMaxMs } = settings
+  if (isLogAppendTime && (logAppendTime || timestamp === NO_TIMESTAMP)) {
+    return 'A producer must not set the timestamp type to LogAppendTime.'
+  }
+  const earliest = validatedAtMs - messageTimestampBeforeMaxMs
+  const latest = validatedAtMs + messageTimestampAfterMaxMs
+  if (timestamp > latest)
+    return `The timestamp ${timestamp} is later than ${latest}, the latest that message.timestamp.after.max.ms allows.`
+  if (timestamp >= earliest || timestamp === NO_TIMESTAMP) return null
+  return `The timestamp ${timestamp} is earlier than ${earliest}, the earliest that message.timestamp.before.max.ms allows.`
+}

@@ -1,0 +1,160 @@
+// The share sessions of a broker (KIP-932): one for a group and member. Each lives on the shard of the connection that opened it, and ends
+// with that connection. A request on another shard's connection asks all shards for it, which clients hardly ever need.
+//
+// Owner: the shard.
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { COUNTER, type Counters, type TotalCounters } from '../../../base/observe/counters.ts'
+import {
+  keyOf,
+  type Member,
+  type PartitionId,
+  type SessionStep,
+  type ShareShards,
+  type SteppedSession,
+} from './contract.ts'
+
+export const OPENING_EPOCH = 0
+export const CLOSING_EPOCH = -1
+const EPOCH_MAX = 2 ** 31 - 1
+/** The limit on the partitions of all sessions of a shard. */
+const PARTITIONS_MAX = 500_000
+
+export interface SessionConnection {
+  /** It is called when the connection has ended. While it is set, the connection stays on its shard. */
+  onEnded: (() => void) | null
+}
+
+interface Session extends Member {
+  readonly connection: SessionConnection
+  readonly partitions: Map<string, PartitionId>
+  epoch: number
+}
+
+export interface ShareSessionsOptions {
+  shardIndex: number
+  shards: ShareShards
+  /** The limit for the whole broker. */
+  sessionsMax: number
+  counters: Counters
+  totals: TotalCounters
+}
+
+export class ShareSessions {
+  readonly #options: ShareSessionsOptions
+  readonly #byKey = new Map<string, Session>()
+  readonly #byConnection = new Map<SessionConnection, Set<Session>>()
+  /** The releases of closed sessions that some shard has yet to carry out. */
+  readonly #releases = new Map<string, Promise<unknown>>()
+  #partitionCount = 0
+
+  constructor(options: ShareSessionsOptions) {
+    this.#options = options
+  }
+
+  /** Replaces the member's session, whose locks stay. */
+  async open(step: SessionStep, connection: SessionConnection): Promise<SteppedSession> {
+    const { groupId, memberId } = step
+    const { shards, totals, sessionsMax } = this.#options
+    const dropped = this.drop(step)
+    const session: Session = { groupId, memberId, connection, partitions: new Map(), epoch: OPENING_EPOCH }
+    this.#add(session)
+    await Promise.all([
+      dropped,
+      ...this.#others().map((shard) => shards.call(shard, 'dropSession', { groupId, memberId })),
+    ])
+    if (this.#byKey.get(sessionKey(step)) !== session) return failed(ErrorCode.ShareSessionNotFound)
+    if (totals.get(COUNTER.shareSessions) <= sessionsMax) return this.stepHere(step)!
+    this.#remove(session)
+    return failed(ErrorCode.ShareSessionLimitReached)
+  }
+
+  /** The result is no promise if the session is on this shard. After a closing step the caller calls `release`. */
+  step(step: SessionStep): SteppedSession | Promise<SteppedSession> {
+    const { shards } = this.#options
+    return (
+      this.stepHere(step) ??
+      Promise.all(this.#others().map((shard) => shards.call(shard, 'stepSession', step))).then(
+        (results) => results.find((result) => result !== null) ?? failed(ErrorCode.ShareSessionNotFound),
+      )
+    )
+  }
+
+  stepHere(step: SessionStep): SteppedSession | null {
+    const session = this.#byKey.get(sessionKey(step))
+    if (session === undefined) return null
+    if (step.epoch === CLOSING_EPOCH) {
+      this.#remove(session)
+      return { error: ErrorCode.None, partitions: [] }
+    }
+    if (step.epoch !== session.epoch) return failed(ErrorCode.InvalidShareSessionEpoch)
+    session.epoch = (session.epoch % EPOCH_MAX) + 1
+    const { partitions } = session
+    this.#partitionCount -= partitions.size
+    for (const added of step.added) partitions.set(keyOf(added), added)
+    for (const forgotten of step.forgotten) partitions.delete(keyOf(forgotten))
+    this.#partitionCount += partitions.size
+    if (this.#partitionCount <= PARTITIONS_MAX) return { error: ErrorCode.None, partitions: [...partitions.values()] }
+    this.#close(session)
+    return failed(ErrorCode.ShareSessionLimitReached)
+  }
+
+  async drop(member: Member): Promise<void> {
+    const session = this.#byKey.get(sessionKey(member))
+    if (session !== undefined) this.#remove(session)
+    await this.#releases.get(sessionKey(member))
+  }
+
+  /** Gives back the member's records on every shard, also those of partitions that its session has forgotten. */
+  async release({ groupId, memberId }: Member): Promise<void> {
+    const { shardIndex, shards } = this.#options
+    const key = sessionKey({ groupId, memberId })
+    const released = Promise.all(
+      [shardIndex, ...this.#others()].map((shard) => shards.call(shard, 'release', { groupId, memberId })),
+    )
+    this.#releases.set(key, released)
+    await released
+    if (this.#releases.get(key) === released) this.#releases.delete(key)
+  }
+
+  #others(): number[] {
+    const { shardIndex, shards } = this.#options
+    return Array.from({ length: shards.count - 1 }, (_, i) => (i < shardIndex ? i : i + 1))
+  }
+
+  #add(session: Session): void {
+    const { connection } = session
+    const ofConnection = this.#byConnection.get(connection) ?? new Set()
+    this.#byConnection.set(connection, ofConnection.add(session))
+    connection.onEnded = () => {
+      for (const each of ofConnection) this.#close(each)
+    }
+    this.#byKey.set(sessionKey(session), session)
+    this.#options.counters.add(COUNTER.shareSessions, 1)
+  }
+
+  #close(session: Session): void {
+    this.#remove(session)
+    void this.release(session)
+  }
+
+  #remove(session: Session): void {
+    const { connection, partitions } = session
+    const ofConnection = this.#byConnection.get(connection)!
+    ofConnection.delete(session)
+    if (ofConnection.size === 0) {
+      this.#byConnection.delete(connection)
+      connection.onEnded = null
+    }
+    this.#byKey.delete(sessionKey(session))
+    this.#partitionCount -= partitions.size
+    this.#options.counters.add(COUNTER.shareSessions, -1)
+  }
+}
+
+function sessionKey({ groupId, memberId }: Member): string {
+  return `${memberId.length} ${memberId}${groupId}`
+}
+
+function failed(error: number): SteppedSession {
+  return { error, partitions: [] }
+}

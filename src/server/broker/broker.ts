@@ -1,0 +1,568 @@
+// The broker of this process. This is the only place that assembles it, and it defines the order of its start and its shutdown.
+//
+// Thread: control.
+// Start:    log directories, metadata log, registration, shards (all recover, then all write a checkpoint, then all open their
+//           journals), listeners, unfencing, services.
+// Shutdown: leadership moves to other brokers, listeners and services, shards (appends in flight become durable), metadata log.
+
+import type { Duplex } from 'node:stream'
+import { segmentFilesWithin } from '../../base/config/limits.ts'
+import { brokerListeners, type Settings } from '../../base/config/settings.ts'
+import { descriptorLimit } from '../../base/lib/descriptor-limit.ts'
+import { DirectoryTurns } from '../../base/lib/directory-turns.ts'
+import type { Env } from '../../base/lib/env.ts'
+import { isWithoutRoom, PatientDisk } from '../../base/lib/patient-disk.ts'
+import { ProcessHold } from '../../base/lib/process-hold.ts'
+import { realClock, realEnvInTurns } from '../../base/lib/real-env.ts'
+import { ENGINE_LISTENER } from '../../base/model/caller.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { randomUuid } from '../../base/model/uuid.ts'
+import type { Native } from '../../base/native/contract.ts'
+import { loadNative } from '../../base/native/load.ts'
+import { type CounterSnapshot, Counters } from '../../base/observe/counters.ts'
+import { warnOfDamagedFile } from '../../base/observe/damaged-file.ts'
+import { ErrorCounts } from '../../base/observe/error-counts.ts'
+import { LimitedLog } from '../../base/observe/limited-log.ts'
+import { nodeLoadOf } from '../../base/observe/load.ts'
+import type { Log } from '../../base/observe/log.ts'
+import type { ImageCopy, MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
+import { isUnknownConfig } from '../../cluster/metadata/notices.ts'
+import { mendIdentities } from '../../cluster/raft/store/copies/identity-copy.ts'
+import { hasMetadataLog, locateMetadata } from '../../cluster/raft/store/metadata-location.ts'
+import { untornTopicsOf } from '../../storage/shard-storage/recovery/last-run.ts'
+import type { RequestFaults } from '../net/requests.ts'
+import { LeaseMemory } from '../shard/produce/lease-memory.ts'
+import type { ClosedLogs } from '../shard/reports/closed-logs.ts'
+import { createSharedMemory, type SharedMemory } from '../shard/shared-memory.ts'
+import { controlContext } from './control/control-context.ts'
+import { ControlPlane } from './control/control-plane.ts'
+import { ControlRequests } from './control/control-requests.ts'
+import { ControllerListeners } from './control/controller-listeners.ts'
+import { planeOptions } from './control/plane-options.ts'
+import { SnapshotThread } from './control/snapshot-thread.ts'
+import { startController } from './controller-node.ts'
+import { BrokerRun } from './directories/broker-run.ts'
+import { DataDirectories, type DataDirectory } from './directories/data-directories.ts'
+import { Strays } from './directories/strays.ts'
+import type { newTopics } from './given-topics.ts'
+import { ownRoute } from './http/console-node.ts'
+import { ClusterMembership } from './lifecycle/cluster-membership.ts'
+import { LoneMembership } from './lifecycle/lone-membership.ts'
+import type { Membership } from './lifecycle/membership.ts'
+import { listenAddress } from './listen-address.ts'
+import { type BoundListener, Listeners } from './listeners.ts'
+import { followLogLevel } from './log-level.ts'
+import { needsValidation } from './metadata-guard.ts'
+import { NodeConnector } from './node-connector.ts'
+import { lastRunOf, registrationOf } from './registration.ts'
+import type { RunningNode } from './running-node.ts'
+import { NodeSecurity } from './security/node-security.ts'
+import type { Service } from './service.ts'
+import { type Services, servicesOf } from './services.ts'
+import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
+import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
+import { shardCount } from './threads/shard-handle.ts'
+import { tierReport } from './tier/node-tier.ts'
+
+type WantedTopic = ReturnType<typeof newTopics>[number]
+
+/** The engine, which uses the shards from the calling thread through rings. */
+export interface CallingThread {
+  readonly arenaBytes: number
+  /** Whether the broker binds the listeners of its settings. */
+  readonly hasListeners: boolean
+  /** Receives the metadata image that the shards start with. */
+  onImage(copy: ImageCopy): void
+  /** Receives each later batch of metadata, when the shards do. */
+  onMetadata(batch: MetadataBatch): void
+}
+
+/** The parts of the broker that the engine needs. */
+export interface EngineBroker extends RunningNode {
+  readonly shared: SharedMemory
+  /** Submits a command to the controller. The metadata of every thread follows. */
+  readonly submit: ControlPlane['submit']
+  readonly losses: Pick<BrokerShards, 'damage' | 'acceptLosses'>
+  /** Opens a connection that needs no listener and no login. */
+  connect(): Duplex
+}
+
+/** With `where` = `here` the broker has one shard, whatever the settings say. Only such a broker takes `faults`. */
+export function startBroker(
+  settings: Settings,
+  log: Log,
+  where: ShardsPlace = 'workers',
+  faults?: RequestFaults,
+): Promise<RunningNode> {
+  if (!settings['process.roles'].includes('broker')) return startController(settings, log)
+  return start(new LocalBroker(settings, log, where, null, faults))
+}
+
+/** Starts a single node, and creates those of the topics that it lacks. */
+export function startLoneBroker(
+  settings: Settings,
+  log: Log,
+  where: ShardsPlace,
+  topics: readonly WantedTopic[],
+): Promise<RunningNode> {
+  return start(new LocalBroker(settings, log, where, null), topics)
+}
+
+/** Starts a broker for the engine on the calling thread. */
+export function startForEngine(
+  settings: Settings,
+  log: Log,
+  where: 'workers' | 'here',
+  engine: CallingThread,
+): Promise<EngineBroker> {
+  return start(new LocalBroker(settings, log, where, engine))
+}
+
+async function start(broker: LocalBroker, topics: readonly WantedTopic[] = []): Promise<LocalBroker> {
+  try {
+    await broker.start()
+    if (topics.length > 0) await broker.createTopics(topics)
+    return broker
+  } catch (error) {
+    await broker.abandon()
+    throw error
+  }
+}
+
+class LocalBroker implements EngineBroker {
+  readonly #settings: Settings
+  readonly #log: Log
+  readonly #engine: CallingThread | null
+  /** The rate-limited log for events that clients cause. */
+  readonly #clientLog: LimitedLog
+  readonly #env: Env & { readonly disk: PatientDisk }
+  readonly #native: Native = loadNative()
+  readonly shared: SharedMemory
+  readonly #counters: Counters[]
+  readonly #security: NodeSecurity
+  readonly #listeners: Listeners
+  readonly #shards: BrokerShards
+  readonly #connector: NodeConnector
+  readonly #membership: Membership
+  readonly #snapshots: SnapshotThread
+  readonly #services: Services
+  readonly #allServices: readonly Service[]
+  #directories: DataDirectories | null = null
+  #run: BrokerRun | null = null
+  /** Null if this node is no controller, or is a single node. */
+  #controllers: ControllerListeners | null = null
+  #plane: ControlPlane | null = null
+  #strays: Strays | null = null
+  #warnOfStored: (() => void) | null = null
+  #failure: Error | null = null
+  /** Terminating the shards cancels their fsyncs, which fails the control thread's writes. That is no failure of the broker. */
+  #isAbandoned = false
+  readonly #hold = new ProcessHold()
+  readonly failed: Promise<Error>
+  #fail: (error: Error) => void = () => undefined
+
+  constructor(settings: Settings, log: Log, where: ShardsPlace, engine: CallingThread | null, faults?: RequestFaults) {
+    this.#settings = settings
+    this.#log = log
+    this.#engine = engine
+    const linesMax = settings['millrace.log.client.lines.max']
+    this.#clientLog = new LimitedLog(log, linesMax, () => this.#env.clock.nowMs())
+    const directories = settings['log.dirs'].length
+    // The stand-in keeps its sockets and its journal in one thread.
+    const isAlone = this.#native.kind !== 'addon' || where === 'here'
+    if (isAlone && directories > 1)
+      throw new Error('several log.dirs need a thread each, and this broker runs in one thread')
+    const shards = isAlone ? 1 : shardCount(settings)
+    const segmentFilesMax = segmentFilesWithin(descriptorLimit(), shards)
+    this.shared = createSharedMemory(shards, settings['millrace.arena.bytes'], engine?.arenaBytes, segmentFilesMax)
+    const turns = new DirectoryTurns(this.shared.directoryTurns, settings['log.dirs'], shards, realClock)
+    const env = realEnvInTurns(turns)
+    this.#env = { ...env, disk: new PatientDisk(env) }
+    this.#counters = Array.from({ length: shards + 1 }, (_, thread) => new Counters(this.shared.counters, thread))
+    this.failed = new Promise((resolve) => {
+      this.#fail = (error) => {
+        if (this.#isAbandoned) return
+        this.#failure ??= error
+        resolve(error)
+      }
+    })
+    const { budgets } = this.shared
+    const counters = this.#counters.at(-1)!
+    this.#security = new NodeSecurity({ settings, env: this.#env, log, clientLog: this.#clientLog, counters, budgets })
+    const configured = this.#hasListeners ? brokerListeners(settings) : []
+    const ofEngine = engine === null ? [] : [ENGINE_LISTENER]
+    this.#listeners = new Listeners({
+      configured,
+      give: engine && ((shard, ...socket) => void this.#shards.all[shard]!.call.accept(...socket)),
+      settings,
+      security: this.#security,
+      native: this.#native,
+      shared: this.shared,
+      counters: this.#counters,
+      clock: this.#env.clock,
+      log,
+      clientLog: this.#clientLog,
+    })
+    this.#shards = new BrokerShards({
+      env: this.#env,
+      settings,
+      listenerNames: [...configured, ...ofEngine].map(({ name }) => name),
+      shared: this.shared,
+      where,
+      faults,
+      hasEngine: this.#engine !== null,
+      failed: this.failed,
+      onFatal: this.#fail,
+      onWorkerEnded: (shardIndex) => turns.onThreadEnded(shardIndex),
+      onApplied: (offset) => this.#membership.onApplied(offset),
+      alterIsr: (changes, shard) => this.#membership.alterIsr(changes, shard),
+      markDamaged: (marks) => this.#membership.markDamaged(marks),
+      onSlowBroker: (brokerId) => this.#membership.onSlowBroker(brokerId),
+      onDisk: (isFull) => this.#membership.onDisk(isFull),
+      log,
+    })
+    this.#snapshots = new SnapshotThread(log)
+    this.#services = servicesOf(this.#security, this.shared.descriptorHolds, this.#fail)
+    this.#allServices = Object.values(this.#services).filter((service) => service !== null)
+    const registration = () =>
+      registrationOf(this.#settings, [...this.listeners, ...ofEngine], {
+        clusterId: this.#directories!.metadata.clusterId,
+        incarnationId: this.#run!.incarnationId,
+        logDirs: this.#directories!.onlineIds,
+        ...lastRunOf(this.#run!.last),
+      })
+    this.#connector = new NodeConnector(this.#native.resolveName, this.#env.clock, () => this.#security.toControllers)
+    const { connect } = this.#connector
+    this.#membership =
+      settings.cluster === null
+        ? new LoneMembership(this.submit, registration)
+        : new ClusterMembership({
+            env: this.#env,
+            settings,
+            connect,
+            registration,
+            ledTraffic: () => this.#shards.ledTraffic(),
+            missingSources: () => this.#services.mirrors.missingSources(),
+            reach: (brokerId) => this.#shards.reach(brokerId, this.#directories!.metadata.clusterId),
+            isAllReplicated: () => this.#shards.isAllReplicated(),
+            leaseMemory: new LeaseMemory(this.shared.lease),
+            log,
+            onFatal: this.#fail,
+          })
+  }
+
+  get listeners(): readonly BoundListener[] {
+    return this.#listeners.bound
+  }
+
+  get #hasListeners(): boolean {
+    return this.#engine?.hasListeners ?? true
+  }
+
+  get losses(): BrokerShards {
+    return this.#shards
+  }
+
+  connect(): Duplex {
+    return this.#listeners.connectEngine()
+  }
+
+  get httpPort(): number | null {
+    return this.#services.http?.server?.port ?? null
+  }
+
+  get schemaRegistryUrl(): string | null {
+    return this.#services.registry?.url ?? null
+  }
+
+  counters(): CounterSnapshot[] {
+    return this.#counters.map((counters) => counters.snapshot())
+  }
+
+  submit: ControlPlane['submit'] = (type, command) => this.#plane!.submit(type, command)
+
+  async start(): Promise<void> {
+    this.#hold.take()
+    this.#shards.load()
+    const { registry, tier } = this.#services
+    if (registry !== null && !this.#hasListeners)
+      throw new Error('millrace.schema.registry.listener needs a broker: the engine has no listeners')
+    for (const service of this.#allServices) service.load?.()
+    const directories = await this.#openDirectories()
+    const run = new BrokerRun(this.#env, this.#settings, directories, this.#log)
+    this.#run = run
+    const plane = await this.#startPlane(directories)
+    await directories.claim()
+    const runEpoch = await directories.nextRunEpoch(this.#native.crc32c)
+    run.onMetadata(plane.image)
+    await run.announce()
+    if (this.#settings.cluster !== null) await this.#bindListeners()
+    // A partition counts as a stray only once this node has all committed metadata.
+    await this.#unlessFailed(this.#membership.join(plane, directories))
+    const { image, deletedTopics } = plane
+    await this.#security.certificates.follow(image)
+    const strays = new Strays({ env: this.#env, directories, image, deletedTopics, log: this.#log })
+    this.#strays = strays
+    await strays.settle()
+    this.#warnOfStored = storedSettingsWarner(this.#settings, image, this.#log)
+    this.#warnOfStored()
+    const recoveryPoints = await run.begin(image)
+    await this.#unlessFailed(this.#membership.prepare())
+    for (const service of this.#allServices) await service.prepare?.(plane, directories)
+    await this.#shards.start({
+      connectTier: tier?.connect ?? (() => Promise.reject(new Error('millrace.tier.url is not set'))),
+      plane,
+      directories,
+      requests: this.#controlRequests(plane, directories),
+      security: this.#security,
+      chargeMirror: this.#services.mirrors.charge,
+      areRegistered: (subject, ids) => registry!.areRegistered(subject, ids),
+      runEpoch,
+      recoveryPoints,
+      lossMs: run.lossMs,
+      untornTopics: untornTopicsOf(run.last),
+      fence: (marks) => this.#unlessFailed(this.#membership.fenceDamaged(marks)),
+      onImage: (image) => this.#engine?.onImage(image),
+      requireKnownBroker: (what) => strays.requireKnownBroker(what),
+    })
+    await run.recovered(image)
+    await strays.keep()
+    plane.forgetDeletions()
+    if (this.#hasListeners) await this.#listeners.open(this.#shards.all[0]!, plane.image)
+    await this.#unlessFailed(this.#membership.serve())
+    await this.#openServices(plane, directories)
+    this.#env.disk.isPatient = true
+    this.#shards.balance((shards) => this.#listeners.directTo(shards))
+  }
+
+  async createTopics(wanted: readonly WantedTopic[]): Promise<void> {
+    const topics = wanted.map((topic) => ({ ...topic, topicId: randomUuid(this.#env.random.bytes) }))
+    for (const [i, { error }] of (await this.submit('create-topics', { topics, validateOnly: false })).entries()) {
+      if (error !== null && error.code !== ErrorCode.TopicAlreadyExists)
+        throw new Error(`${topics[i]!.name}: ${error.message}`)
+    }
+    // A shard responds after it has applied the metadata that was sent before.
+    await this.#unlessFailed(Promise.all(this.#shards.all.map((shard) => shard.call.state())))
+  }
+
+  get isHandingOver(): boolean {
+    return this.#failure === null && this.#listeners.isHandingOver
+  }
+
+  unref(): void {
+    this.#hold.release()
+  }
+
+  shutDown(): Promise<void> {
+    return this.#hold.during(async () => {
+      try {
+        await this.#shutDown()
+      } catch (error) {
+        if (!isWithoutRoom(error)) throw error
+        this.#log.warn(
+          { err: error },
+          'the disk is full: records stay in the journals, where the next start of millrace finds them',
+        )
+      }
+    })
+  }
+
+  abandon(): Promise<void> {
+    return this.#hold.during(() => this.#abandon())
+  }
+
+  async #shutDown(): Promise<void> {
+    // Clients are served until other brokers have taken over the leaderships.
+    await Promise.race([this.#membership.leave(), this.failed])
+    await this.#stopServing()
+    let closed: readonly ClosedLogs[]
+    try {
+      closed = await this.#shards.close()
+    } catch (error) {
+      await this.abandon()
+      throw error
+    }
+    await this.#shards.end()
+    await Promise.all(this.#allServices.map((service) => service.end?.()))
+    try {
+      const brokerEpoch = this.#plane?.image.brokers.get(this.#settings['node.id'])?.epoch ?? -1
+      if (this.#failure === null) await this.#run?.end(closed, brokerEpoch)
+    } finally {
+      await this.#plane?.close()
+      await this.#controllers?.close()
+      await this.#snapshots.close()
+      this.#directories?.unlock()
+    }
+    this.#log.info({ counters: this.counters() }, 'counters')
+  }
+
+  async #abandon(): Promise<void> {
+    await this.#stopServing()
+    this.#isAbandoned = true
+    await this.#shards.terminate()
+    await Promise.all(this.#allServices.map((service) => service.end?.()))
+    await this.#plane?.halt()
+    await this.#run?.abandon()
+    await this.#controllers?.close()
+    await this.#snapshots.close()
+    this.#directories?.unlock()
+  }
+
+  /** Stops serving clients, and ends all background work. */
+  async #stopServing(): Promise<void> {
+    this.#env.disk.isPatient = false
+    this.#membership.close()
+    this.#strays?.close()
+    this.#listeners.close()
+    this.#security.close()
+    await Promise.all(this.#allServices.map((service) => service.close()))
+  }
+
+  #bindListeners(): Promise<void> {
+    const options = {
+      resolveName: this.#native.resolveName,
+      settings: this.#settings,
+      clock: this.#env.clock,
+      log: this.#log,
+    }
+    return this.#listeners.bind((host) => listenAddress(host, options))
+  }
+
+  async #openDirectories(): Promise<DataDirectories> {
+    const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir, 'node.id': nodeId, cluster } = this.#settings
+    const { disk } = this.#env
+    for (const path of await mendIdentities(disk, [...paths, metadataLogDir ?? paths[0]!], nodeId))
+      warnOfDamagedFile(this.#log, path)
+    const open = async (isAlone: boolean) => {
+      const opened = await DataDirectories.open(this.#env, paths, nodeId, this.#native, isAlone, metadataLogDir)
+      const { clusterId } = opened.metadata
+      for (const { path, isNew } of opened.all)
+        if (isNew) this.#log.info({ clusterId }, `${path} was empty, and is formatted now`)
+      return opened
+    }
+    // A sole controller without metadata starts as a single node does: it formats its directories, unless it finds partitions.
+    if (cluster?.isSoleController && !(await hasMetadataLog(disk, await locateMetadata(disk, paths, metadataLogDir))))
+      (await open(true)).unlock()
+    const directories = await open(cluster === null)
+    this.#directories = directories
+    warnOfMetadataElsewhere(this.#settings, directories.metadata.path, this.#log)
+    directories.onLost = (directory) => this.#onDirectoryLost(directory)
+    directories.onFatal = this.#fail
+    for (const directory of directories.all) if (directory.failure !== null) this.#onDirectoryLost(directory)
+    return directories
+  }
+
+  /** Takes the directory's partitions offline. The other directories go on, and take the new partitions. */
+  #onDirectoryLost(directory: DataDirectory): void {
+    const { path, failure, identity } = directory
+    this.#log.error({ err: failure }, `${path} has failed: its partitions are offline`)
+    const directories = this.#directories!
+    this.#shards.loseDirectory((shardIndex) => directories.ofShard(shardIndex) === directory)
+    if (identity !== null) this.#membership.onDirectoryLost(identity.directoryId, directories.onlineIds)
+  }
+
+  async #startPlane(directories: DataDirectories): Promise<ControlPlane> {
+    const { metadata } = directories
+    const settings = this.#settings
+    const onProblem = (what: string) =>
+      this.#clientLog.writeSeldom('quorum', 'warn', () => ({ component: 'quorum' }), what)
+    if (settings.cluster !== null && settings['process.roles'].includes('controller')) {
+      const options = {
+        env: this.#env,
+        settings,
+        metadata,
+        connector: this.#connector,
+        security: this.#security,
+        log: this.#log,
+      }
+      this.#controllers = await ControllerListeners.open({ ...options, onProblem, onFatal: this.#fail })
+    }
+    if (settings.cluster !== null) await this.#snapshots.load()
+    const plane = await ControlPlane.start({
+      ...planeOptions(settings, metadata, this.#controllers?.bound ?? [], this.#run!.incarnationId),
+      env: this.#env,
+      crc32c: this.#native.crc32c,
+      connect: this.#connector.connect,
+      ...(settings.cluster !== null && { makeSnapshot: this.#snapshots.make }),
+      onBatch: (batch, image) => this.#onBatch(batch, image),
+      onLeader: (leader) => {
+        this.#membership.onLeader(leader)
+        this.#controllers?.onLeader(leader)
+      },
+      onProblem,
+      onMended: (path) => warnOfDamagedFile(this.#log, path),
+      onUncleanElection: (what) => this.#log.warn(what),
+    })
+    this.#plane = plane
+    followLogLevel(this.#log, plane.image, settings)
+    await this.#security.follow(plane)
+    plane.failed.then((error) => this.#fail(error))
+    await this.#controllers?.serve(plane, this.#controlRequests(plane, directories))
+    return plane
+  }
+
+  #onBatch(batch: MetadataBatch, image: MetadataImage): void {
+    // Shards take the broker epoch and leaderships from their images, so they must never see those of a successor (KIP-903).
+    if (this.#membership.endIfReplaced()) return
+    this.#run!.onMetadata(image, batch.records)
+    if (needsValidation(batch) || batch.records.some(isUnknownConfig)) this.#warnOfStored?.()
+    this.#security.certificates.follow(image)
+    this.#services.tier?.deletions?.onMetadata(batch.records)
+    this.#shards.applyMetadata(batch)
+    // Earlier batches are in the image that the engine starts with.
+    if (this.#shards.all.length > 0) this.#engine?.onMetadata(batch)
+  }
+
+  #controlRequests(plane: ControlPlane, directories: DataDirectories): ControlRequests {
+    const { forwarding } = this.#membership
+    const { nodeId } = directories.metadata
+    const allocate = () => {
+      const brokerEpoch = plane.image.brokers.get(nodeId)?.epoch ?? -1
+      return plane.submit('allocate-producer-ids', { brokerId: nodeId, brokerEpoch })
+    }
+    const shardStates = () => Promise.all(this.#shards.all.map(({ shared }) => shared.state()))
+    return new ControlRequests({
+      clock: this.#env.clock,
+      shared: controlContext({
+        env: this.#env,
+        settings: this.#settings,
+        plane,
+        directories,
+        security: this.#security,
+        shards: this.#shards,
+        balancer: () => this.#controllers?.balancer ?? null,
+        queueNotices: async () => (await shardStates()).flatMap((each) => each.queueNotices),
+        load: () => nodeLoadOf(this.shared),
+        tier: () => tierReport(this.#services.tier, plane.image, shardStates),
+        store: this.#services.tier?.duties ?? undefined,
+        mirrors: this.#services.mirrors,
+        allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
+      }),
+      forwarding,
+      counters: this.#counters.at(-1)!,
+      errors: new ErrorCounts(this.shared.errors, this.shared.shards),
+      log: this.#clientLog,
+    })
+  }
+
+  async #openServices(plane: ControlPlane, directories: DataDirectories): Promise<void> {
+    const route = () => ownRoute(this.#settings, this.listeners, this.#security.certificates.current)
+    const node = {
+      plane,
+      directories,
+      balancer: this.#controllers?.balancer ?? null,
+      listeners: this.listeners,
+      ownRoute: this.#hasListeners ? route : null,
+      shards: this.#shards.all,
+      shared: this.shared,
+      counters: this.#counters,
+      failure: () => this.#failure,
+    }
+    for (const service of this.#allServices) await service.open(node)
+  }
+
+  async #unlessFailed(step: Promise<unknown>): Promise<void> {
+    await Promise.race([step, this.failed])
+    if (this.#failure !== null) throw this.#failure
+  }
+}

@@ -1,0 +1,175 @@
+// Serves requests on the control thread, from shards and from the controller listener: bytes come in and bytes go out.
+// In a cluster, a broker forwards those that only the active controller can serve.
+//
+// Owner: the control thread. It never sees a record batch.
+
+import { DEAD_LETTERS_ENABLE } from '../../../base/config/groups/dead-letter-topics.ts'
+import { LIMITS } from '../../../base/config/limits.ts'
+import type { Clock } from '../../../base/lib/env.ts'
+import type { Caller } from '../../../base/model/caller.ts'
+import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { isInternalTopic } from '../../../base/model/internal-topics.ts'
+import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
+import type { ErrorCounts } from '../../../base/observe/error-counts.ts'
+import type { LimitedLog } from '../../../base/observe/limited-log.ts'
+import { DecodeError } from '../../../base/wire/errors.ts'
+import { describeQuorumApi } from '../../../base/wire/generated/55-describe-quorum.ts'
+import { Reader } from '../../../base/wire/reader.ts'
+import { OffsetWaiter } from '../../../cluster/metadata/offset-waiter.ts'
+import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
+import { shown } from '../../../cluster/security/audit-log.ts'
+import { autoCreateTopics } from '../../api/auto-create-topics.ts'
+import { summarizeChange } from '../../api/change-summaries.ts'
+import type { ColdApi } from '../../api/define-api.ts'
+import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
+import type { ApiTable } from '../../api/table.ts'
+import { ResponseWriter } from '../../net/response-writer.ts'
+import type { SharedContext } from './control-context.ts'
+import type { Forwarding } from './forwarding.ts'
+import { notControllerSubmit } from './not-controller-submit.ts'
+
+/** How long a forwarded request's response waits for this node's metadata to catch up. */
+const ARRIVAL_MS_MAX = 5000
+
+export interface ControlRequestsOptions {
+  readonly clock: Clock
+  readonly shared: SharedContext
+  /** Null on a single node. */
+  readonly forwarding: Forwarding | null
+  readonly counters: Counters
+  readonly errors: ErrorCounts
+  readonly log: LimitedLog
+}
+
+/** An audit line lists this many items of a request. */
+const AUDITED_ITEMS_MAX = 20
+
+const NO_RESPONSE = new Uint8Array(0)
+
+export class ControlRequests {
+  readonly #options: ControlRequestsOptions
+  readonly #offsets: OffsetWaiter
+
+  constructor(options: ControlRequestsOptions) {
+    this.#options = options
+    this.#offsets = new OffsetWaiter(options.shared.image, options.clock)
+  }
+
+  /** `apis` is the table of the request's listener. Never rejects. */
+  async serve(apis: ApiTable, request: BareRequest): Promise<BareResponse> {
+    const { counters, log } = this.#options
+    const { apiKey, apiVersion, body } = request
+    counters.add(COUNTER.controlRequestBytes, body.length)
+    try {
+      return { body: await this.#bodyOf(apis, request), decodeError: null }
+    } catch (error) {
+      if (error instanceof DecodeError) return { body: NO_RESPONSE, decodeError: error.message }
+      log.write('error', () => ({ err: error, apiKey, apiVersion }), 'a request could not be handled')
+      return { body: NO_RESPONSE, decodeError: null }
+    }
+  }
+
+  /** Resolves to -1 if no producer id is available now. Never rejects. */
+  async takeProducerId(): Promise<number> {
+    const { shared, log } = this.#options
+    try {
+      const taken = await shared.producerIds.take()
+      return typeof taken === 'number' ? taken : -1
+    } catch (error) {
+      log.write('error', () => ({ err: error }), 'a producer id could not be allocated')
+      return -1
+    }
+  }
+
+  async createTopics(names: readonly string[], caller: Caller): Promise<ReadonlyMap<string, ErrorCode>> {
+    const { shared, forwarding, counters, log } = this.#options
+    for (const name of names) counters.add(COUNTER.controlRequestBytes, name.length)
+    const errors =
+      forwarding === null ? await autoCreateTopics(shared, names) : await forwarding.createTopics(names, caller)
+    if (forwarding !== null && names.some((name) => !errors.has(name))) await this.#catchUp(forwarding)
+    for (const [topic, error] of errors) {
+      // Clients only get a retriable error, so the cause is logged.
+      if (isInternalTopic(topic)) {
+        log.write('warn', () => ({ topic, error }), 'an internal topic could not be created')
+      }
+    }
+    return errors
+  }
+
+  /** The broker creates it in its own name, with the defaults of new topics. Resolves to the error. */
+  async createDeadLetterTopic(name: string): Promise<number> {
+    const { shared, forwarding } = this.#options
+    const configs = [{ name: DEAD_LETTERS_ENABLE, value: 'true' }]
+    if (forwarding !== null) return forwarding.createOwnTopic(name, configs)
+    const internalTopics = new Map([[name, { partitionCount: -1, replicationFactor: -1, configs }]])
+    return (await autoCreateTopics({ ...shared, internalTopics }, [name])).get(name) ?? ErrorCode.None
+  }
+
+  async #bodyOf(apis: ApiTable, request: BareRequest): Promise<Uint8Array> {
+    const { shared, forwarding, errors } = this.#options
+    const { apiKey, apiVersion, caller, body } = request
+    const api = apis.cold.get(apiKey) as Extract<ColdApi, { runsOn: 'control' }>
+    const reader = new Reader()
+    const view = new DataView(body.buffer, body.byteOffset, body.length)
+    reader.reset(body, view, 0, body.length, LIMITS.requestDecodeBytesMax)
+    // A request that will be forwarded is decoded too, so that a malformed one stops here.
+    const decoded = api.readRequest(reader, apiVersion)
+    const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
+    const context = { ...shared, apiVersion, caller, authorizer: shared.gate.authorizerOf(apiKey) }
+    const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
+    if (isForController && rejection === null) {
+      const responseBody = await forwarding.forward(request)
+      // The state of the quorum is not in the metadata.
+      if (apiKey !== describeQuorumApi.key) await this.#catchUp(forwarding)
+      return responseBody
+    }
+    const serveForwarded = (inner: BareRequest) => this.#serveForwarded(apis, inner)
+    const submit = apis.kind === 'controller' ? notControllerSubmit(shared.submit) : shared.submit
+    const response = rejection ?? (await shared.gate.serve(api, decoded, { ...context, submit, serveForwarded }))
+    const writer = new ResponseWriter(errors, apiKey)
+    api.writeResponse(writer, apiVersion, response)
+    if (shared.audit.logsChanges) this.#audit(api.name, request, decoded, response, writer.errorCodes)
+    return writer.written()
+  }
+
+  /** The node that carries a change out logs it, which in a cluster is the active controller. */
+  #audit(
+    api: string,
+    { apiKey, caller }: BareRequest,
+    request: object,
+    response: unknown,
+    errorCodes: ReadonlySet<number>,
+  ): void {
+    const items = summarizeChange(apiKey, request, response)
+    if (items === null || ('validateOnly' in request && request.validateOnly)) return
+    const errors = Array.from(errorCodes, errorName)
+    const fields = { api, items: items.slice(0, AUDITED_ITEMS_MAX).map(shown), itemCount: items.length, errors }
+    this.#options.shared.audit.allowed(
+      caller,
+      fields,
+      `${shown(caller.principal)} has sent ${api}${errors.length > 0 ? ', with errors' : ''}`,
+    )
+  }
+
+  /**
+   * The active controller may be another node, which has a change first. The client's next request to this broker must
+   * see that change.
+   */
+  #catchUp(forwarding: Forwarding): Promise<void> {
+    return this.#offsets.reached(forwarding.committedEnd(), ARRIVAL_MS_MAX)
+  }
+
+  /** Serves the request in an Envelope. Resolves to the response body, or to the envelope's error. */
+  async #serveForwarded(apis: ApiTable, request: BareRequest): Promise<Uint8Array | ErrorCode> {
+    const { quorum, nodeId } = this.#options.shared
+    if (quorum().leaderId !== nodeId) return ErrorCode.NotController
+    if (!apis.serves(request.apiKey, request.apiVersion)) return ErrorCode.UnsupportedVersion
+    try {
+      return await this.#bodyOf(apis, request)
+    } catch (error) {
+      if (error instanceof NotLeaderError) return ErrorCode.NotController
+      if (error instanceof DecodeError) return ErrorCode.InvalidRequest
+      throw error
+    }
+  }
+}

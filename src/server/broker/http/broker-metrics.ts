@@ -1,0 +1,546 @@
+// The metrics and the health check of a node. A controller has no shards, and so none of their metrics.
+//
+// Thread: control. Counters and histograms are read from shared memory. Gauges are requested from each shard, which also proves
+// that its event loop runs. A shard that does not respond in time is shown as down, and the scrape goes on without it.
+
+import { statfs } from '../../../base/lib/node-files.ts'
+import type { Calls } from '../../../base/lib/thread-calls.ts'
+import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
+import { errorName } from '../../../base/model/error-codes.ts'
+import { REBALANCE_CAUSES } from '../../../base/model/rebalance-causes.ts'
+import type { CounterName, Counters } from '../../../base/observe/counters.ts'
+import { ACKNOWLEDGE_TYPES } from '../../../base/observe/counters.ts'
+import { ErrorCounts } from '../../../base/observe/error-counts.ts'
+import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../../../base/observe/histograms.ts'
+import { buildInfo, processMetrics } from '../../../base/observe/process-metrics.ts'
+import { counter, type Family, gauge, histogram, render, type Sample } from '../../../base/observe/prometheus.ts'
+import { apis } from '../../../base/wire/generated/apis.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { GroupLag, GroupLags } from '../../shard/reports/group-lags.ts'
+import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../shard/reports/partition-offsets.ts'
+import type { ShardState } from '../../shard/reports/shard-state.ts'
+import { recordsBehind, worstLags } from '../../shard/reports/worst-lags.ts'
+import type { ShardApi } from '../threads/thread-apis.ts'
+import { clientMetrics } from './client-metrics.ts'
+import { partitionMetrics } from './partition-metrics.ts'
+import { queueMetrics } from './queue-metrics.ts'
+import type { QuorumMetrics } from './quorum-metrics.ts'
+
+/** `failure` is null while the directory is online. */
+type LogDirectory = { readonly path: string; readonly failure: Error | null }
+type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'clientMetrics' | 'partitionOffsets'>
+
+export interface BrokerMetricsOptions {
+  readonly image: MetadataImage
+  readonly shards: readonly Shard[]
+  /** The counters and histograms of each shard. */
+  readonly counters: readonly Counters[]
+  readonly histograms: readonly Histograms[]
+  /** The counts of each shard, then those of the control thread. */
+  readonly errors: readonly ErrorCounts[]
+  readonly arenaBytes: number
+  readonly listenerNames: readonly string[]
+  readonly logDirectories: readonly LogDirectory[]
+  /** Returns the topic's min.insync.replicas. */
+  readonly minIsrOf: (topic: string) => number
+  /** The limit on the committed offsets whose lag is shown. */
+  readonly groupLagsMax: number
+  /** The limit on the partitions whose offsets are shown. */
+  readonly partitionOffsetsMax: number
+  /** How long a scrape waits for a shard. */
+  readonly stateTimeoutMs: number
+  /** Returns the error that ended the broker, or null while it is healthy. */
+  readonly failure: () => Error | null
+  /** The metrics of the metadata quorum. A single node has none. */
+  readonly quorum?: () => QuorumMetrics
+  readonly security?: () => Family[]
+  readonly mirrors?: (hasResponded: (shard: number) => boolean) => Promise<Family[]>
+  readonly tier?: (states: readonly ShardState[]) => Promise<Family[]>
+}
+
+/** The counters that are exported, each with one sample for each shard. */
+const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] = [
+  ['receivedBytes', 'received_bytes_total', 'Bytes received from clients.'],
+  ['sentBytes', 'sent_bytes_total', 'Bytes sent to clients.'],
+  [
+    'sendfileBytes',
+    'sendfile_bytes_total',
+    'Bytes sent to clients straight from segment files, with sendfile (zero-copy).',
+  ],
+  [
+    'coldReads',
+    'cold_reads_total',
+    'Fetch responses that waited for a disk read, because their records were not in the page cache.',
+  ],
+  ['coldReadBytes', 'cold_read_bytes_total', 'Bytes read from disk for consumers that lag behind the page cache.'],
+  ['appendedBatches', 'appended_batches_total', 'Record batches appended to partition logs.'],
+  ['appendedRecords', 'appended_records_total', 'Records appended to partition logs.'],
+  ['appendedBytes', 'appended_bytes_total', 'Bytes of record batches appended to partition logs.'],
+  ['fetchedMemoryBytes', 'fetched_memory_bytes_total', 'Bytes of record batches fetched from memory.'],
+  ['fetchedFileBytes', 'fetched_file_bytes_total', 'Bytes of record batches fetched from segment files.'],
+  [
+    'throttledSentBytes',
+    'throttled_sent_bytes_total',
+    'Bytes sent to followers under the leader replication throttle (leader.replication.throttled.rate).',
+  ],
+  [
+    'throttledReceivedBytes',
+    'throttled_received_bytes_total',
+    'Bytes fetched from leaders under the follower replication throttle (follower.replication.throttled.rate).',
+  ],
+  ['isrShrinks', 'isr_shrinks_total', 'Times that a follower left the ISR of a partition that this broker leads.'],
+  [
+    'isrExpansions',
+    'isr_expansions_total',
+    'Times that a follower joined the ISR of a partition that this broker leads.',
+  ],
+  [
+    'journalGroups',
+    'journal_groups_total',
+    'Journal writes. One write and its fsync cover the batches of all partitions of the shard.',
+  ],
+  ['journalBytes', 'journal_bytes_total', 'Bytes written to the journal.'],
+  ['drainedBytes', 'drained_bytes_total', 'Bytes drained from memory to segment files.'],
+  [
+    'directBytes',
+    'direct_bytes_total',
+    'Bytes written straight to segment files, without a copy in the journal: topics with millrace.durability=os, and batches that are written once.',
+  ],
+  ['uncachedBytes', 'uncached_bytes_total', 'Bytes written to segment files bypassing the page cache.'],
+  [
+    'streamSyncs',
+    'stream_syncs_total',
+    'Times that the batches of a durable partition were written once, each with an fsync of its segment.',
+  ],
+  [
+    'carriedBytes',
+    'carried_bytes_total',
+    'Bytes rewritten into the journal instead of being drained to segment files.',
+  ],
+  ['checkpoints', 'checkpoints_total', 'Checkpoints written.'],
+  ['checkpointBytes', 'checkpoint_bytes_total', 'Bytes of checkpoints written.'],
+  ['retentionSegments', 'retention_deleted_segments_total', 'Segments deleted by retention.'],
+  ['retentionBytes', 'retention_deleted_bytes_total', 'Bytes of segments deleted by retention.'],
+  [
+    'unreadBytes',
+    'unread_deleted_bytes_total',
+    'Bytes that retention or compaction deleted before the groups of a retention hold had read them, because the hold reached its limit.',
+  ],
+  ['scrubbedBytes', 'scrubbed_bytes_total', 'Bytes of segments that the scrubber read to verify their checksums.'],
+  [
+    'damagedSegments',
+    'damaged_segments_total',
+    'Corrupt segments found. A replica that starts damaged counts as one at least.',
+  ],
+  ['repairedSegments', 'repaired_segments_total', 'Corrupt segments that were repaired, and lack no records.'],
+  ['cleanedLogs', 'cleaner_passes_total', 'Compaction passes of the log cleaner, each over one partition.'],
+  ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes read by the log cleaner.'],
+  ['cleanerWrittenBytes', 'cleaner_written_bytes_total', 'Bytes written by the log cleaner.'],
+  ['ticks', 'event_loop_ticks_total', "Iterations (ticks) of the shard's event loop."],
+  ['shareAcquiredRecords', 'share_acquired_records_total', 'Records delivered to members of share groups.'],
+  [
+    'shareRedeliveries',
+    'share_redeliveries_total',
+    'Records delivered to a share group that had been delivered to it before.',
+  ],
+  [
+    'shareLockTimeouts',
+    'share_lock_timeouts_total',
+    'Records whose acquisition lock ended before they were acknowledged.',
+  ],
+  [
+    'shareDeadLetters',
+    'share_dead_letters_total',
+    'Records of share groups that were appended to a dead-letter topic.',
+  ],
+  [
+    'shareLostRecords',
+    'share_lost_records_total',
+    'Offsets that retention, DeleteRecords or compaction removed before a share group had settled them.',
+  ],
+]
+
+const API_NAMES: ReadonlyMap<number, string> = new Map(apis.map(({ key, name }) => [key, name]))
+
+export class BrokerMetrics {
+  readonly #options: BrokerMetricsOptions
+
+  constructor(options: BrokerMetricsOptions) {
+    this.#options = options
+  }
+
+  /** Renders all metrics in the Prometheus text format. */
+  async text(): Promise<string> {
+    return render(await this.families())
+  }
+
+  /** Returns every family, including those that have no samples now. */
+  async families(): Promise<Family[]> {
+    const [standardProcessMetrics, states, lags, offsets, ofClients] = await Promise.all([
+      processMetrics(),
+      this.#collect((shard) => shard.state()),
+      this.#collect((shard) => shard.groupLags()),
+      this.#collect((shard) => shard.partitionOffsets()),
+      this.#collect((shard) => shard.clientMetrics()),
+    ])
+    const { image, minIsrOf } = this.#options
+    const quorum = this.#options.quorum?.()
+    return [
+      ...this.#counted(),
+      ...this.#times(),
+      this.#errors(),
+      ...this.#gauges(states),
+      this.#directories(),
+      queueMetrics(states.flatMap((state) => state?.queueNotices ?? [])),
+      ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
+      ...(quorum?.families ?? []),
+      ...(this.#options.security?.() ?? []),
+      ...((await this.#options.mirrors?.((shard) => states[shard] !== null)) ?? []),
+      ...((await this.#options.tier?.(states.filter((each) => each !== null))) ?? []),
+      ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
+      ...this.#groups(lags.filter((each) => each !== null)),
+      ...clientMetrics(ofClients.filter((each) => each !== null)),
+      buildInfo(),
+      ...standardProcessMetrics,
+      ...legacyProcessMetrics(),
+    ]
+  }
+
+  /** Resolves to one line for each problem, or to none if the node is healthy. */
+  async problems(): Promise<string[]> {
+    const failure = this.#options.failure()
+    if (failure !== null) return [`the broker has failed: ${failure.message}`]
+    const [states, ...directories] = await Promise.all([
+      this.#collect((shard) => shard.state()),
+      ...this.#options.logDirectories.map(directoryProblem),
+    ])
+    const stuck = states.flatMap((state, shard) => (state === null ? [shard] : []))
+    const full = states.flatMap((state, shard) => (state?.isDiskFull ? [shard] : []))
+    return [
+      ...stuck.map((shard) => `shard ${shard} did not respond in ${this.#options.stateTimeoutMs} ms`),
+      ...directories.filter((problem) => problem !== null),
+      ...full.map((shard) => `shard ${shard} rejects records: its log directory has too little free space`),
+    ]
+  }
+
+  /** Resolves to the result of each shard, with null for a shard that timed out. */
+  async #collect<Result>(request: (shard: Shard) => Promise<Result>): Promise<(Result | null)[]> {
+    const { shards, stateTimeoutMs } = this.#options
+    let timer: NodeJS.Timeout | undefined
+    const timeout = new Promise<null>((resolve) => {
+      timer = setTimeout(resolve, stateTimeoutMs, null)
+    })
+    try {
+      return await Promise.all(shards.map((shard) => Promise.race([request(shard), timeout])))
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+
+  #counted(): Family[] {
+    const snapshots = this.#options.counters.map((each) => each.snapshot())
+    const samplesOf = (counted: CounterName) =>
+      snapshots.map((each, shard) => ({ labels: { shard }, value: each[counted] }))
+    return [
+      ...COUNTED.map(([counted, name, help]) => counter(name, help, samplesOf(counted))),
+      counter(
+        'group_rebalances_total',
+        'Completed rebalances of the groups that this broker coordinates, by their first cause.',
+        REBALANCE_CAUSES.map((cause) => ({
+          labels: { cause },
+          value: snapshots.reduce((sum, each) => sum + each[`rebalances:${cause}`], 0),
+        })),
+      ),
+      counter(
+        'share_acknowledgements_total',
+        'Records that members of share groups have acknowledged, by the type of the acknowledgement.',
+        ACKNOWLEDGE_TYPES.map((type) => ({
+          labels: { type },
+          value: snapshots.reduce((sum, each) => sum + each[`shareAcknowledgements:${type}`], 0),
+        })),
+      ),
+      gauge('share_sessions', 'Open sessions of members of share groups.', samplesOf('shareSessions')),
+      gauge(
+        'journal_size_bytes',
+        "Size of the journal's files, which grows under load.",
+        samplesOf('journalSizeBytes'),
+      ),
+    ]
+  }
+
+  #times(): Family[] {
+    const { histograms } = this.#options
+    const of = (place: number) => sumOf(histograms, place)
+    return [
+      histogram(
+        'request_seconds',
+        'Total time of a request, from its arrival until its response is sent, with a resolution of one tick of the event loop.',
+        apis.map(({ key, name }) => ({ labels: { api: name }, ...of(HISTOGRAM.request + key) })),
+      ),
+      histogram(
+        'request_stage_seconds',
+        'Request time by stage: queue (behind earlier requests of the connection), append (until the disk write begins), sync (until the fsync, or the write for a topic that is not durable), send (until the response is sent).',
+        stagesOf().map(({ stage, api, histogram: place }) => ({ labels: { api, stage }, ...of(place) })),
+      ),
+      histogram('journal_sync_seconds', 'Time of a journal write and its fsync.', [of(HISTOGRAM.journalSync)]),
+    ]
+  }
+
+  #errors(): Family {
+    const counts = ErrorCounts.sum(this.#options.errors).map(({ apiKey, code, count }) => ({
+      labels: { api: API_NAMES.get(apiKey) ?? String(apiKey), error: errorName(code) },
+      value: count,
+    }))
+    return counter(
+      'request_errors_total',
+      'Error codes in responses, by API and error. Each partition of a response that has an error counts once.',
+      counts,
+    )
+  }
+
+  #gauges(states: readonly (ShardState | null)[]): Family[] {
+    const { arenaBytes, listenerNames, stateTimeoutMs } = this.#options
+    const up = states.flatMap((state, shard) => (state === null ? [] : [{ shard, state }]))
+    return [
+      gauge(
+        'shard_up',
+        `1 if the shard responded to this scrape within ${stateTimeoutMs} ms, else 0.`,
+        states.map((state, shard) => ({ labels: { shard }, value: state === null ? 0 : 1 })),
+      ),
+      gauge(
+        'connections',
+        'Open client connections.',
+        up.flatMap(({ shard, state }) =>
+          listenerNames.map((listener, number) => ({
+            labels: { listener, shard },
+            value: state.connections[number] ?? 0,
+          })),
+        ),
+      ),
+      gauge(
+        'requests_in_flight',
+        'Requests in flight, including Fetch requests that wait for records.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.requestsInFlight })),
+      ),
+      gauge(
+        'groups_held_bytes',
+        'Memory that the group coordinators use for members, pending member ids and committed offsets.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.groupHeldBytes })),
+      ),
+      gauge(
+        'damaged_replicas',
+        'Damaged replicas: those that are being repaired, and those with lost records that no other replica has given.',
+        up.flatMap(({ shard, state: { damage } }) => [
+          { labels: { shard, state: 'repairing' }, value: damage.repairingCount },
+          { labels: { shard, state: 'lost' }, value: damage.lostCount },
+        ]),
+      ),
+      gauge(
+        'retention_held',
+        '1 if the wall clock has jumped, so that time-based retention follows the elapsed time instead, else 0.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.isRetentionHeld ? 1 : 0 })),
+      ),
+      gauge(
+        'held_for_groups_bytes',
+        'Bytes that are due for deletion, but that a retention hold keeps for groups that have not read them.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.heldForGroups.bytes })),
+      ),
+      gauge(
+        'held_for_groups_used_ratio_max',
+        'Highest share of its retention hold limit that any partition uses. Above 1, the oldest records are deleted unread.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.heldForGroups.usedShareMax })),
+      ),
+      gauge(
+        'disk_full',
+        '1 if produce requests are rejected because the disk has room only for records that are already acknowledged, else 0.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.isDiskFull ? 1 : 0 })),
+      ),
+      gauge(
+        'cleaner_dirty_bytes',
+        'Cleanable bytes of compacted topics that the log cleaner has not compacted yet.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.dirtyBytes })),
+      ),
+      gauge(
+        'cleaner_dirty_ratio_max',
+        'Highest dirty ratio of any compacted partition.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.dirtyRatioMax })),
+      ),
+      gauge(
+        'cleaner_idle_seconds',
+        'Time since the log cleaner last looked for partitions to compact. It grows during a compaction pass.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.idleMs / 1000 })),
+      ),
+      gauge(
+        'cleaner_logs_set_aside',
+        'Uncleanable partitions: compaction failed several times, and the log cleaner skips them until the next restart.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.cleaning.logsSetAside })),
+      ),
+      gauge(
+        'open_transaction_seconds',
+        'How long the oldest open transaction of a partition has blocked read_committed consumers. Shown from 30 seconds on, or if the transaction is hanging.',
+        up.flatMap(({ state }) =>
+          state.heldPartitions.map(({ topic, partition, startOffset, producerId, transactionalId, state, ms }) => ({
+            labels: {
+              ...{ topic, partition, start_offset: startOffset, producer_id: producerId },
+              ...{ transactional_id: transactionalId ?? '', state },
+            },
+            value: ms / 1000,
+          })),
+        ),
+      ),
+      gauge(
+        'transaction_marker_refused',
+        '1 for each transaction marker that a partition rejects. The transactional id is blocked until an operator ends the transaction in that partition.',
+        up.flatMap(({ state }) =>
+          state.rejectedMarkers.map(({ transactionalId, at, error }) => ({
+            labels: { transactional_id: transactionalId, ...at, error: errorName(error) },
+            value: 1,
+          })),
+        ),
+      ),
+      gauge(
+        'arena_held_bytes',
+        'Bytes in use of the shard arena, the memory for requests, responses and recent batches.',
+        up.map(({ shard, state }) => ({ labels: { shard }, value: state.arenaHeldBytes })),
+      ),
+      gauge(
+        'arena_bytes',
+        'Size of the shard arena, the memory for requests, responses and recent batches.',
+        states.map((_, shard) => ({ labels: { shard }, value: arenaBytes })),
+      ),
+    ]
+  }
+
+  #directories(): Family {
+    return gauge(
+      'log_directory_offline',
+      '1 if the log directory has failed and its partitions are offline, else 0.',
+      this.#options.logDirectories.map(({ path, failure }) => ({
+        labels: { directory: path },
+        value: failure === null ? 0 : 1,
+      })),
+    )
+  }
+
+  /** Only the leader of a partition reports these. */
+  #replicaLags(lags: readonly ReplicaLag[]): Family[] {
+    const labelled = ({ topic, partition, replica }: ReplicaLag) => ({ topic, partition, replica })
+    return [
+      gauge(
+        'replica_lag',
+        'Records that a follower lags behind the log end offset of its leader. The leader reports it, and omits followers that are caught up.',
+        lags.map((lag) => ({ labels: labelled(lag), value: lag.records })),
+      ),
+      gauge(
+        'replica_lag_seconds',
+        'Time since a lagging follower was last caught up with its leader.',
+        lags.flatMap((lag) => (lag.ms === null ? [] : { labels: labelled(lag), value: lag.ms / 1000 })),
+      ),
+    ]
+  }
+
+  #partitionOffsets(results: readonly AllPartitionOffsets[]): Family[] {
+    const all = results.flatMap(({ offsets }) => offsets)
+    const shown = all.slice(0, this.#options.partitionOffsetsMax)
+    const leftOut = results.reduce((sum, result) => sum + result.leftOut, all.length - shown.length)
+    const each = (shownOf: (offsets: PartitionOffsets) => number) =>
+      shown.map((offsets) => {
+        const { topic, partition } = offsets
+        return { labels: { topic, partition }, value: shownOf(offsets) }
+      })
+    return [
+      gauge(
+        'partition_durable_offset',
+        'Offset up to which the log is fsynced on this broker. Records before it survive a power cut.',
+        each(({ durableOffset }) => durableOffset),
+      ),
+      gauge(
+        'partition_high_watermark',
+        'High watermark of the partition: the offset up to which consumers may read.',
+        each(({ highWatermark }) => highWatermark),
+      ),
+      gauge(
+        'partition_log_end_offset',
+        'Log end offset of the partition: the offset of the next record.',
+        each(({ logEndOffset }) => logEndOffset),
+      ),
+      ...this.#replicaLags(results.flatMap(({ lags }) => lags).slice(0, this.#options.partitionOffsetsMax)),
+      gauge(
+        'partition_offsets_left_out',
+        'Partitions whose offset metrics are omitted, to limit the number of series.',
+        [{ value: leftOut }],
+      ),
+    ]
+  }
+
+  #groups(results: readonly GroupLags[]): Family[] {
+    const all = results.flatMap(({ lags }) => lags)
+    const shown = worstLags(all, this.#options.groupLagsMax, ({ endOffset }) => endOffset)
+    const leftOut = results.reduce((sum, result) => sum + result.leftOut, all.length - shown.length)
+    const labelled = ({ group, topic, partition }: GroupLag) => ({ group, topic, partition })
+    const known: Sample[] = []
+    const unknown: Sample[] = []
+    for (const lag of shown) {
+      const { endOffset } = lag
+      const cause = typeof endOffset === 'number' ? 'the settled records are not counted' : endOffset.unknown
+      const value = recordsBehind(lag, endOffset)
+      if (value !== null) known.push({ labels: labelled(lag), value })
+      else unknown.push({ labels: { ...labelled(lag), cause }, value: 1 })
+    }
+    const committed = shown.filter(({ settledCount }) => settledCount === undefined)
+    const shared = shown.filter(({ settledCount }) => settledCount !== undefined)
+    const offsetOf = (lag: GroupLag) => ({ labels: labelled(lag), value: lag.committedOffset })
+    return [
+      gauge(
+        'group_lag',
+        'Consumer lag: records between the committed offset of the group and the end of the partition. In a share group: records that are not settled.',
+        known,
+      ),
+      gauge(
+        'group_lag_unknown',
+        '1 in place of the consumer lag while the leader of the partition does not return its end offset. The label cause says why.',
+        unknown,
+      ),
+      gauge(
+        'group_data_loss_seconds',
+        'Time until retention may delete a record that the group has not consumed, at its current pace. It is absent if that never happens, and NaN if it is unknown.',
+        shown.flatMap((lag) =>
+          lag.secondsToLoss === Number.POSITIVE_INFINITY ? [] : { labels: labelled(lag), value: lag.secondsToLoss },
+        ),
+      ),
+      gauge('group_committed_offset', 'Committed offset of the group for the partition.', committed.map(offsetOf)),
+      gauge(
+        'share_start_offset',
+        'First offset of the partition that the share group has not settled.',
+        shared.map(offsetOf),
+      ),
+      gauge('group_lags_left_out', 'Committed offsets whose lag metrics are omitted, to limit the number of series.', [
+        { value: leftOut },
+      ]),
+    ]
+  }
+}
+
+/** The process metrics under their older names, with the prefix of millrace. process-metrics.ts has the standard names. */
+function legacyProcessMetrics(): Family[] {
+  const { user, system } = process.cpuUsage()
+  return [
+    gauge('process_resident_memory_bytes', 'Resident memory of the process, including the shard arenas.', [
+      { value: process.memoryUsage.rss() },
+    ]),
+    counter('process_cpu_seconds_total', 'User and system CPU time of all threads of the process.', [
+      { value: (user + system) / 1e6 },
+    ]),
+    gauge('process_uptime_seconds', 'Time since the process started.', [{ value: process.uptime() }]),
+  ]
+}
+
+async function directoryProblem({ path, failure }: LogDirectory): Promise<string | null> {
+  if (failure !== null) return `${path} has failed: ${failure.message}`
+  try {
+    const { bavail, bsize } = await statfs(path)
+    return bavail * bsize > 0 ? null : `no space is left for ${path}`
+  } catch (error) {
+    return `${path} cannot be reached: ${(error as Error).message}`
+  }
+}

@@ -1,0 +1,64 @@
+// The console's thread, as the control thread sees it. The first request starts it, and it ends when it has been idle for a while.
+//
+// Thread: control, which passes requests and responses on without reading them. If the console's thread dies, its requests in
+// flight fail, and the next request starts a new thread.
+
+import type { Console, ConsoleRequest, ConsoleResponse } from '../../../base/http/operator-port.ts'
+import { threadProgram } from '../../../base/lib/package-folder.ts'
+import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
+import { ServiceThread } from '../threads/service-thread.ts'
+import type { ConsoleNode, ConsoleRoutes } from './console-node.ts'
+import type { RegistryThread } from './registry-thread.ts'
+
+const IDLE_MS = 60_000
+const HEAP_MEGABYTES_MAX = 256
+/** Frequent scavenges free the buffers of a search before they add up to a full collection: see base/lib/free-now.ts. */
+const YOUNG_MEGABYTES_MAX = 3
+
+/** The `workerData` of the console's thread. */
+export interface ConsoleStart {
+  readonly node: ConsoleNode
+  readonly routes: ConsoleRoutes
+}
+
+export interface ConsoleApi extends Pick<Console, 'respond'> {
+  setRoutes(routes: ConsoleRoutes): void
+}
+
+export class ConsoleThread implements Console {
+  readonly #thread: ServiceThread<ConsoleApi>
+  readonly #routes: () => ConsoleRoutes
+  #idle: NodeJS.Timeout | undefined
+
+  constructor(node: ConsoleNode, registry: RegistryThread | null, routes: () => ConsoleRoutes) {
+    this.#routes = routes
+    this.#thread = new ServiceThread<ConsoleApi>({
+      name: 'the console',
+      program: threadProgram('apps/console/console-worker'),
+      workerData: (): ConsoleStart => ({ node, routes: routes() }),
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX, maxYoungGenerationSizeMb: YOUNG_MEGABYTES_MAX },
+      host: { get: registry?.get },
+    })
+  }
+
+  async respond(request: ConsoleRequest): Promise<ConsoleResponse> {
+    clearTimeout(this.#idle)
+    try {
+      return await this.#thread.use().call.respond(request)
+    } finally {
+      if (this.#thread.running?.isIdle) {
+        clearTimeout(this.#idle)
+        this.#idle = setTimeout(() => this.#thread.stop(new Error('the console is idle')), IDLE_MS).unref()
+      }
+    }
+  }
+
+  onRenewed(): void {
+    this.#thread.running?.notify.setRoutes(this.#routes())
+  }
+
+  close(): Promise<void> {
+    clearTimeout(this.#idle)
+    return this.#thread.close()
+  }
+}

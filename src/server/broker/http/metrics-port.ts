@@ -1,0 +1,145 @@
+// The HTTP port with /metrics, the probes and, on a broker, the console.
+//
+// Thread: control.
+
+import { LIMITS } from '../../../base/config/limits.ts'
+import type { Settings } from '../../../base/config/settings.ts'
+import { topicSettings } from '../../../base/config/topic-configs.ts'
+import { openOperatorPort } from '../../../base/http/operator-port.ts'
+import type { HttpServer } from '../../../base/http/server.ts'
+import { realClock } from '../../../base/lib/real-env.ts'
+import { ErrorCounts } from '../../../base/observe/error-counts.ts'
+import { Histograms } from '../../../base/observe/histograms.ts'
+import { LimitedLog } from '../../../base/observe/limited-log.ts'
+import { serverPropertyOf } from '../../../cluster/metadata/topic-defaults.ts'
+import type { ControlPlane } from '../control/control-plane.ts'
+import { cannotListen } from '../listeners.ts'
+import type { NodeMirrors } from '../mirror/node-mirrors.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
+import type { Service, ServingNode } from '../service.ts'
+import { type NodeTier, tierReport } from '../tier/node-tier.ts'
+import { BrokerMetrics } from './broker-metrics.ts'
+import { consoleNode, consoleRoutes } from './console-node.ts'
+import { ConsoleThread } from './console-thread.ts'
+import { httpsOptions } from './http-users.ts'
+import { mirrorMetrics } from './mirror-metrics.ts'
+import { quorumMetrics } from './quorum-metrics.ts'
+import { unreadiness } from './readiness.ts'
+import type { RegistryThread } from './registry-thread.ts'
+import { securityMetrics } from './security-metrics.ts'
+import { tierMetrics } from './tier-metrics.ts'
+
+const SHARD_STATE_TIMEOUT_MS = 2000
+const NO_TRAFFIC = { uploaded: 0, downloaded: 0, cached: 0 }
+
+export class MetricsPort implements Service {
+  /** It is null until the port listens. */
+  server: HttpServer | null = null
+  readonly #security: NodeSecurity
+  readonly #registry: RegistryThread | null
+  readonly #tier: NodeTier | null
+  readonly #mirrors: NodeMirrors | null
+  /** A node that serves no clients has no console. */
+  #console: ConsoleThread | null = null
+
+  constructor(
+    security: NodeSecurity,
+    registry: RegistryThread | null,
+    tier: NodeTier | null,
+    mirrors: NodeMirrors | null,
+  ) {
+    this.#mirrors = mirrors
+    this.#security = security
+    this.#registry = registry
+    this.#tier = tier
+  }
+
+  async open(node: ServingNode): Promise<void> {
+    const { plane, listeners } = node
+    const { options, certificates } = this.#security
+    const { settings, log } = options
+    const listener = settings['millrace.http.listener']!
+    const metrics = metricsOf(node, this.#security, this.#tier, this.#mirrors)
+    if (listeners.length > 0) {
+      const routes = () => consoleRoutes(settings, listeners, certificates.current)
+      this.#console = new ConsoleThread(consoleNode(settings, node, this.#registry !== null), this.#registry, routes)
+    }
+    const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)
+    const https = () => httpsOptions(settings, listeners, certificates.current)
+    const server = await openOperatorPort({
+      ...listener,
+      tls: https(),
+      metricsToken: settings['millrace.http.metrics.token'],
+      metrics: () => metrics.text(),
+      health: () => metrics.problems(),
+      readiness: async () => [...(await metrics.problems()), ...clusterProblems(settings, plane)],
+      consolePages: this.#console,
+      onError: (error) => log.error({ err: error }, 'an HTTP request failed'),
+      onRefused: (address, reason) =>
+        clientLog.write('info', () => ({ address, reason }), 'an HTTP client was refused'),
+    }).catch((error) => Promise.reject(cannotListen(listener, error)))
+    this.server = server
+    certificates.onRenewed(() => {
+      server.renew(https())
+      this.#console?.onRenewed()
+    })
+    log.info({ port: server.port }, 'metrics are served')
+  }
+
+  async close(): Promise<void> {
+    this.server?.close()
+    await this.#console?.close()
+  }
+}
+
+function metricsOf(
+  node: ServingNode,
+  { options, certificates }: NodeSecurity,
+  tier: NodeTier | null,
+  mirrors: NodeMirrors | null,
+): BrokerMetrics {
+  const { plane, listeners, shards, shared, counters, directories, failure } = node
+  const { settings } = options
+  const { histograms, errors } = shared
+  const { configs } = plane.image
+  const defaults = serverPropertyOf(configs, settings['node.id'], (name) => settings.given[name])
+  return new BrokerMetrics({
+    image: plane.image,
+    shards: shards.map(({ shared }) => shared),
+    counters: counters.slice(0, shards.length),
+    histograms: shards.map((_, shard) => new Histograms(histograms, shard)),
+    errors: Array.from({ length: shards.length + 1 }, (_, thread) => new ErrorCounts(errors, thread)),
+    arenaBytes: settings['millrace.arena.bytes'],
+    listenerNames: listeners.map(({ name }) => name),
+    logDirectories: directories.all,
+    minIsrOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
+    failure,
+    ...(settings.cluster !== null && {
+      quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller'), node.balancer),
+    }),
+    security: () =>
+      securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),
+    tier: async (states) => {
+      // A controller has no shards, and no tier.
+      const report = shards.length === 0 ? null : await tierReport(tier, plane.image, async () => states)
+      return report === null ? [] : tierMetrics({ ...report, ...((await tier?.traffic()) ?? NO_TRAFFIC) })
+    },
+    mirrors: async (hasResponded) => (mirrors?.isActive ? mirrorMetrics(await mirrors.facts(hasResponded)) : []),
+    groupLagsMax: LIMITS.groupLagsMax,
+    partitionOffsetsMax: LIMITS.partitionOffsetsMax,
+    stateTimeoutMs: SHARD_STATE_TIMEOUT_MS,
+  })
+}
+
+function clusterProblems(settings: Settings, { image, isCurrent, quorum }: ControlPlane): string[] {
+  if (settings.cluster === null) return []
+  const roles = settings['process.roles']
+  return unreadiness({
+    nodeId: settings['node.id'],
+    isBroker: roles.includes('broker'),
+    mustVote: roles.includes('controller') && settings['controller.quorum.auto.join.enable'],
+    image,
+    isCurrent,
+    quorum: quorum.describe(),
+  })
+}

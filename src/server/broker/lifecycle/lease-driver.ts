@@ -1,0 +1,147 @@
+// Runs the broker's `LeaderLease`: it notices pauses, publishes the lease to the shards, and asks them before a return.
+//
+// Owner: the control thread.
+import type { Clock } from '../../../base/lib/env.ts'
+import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
+import type { Log } from '../../../base/observe/log.ts'
+import type { LeaseClaim, LeaseResponse } from '../../../base/wire/generated/63-broker-heartbeat.ts'
+import type { LeaseMemory } from '../../shard/produce/lease-memory.ts'
+import { LeaderLease } from './leader-lease.ts'
+
+/**
+ * The shards trust their metadata for this long after the control thread last ran. That is far less than any sensible
+ * session timeout, and more than a busy machine usually delays a thread.
+ */
+const TRUST_MS = 1000
+const RENEWAL_MS = TRUST_MS / 4
+/** A producer with acks=1 that pauses for less than this causes no write to the metadata log. */
+const UNUSED_MS_MAX = 60_000
+/**
+ * A shutdown waits for followers for a session and this much more. By then one that has stalled is fenced and out of the
+ * ISR, even if the controllers had to elect a leader first.
+ */
+const STOP_MARGIN_MS = 3000
+const STOP_POLL_MS = 10
+
+export interface LeaseDriverOptions {
+  readonly clock: Clock
+  readonly memory: LeaseMemory
+  readonly log: Log
+  /** broker.session.timeout.ms */
+  readonly sessionMs: number
+  /** Whether the balancer may take a leadership at any moment. Otherwise nothing is gained by returning an unused lease. */
+  readonly routesAroundSlowBrokers: () => boolean
+  /** Resolves to whether the in-sync followers of every shard have all the records that it has acknowledged. */
+  readonly isAllReplicated: () => Promise<boolean>
+  /** Sends a heartbeat without waiting for its interval. */
+  readonly sendHeartbeat: () => void
+}
+
+export class LeaseDriver {
+  readonly #options: LeaseDriverOptions
+  readonly #lease = new LeaderLease()
+  #ranWallMs = 0
+  #usedMs = Number.NEGATIVE_INFINITY
+  #isAskingShards = false
+  #isStarted = false
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(options: LeaseDriverOptions) {
+    this.#options = options
+    options.memory.publish(0, false)
+  }
+
+  /** The shards are open, and the broker is about to ask to be unfenced. */
+  start(): void {
+    this.#isStarted = true
+    this.#ranWallMs = this.#options.clock.wallMs()
+    this.#renew()
+  }
+
+  /** Stops using the lease, and waits for the followers, so that a controlled shutdown loses no record with acks=1. */
+  async giveUp(): Promise<void> {
+    const { clock, memory, isAllReplicated, sessionMs, log } = this.#options
+    if (!this.#isStarted) return
+    memory.setStopping(true)
+    this.#change(() => this.#lease.setNeeded(false))
+
+    const waitMs = sessionMs + STOP_MARGIN_MS
+    const deadlineMs = clock.nowMs() + waitMs
+    const isReplicated = () => isAllReplicated().catch(() => true)
+    const waitForFollowers = async () => {
+      while (clock.nowMs() < deadlineMs) {
+        if (await isReplicated()) return true
+        await clock.sleep(STOP_POLL_MS)
+      }
+      return false
+    }
+    if (await Promise.race([waitForFollowers(), clock.sleep(waitMs)])) return
+    log.warn(
+      { waitMs },
+      'in-sync followers lack records that were acknowledged with acks=1, and the broker stops all the same',
+    )
+  }
+
+  close(): void {
+    this.#isStarted = false
+    clearTimeout(this.#timer)
+  }
+
+  claim(): LeaseClaim {
+    this.#noticePause()
+    return this.#lease.claim()
+  }
+
+  onResponse(claim: LeaseClaim, response: LeaseResponse | undefined): void {
+    this.#change(() => this.#lease.onResponse(claim, response))
+  }
+
+  onApplied(offset: number): void {
+    this.#change(() => this.#lease.onApplied(offset))
+  }
+
+  #renew(): void {
+    const { clock, memory, routesAroundSlowBrokers, sendHeartbeat } = this.#options
+    if (memory.takeUse()) this.#usedMs = clock.nowMs()
+    const isNeeded = !routesAroundSlowBrokers() || clock.nowMs() - this.#usedMs < UNUSED_MS_MAX
+    this.#change(() => this.#lease.setNeeded(isNeeded && !memory.isStopping))
+
+    this.#timer = setTimeout(() => this.#renew(), RENEWAL_MS).unref()
+    if (this.#lease.isUrgent) sendHeartbeat()
+  }
+
+  /** A pause between the check and the publication is harmless, because the trust counts from the check. */
+  #change(change: () => void): void {
+    this.#noticePause()
+    change()
+    if (!this.#isStarted) return
+
+    const { isInDoubt, isInUse } = this.#lease
+    this.#options.memory.publish(isInDoubt ? 0 : this.#ranWallMs + TRUST_MS, isInUse)
+    this.#tryToReturn()
+  }
+
+  #noticePause(): void {
+    if (!this.#isStarted) return
+    const wallMs = this.#options.clock.wallMs()
+    if (wallMs - this.#ranWallMs > TRUST_MS) this.#lease.onPaused()
+    this.#ranWallMs = wallMs
+  }
+
+  async #tryToReturn(): Promise<void> {
+    const { isAllReplicated, sendHeartbeat, log } = this.#options
+    const ticket = this.#lease.returnTicket
+    if (ticket === null || this.#isAskingShards) return
+
+    this.#isAskingShards = true
+    try {
+      if (!(await isAllReplicated())) return
+      this.#lease.onReplicated(ticket)
+      sendHeartbeat()
+    } catch (error) {
+      log.debug({ err: error }, 'the shards did not say whether their records are replicated')
+    } finally {
+      this.#isAskingShards = false
+    }
+  }
+}

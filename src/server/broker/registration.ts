@@ -1,0 +1,62 @@
+// Builds the contents of BrokerRegistration and ControllerRegistration requests.
+import type { Settings } from '../../base/config/settings.ts'
+import { NO_EPOCH } from '../../base/model/ids.ts'
+import type { BrokerRegistrationRequest } from '../../base/wire/generated/62-broker-registration.ts'
+import { GENERATION, registeredFeatures } from '../../cluster/controller/features.ts'
+import type { LastRun } from '../../storage/shard-storage/recovery/last-run.ts'
+import { advertisedOf, type BoundListener } from './listeners.ts'
+
+export type Registration = Omit<BrokerRegistrationRequest, 'isMigratingZkBroker'>
+
+/** A registration names a security protocol by its index here. */
+const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
+
+export function registrationOf(
+  settings: Settings,
+  listeners: readonly BoundListener[],
+  run: Pick<Registration, 'clusterId' | 'incarnationId' | 'logDirs' | keyof ReturnType<typeof lastRunOf>>,
+): Registration {
+  return {
+    ...run,
+    brokerId: settings['node.id'],
+    listeners: registeredListeners(settings, listeners),
+    features: featureRanges(),
+    rack: settings['broker.rack'],
+    knowsMirrors: true,
+  }
+}
+
+/**
+ * The fields of a registration that describe the previous run. Apache Kafka's controllers know only the previous broker epoch
+ * (KIP-966), which says for the whole broker whether records may be lost. millrace's controllers are also told which topics may
+ * have lost any.
+ */
+export function lastRunOf({ brokerEpoch, unprovenTopics, idleRuns }: LastRun) {
+  const isComplete = unprovenTopics.length === 0
+  return {
+    previousBrokerEpoch: isComplete ? brokerEpoch : NO_EPOCH,
+    incompleteBrokerEpoch: isComplete ? NO_EPOCH : brokerEpoch,
+    unprovenTopics: [...unprovenTopics],
+    idleRuns: [...idleRuns],
+  }
+}
+
+/** The advertised listeners, as a registration names them. */
+export function registeredListeners(
+  settings: Settings,
+  listeners: readonly BoundListener[],
+): Registration['listeners'] {
+  return advertisedOf(settings, listeners).map((listener) => ({
+    ...listener,
+    securityProtocol: PROTOCOLS.indexOf(settings['listener.security.protocol.map'][listener.name] ?? 'PLAINTEXT'),
+  }))
+}
+
+/** The features of this release, as a controller's registration names them. */
+export function featureRanges(): Registration['features'] {
+  return [...registeredFeatures, GENERATION].map(({ name, minVersion, maxVersion }) => ({
+    name,
+    minSupportedVersion: minVersion,
+    maxSupportedVersion: maxVersion,
+  }))
+}

@@ -1,0 +1,74 @@
+// Assembles the security of one thread: its gate with the authorizer and the quotas, its sessions, and its audit log.
+
+import type { Settings } from '../../../base/config/settings.ts'
+import type { Env } from '../../../base/lib/env.ts'
+import type { Counters } from '../../../base/observe/counters.ts'
+import { LimitedLog } from '../../../base/observe/limited-log.ts'
+import type { Log } from '../../../base/observe/log.ts'
+import { apis } from '../../../base/wire/generated/apis.ts'
+import type { SecurityImage } from '../../../cluster/metadata/security.ts'
+import { ClientQuotas } from '../../../cluster/quota/client-quotas.ts'
+import { AuditLog } from '../../../cluster/security/audit-log.ts'
+import { AuditedAuthorizer } from '../../../cluster/security/audited-authorizer.ts'
+import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
+import { TokenSecrets } from '../../../cluster/security/delegation-tokens.ts'
+import { Sessions, type SessionsOptions } from '../../../cluster/security/sessions.ts'
+import { StandardAuthorizer } from '../../../cluster/security/standard-authorizer.ts'
+import { Gate } from '../../api/gate.ts'
+
+export interface ThreadSecurityOptions extends Pick<SessionsOptions, 'verifyJwt' | 'ownDecoyKey'> {
+  readonly settings: Settings
+  readonly env: Pick<Env, 'clock' | 'random'>
+  readonly log: Log
+  readonly counters: Counters
+  /** The node's shared memory for quotas. */
+  readonly budgets: SharedArrayBuffer
+  readonly metadata: () => SecurityImage
+  /** Whether the metadata has caught up with the quorum, so that its ACLs may be applied. */
+  readonly isCurrent: () => boolean
+  /** Resolves to the metadata that logins are checked against. */
+  readonly loginMetadata: SessionsOptions['metadata']
+}
+
+export interface ThreadSecurity {
+  readonly gate: Gate
+  readonly sessions: Sessions
+  readonly quotas: ClientQuotas
+  readonly audit: AuditLog
+  readonly tokens: TokenSecrets | null
+  /** Returns an authorizer whose verdicts are audited under this name of an API. */
+  authorizerOf(api: string): Authorizer
+}
+
+export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
+  const { settings, env, log, counters, budgets, metadata, isCurrent, loginMetadata, verifyJwt, ownDecoyKey } = options
+  const { clock, random } = env
+  const { listeners, authorizer } = settings.security
+  // Where nobody has a name and everybody may do everything, there is nothing to audit.
+  const isSecured =
+    authorizer !== null || Object.values(listeners).some(({ tls, sasl }) => tls !== null || sasl !== null)
+  const lines = new LimitedLog(log, settings['millrace.audit.lines.max'], () => clock.nowMs())
+  const audit = new AuditLog(isSecured ? settings['millrace.audit.log'] : 'off', lines)
+  const secretKey = settings['delegation.token.secret.key']
+  const tokens = secretKey ? new TokenSecrets(secretKey) : null
+  const quotas = new ClientQuotas(settings, metadata, budgets, clock)
+  const sessions = new Sessions({
+    listeners,
+    metadata: loginMetadata,
+    tokens,
+    verifyJwt,
+    ownDecoyKey,
+    audit,
+    counters,
+    clock,
+    random,
+  })
+  if (authorizer === null)
+    return { gate: new Gate(allowAll, quotas), sessions, quotas, audit, tokens, authorizerOf: () => allowAll }
+
+  const standard = new StandardAuthorizer(authorizer, () => (isCurrent() ? metadata().acls : null))
+  const audited = { authorizer: standard, audit, counters, clock }
+  const authorizerOf = (api: string) => new AuditedAuthorizer(audited, api)
+  const byApi = new Map<number, Authorizer>(apis.map(({ key, name }) => [key, authorizerOf(name)]))
+  return { gate: new Gate((apiKey) => byApi.get(apiKey)!, quotas), sessions, quotas, audit, tokens, authorizerOf }
+}

@@ -1,0 +1,290 @@
+// Starts a shard on its thread, and serves `ShardApi` there. The thread is a worker (shard-worker.ts), or the control thread itself
+// for a broker that runs in one thread. The work of a running shard is in server/net/frame-loop.ts and server/shard/shard.ts.
+
+import type { MessagePort } from 'node:worker_threads'
+import { LIMITS, replicationBytes } from '../../../base/config/limits.ts'
+import { cpuOf } from '../../../base/lib/allowed-cpus.ts'
+import { DirectoryTurns } from '../../../base/lib/directory-turns.ts'
+import type { Env } from '../../../base/lib/env.ts'
+import { DiskError } from '../../../base/lib/env.ts'
+import { isOnlyMemory } from '../../../base/lib/memory-files.ts'
+import { statfs } from '../../../base/lib/node-files.ts'
+import { isWithoutRoom } from '../../../base/lib/patient-disk.ts'
+import { realClock, realEnvInTurns } from '../../../base/lib/real-env.ts'
+import { ThreadCalls } from '../../../base/lib/thread-calls.ts'
+import { kernelThreadId } from '../../../base/lib/thread-time.ts'
+import { Arena, ArenaView } from '../../../base/memory/arena.ts'
+import { ENGINE_LISTENER } from '../../../base/model/caller.ts'
+import type { Native } from '../../../base/native/contract.ts'
+import { loadNative } from '../../../base/native/load.ts'
+import { COUNTER, Counters } from '../../../base/observe/counters.ts'
+import { ErrorCounts } from '../../../base/observe/error-counts.ts'
+import { LimitedLog } from '../../../base/observe/limited-log.ts'
+import { createLog } from '../../../base/observe/log.ts'
+import { consumerGroupHeartbeatApi } from '../../../base/wire/generated/68-consumer-group-heartbeat.ts'
+import { unpackMetadata } from '../../../cluster/raft/packed-metadata.ts'
+import { tierPort } from '../../../services/tier/tier-port.ts'
+import { GradualRemovals } from '../../../storage/shard-storage/disk/gradual-removals.ts'
+import { AddressEnds } from '../../net/address-counts.ts'
+import { ShardRequests } from '../../net/cold-requests.ts'
+import { connectionLimits } from '../../net/connection-limits.ts'
+import { FrameLoop } from '../../net/frame-loop.ts'
+import { OutboundTls } from '../../net/outbound-tls.ts'
+import { type RequestFaults, Requests } from '../../net/requests.ts'
+import { TlsAccepts } from '../../net/tls-accepts.ts'
+import { BackgroundPool } from '../../shard/background-pool.ts'
+import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
+import { activeProducers } from '../../shard/reports/active-producers.ts'
+import { ledTraffic } from '../../shard/reports/led-traffic.ts'
+import { Shard } from '../../shard/shard.ts'
+import { followLogLevel } from '../log-level.ts'
+import { threadSecurity } from '../security/thread-security.ts'
+import { cleanOnOtherThread } from './cleaning-port.ts'
+import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
+
+/** How long a clean shutdown waits for transactions to complete. The next start completes the rest. */
+const SETTLE_MS_MAX = 2000
+const SETTLE_POLL_MS = 5
+
+/** The stand-in's connections are not counted by address. */
+const NO_SLOT = -1
+
+/**
+ * Starts the shard that `data` describes on the calling thread. It runs until the control thread calls `end` or `abandon` on `port`.
+ * `ownsThread` is true if nothing else runs on this thread.
+ */
+export function runShard(data: ShardData, port: MessagePort, ownsThread = false, faults?: RequestFaults): void {
+  const { shardIndex, settings, shared } = data
+  const native = loadNative()
+  const env = envOf(data, native)
+  const log = createLog({ level: settings['millrace.log.level'], thread: `shard-${shardIndex}` })
+  const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => env.clock.nowMs())
+  const onFatal = (error: Error): void => {
+    // Only a start or a shutdown fails on a full disk, and its caller reports that.
+    if (!isWithoutRoom(error)) log.fatal({ err: error }, error.message)
+    const { operation, path, code } = error as DiskError
+    control.notify.onFatal(error, error instanceof DiskError ? { operation, path, code } : null)
+  }
+  // No call arrives before this function has returned.
+  const control: ThreadCalls<ControlApi, ShardApi> = new ThreadCalls(port, shardApi(), {
+    rejecting: ['listen'],
+    onError: onFatal,
+  })
+
+  if (settings['millrace.pin.threads']) native.pinThread(cpuOf(shardIndex))
+  const arena = new Arena(shared.arenas[shardIndex]!)
+  if (data.hasFollowers) arena.keep(replicationBytes(arena.bytes.length))
+  const arenas = shared.arenas.map((memory, shard) => (shard === shardIndex ? arena : new ArenaView(memory)))
+  const ends = new AddressEnds(shared.addresses)
+  const counters = Array.from({ length: shared.shards }, (_, shard) => new Counters(shared.counters, shard))
+  const openCountOf = (shard: number) => counters[shard]!.get(COUNTER.openConnections)
+  const { gate, sessions } = threadSecurity({
+    settings,
+    env,
+    log,
+    counters: counters[shardIndex]!,
+    budgets: shared.budgets,
+    metadata: () => shard.image.security,
+    // The listeners open only when the metadata has caught up.
+    isCurrent: () => true,
+    loginMetadata: async () => shard.image,
+    verifyJwt: control.call.verifyJwt,
+    ownDecoyKey: data.ownDecoyKey,
+  })
+  const { toBrokers } = settings.security
+  const outboundTls =
+    data.tls.toBrokers &&
+    new OutboundTls(
+      native,
+      data.tls.toBrokers,
+      toBrokers.tls!.checksHostName,
+      settings['millrace.tls.handshake.timeout.ms'],
+    )
+  const loop = new FrameLoop({
+    sessions,
+    linkSecurity: { tls: outboundTls, login: toBrokers.login },
+    shardIndex,
+    listenerNames: data.listenerNames,
+    native,
+    arena,
+    arenas,
+    clock: env.clock,
+    counters: counters[shardIndex]!,
+    errors: new ErrorCounts(shared.errors, shardIndex),
+    limits: connectionLimits(settings),
+    isRingWanted: settings['millrace.io.uring.enable'],
+    clientId: `broker-${data.nodeId}-shard-${shardIndex}`,
+    requestTimeoutMs: settings['replica.socket.timeout.ms'],
+    log: clientLog,
+    ...(shared.shards > 1 && { openCountOf }),
+    onEnded: (addressSlot) => ends.add(addressSlot),
+    onFatal,
+  })
+
+  const doorbells = new Int32Array(shared.doorbells)
+  Atomics.store(doorbells, shardIndex, loop.doorbell + 1)
+  let isMute = false
+  const wake = (thread: number) => {
+    if (!isMute) native.ringDoorbell(Atomics.load(doorbells, thread) - 1)
+  }
+
+  const tier = tierPort((port) => control.transferring(port).connectTier(port))
+  const background = new BackgroundPool(log)
+  const shard: Shard = new Shard({
+    shardIndex,
+    nodeId: data.nodeId,
+    hasFollowers: data.hasFollowers,
+    beginsTogether: data.beginsTogether,
+    hasOnlyRings: ownsThread && data.listenerNames.every((name) => name === ENGINE_LISTENER.name),
+    links: loop.links,
+    authorizer: gate.authorizerOf(consumerGroupHeartbeatApi.key),
+    runEpoch: data.runEpoch,
+    directory: data.directory,
+    isOnlyMemory: isOnlyMemory(data.directory),
+    directories: data.directories,
+    onDirectoryLost: control.notify.onDirectoryLost,
+    settings,
+    env,
+    native,
+    shared,
+    arena,
+    logStarts: data.logStarts,
+    recoveryPoints: data.recoveryPoints,
+    lossMs: data.lossMs,
+    untornTopics: data.untornTopics,
+    storeLogStarts: control.call.storeLogStarts,
+    cleanOffsets: data.cleanOffsets,
+    storeCleanOffsets: control.call.storeCleanOffsets,
+    clean: (job, guide) => cleanOnOtherThread(guide, (port) => control.transferring(port).cleanLog(job, port)),
+    trustedTimeMs: data.trustedTimeMs,
+    onTimeTrusted: control.notify.onTimeTrusted,
+    takeProducerId: control.call.takeProducerId,
+    createInternalTopic: (name) => control.call.createTopics([name], INTERNAL_CALLER),
+    ...(settings['millrace.schema.registry.listener'] !== null && { areRegistered: control.call.areRegistered }),
+    tier: tier.call,
+    chargeMirror: control.call.chargeMirror,
+    createDeadLetterTopic: control.call.createDeadLetterTopic,
+    onDisk: control.notify.onDisk,
+    onSlowBroker: control.notify.onSlowBroker,
+    alterIsr: control.notify.alterIsr,
+    markDamaged: control.notify.markDamaged,
+    arenas,
+    doorbell: loop.doorbell,
+    log,
+    background,
+    wake,
+    onFatal,
+    onRelieve: () => loop.evictSlowReaders(env.clock.nowMs()),
+    onAccepted: (...accepted) => loop.connections.accept(...accepted),
+  })
+  const cold = new ShardRequests(shard, data, gate, control.call)
+  loop.attach(shard, new Requests({ shard, cold, gate, faults, log: clientLog }))
+  // Only with the stand-in does a shard accept connections itself.
+  const accept = (descriptor: number, { listener }: { listener: number }) => {
+    loop.connections.accept(descriptor, listener, NO_SLOT)
+    return true
+  }
+  const { listenerNames } = data
+  const own = { native, settings, listenerNames, counters: counters[shardIndex]!, log: clientLog }
+  const tlsAccepts = new TlsAccepts({ ...own, onSecured: accept, onClosed: () => undefined })
+  if (native.kind !== 'addon') tlsAccepts.configure(data.tls.listeners)
+  const acceptor = native.createAcceptor((descriptor, listener, address) => {
+    if (!tlsAccepts.take(descriptor, { listener, address, addressSlot: NO_SLOT })) accept(descriptor, { listener })
+  })
+  const stopAccepting = () => {
+    acceptor.close()
+    tlsAccepts.close()
+  }
+
+  shard.image.begin(data.image)
+  control.notify.onApplied(data.image.offset)
+  followLogLevel(log, shard.image, settings)
+
+  function shardApi(): ShardApi {
+    return {
+      recover: () => shard.recover(),
+      recoverStrays: (partitions) => shard.recoverStrays(partitions),
+      checkpoint: () => shard.checkpoint(),
+      open: () => shard.open().then(kernelThreadId),
+      listen: (...where) => acceptor.listen(...where),
+      accept: (...socket) => loop.connections.accept(...socket),
+
+      applyMetadata(batch) {
+        shard.applyMetadata(unpackMetadata(batch))
+        control.notify.onApplied(shard.image.offset)
+        wake(shardIndex)
+      },
+      onIsrAltered: (responses) => shard.replication?.isrChanges.onResponses(responses),
+      renewCertificates({ listeners, toBrokers }) {
+        if (native.kind !== 'addon') tlsAccepts.configure(listeners)
+        if (toBrokers !== null) outboundTls?.renew(toBrokers)
+      },
+      useMirrorSources: (sources, changed) => shard.mirrors.useSources(sources, changed),
+      loseDirectory: () => shard.loseDirectory(),
+
+      state: () => loop.state(),
+      groupLags: () => shard.reports.groupLags(LIMITS.groupLagsMax),
+      mirrors: () => shard.mirrors.leader?.report() ?? null,
+      clientMetrics: () => shard.telemetry.report(),
+      partitionOffsets: () => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax),
+      connections: () => loop.connections.list(),
+      ledTraffic: () => ledTraffic(shard.logs.manager.logs, shard.image, settings['node.id']),
+      reach: async (brokerId, clusterId) => (await shard.replication?.peers.reach(brokerId, clusterId)) ?? false,
+      isAllReplicated: () => shard.reports.isAllReplicated(),
+      logSizes: () => shard.reports.logSizes(),
+      damage: (isComplete) => shard.reports.damage(isComplete),
+      acceptLosses: (acceptances) => shard.logs.acceptLosses(acceptances),
+      activeProducers: (partitions) => activeProducers(shard.routes, partitions),
+
+      partitionLoads: () => shard.reports.partitionLoads(LIMITS.partitionsMovedMax),
+      shareConnections: (shards) => loop.connections.share(shards),
+      mayMovePartitions: (checkpointMsMax) => shard.mayMovePartitions(checkpointMsMax),
+      holdPartition: (topicId, partition) => shard.holdPartition(topicId, partition),
+      givePartition: (to) => shard.givePartition(to, control.call.handOver),
+      takePartition: (log) => shard.takePartition(log),
+      partitionMoved(to) {
+        shard.partitionMoved(to)
+        loop.connections.follow()
+      },
+
+      async settle() {
+        stopAccepting()
+        loop.closeConnections()
+        const endMs = env.clock.nowMs() + SETTLE_MS_MAX
+        while (shard.coordination.transactions.areEnding && env.clock.nowMs() < endMs)
+          await env.clock.sleep(SETTLE_POLL_MS)
+      },
+      async close() {
+        shard.beginClose()
+        await loop.whenIdle()
+        const logsLeft = await shard.close()
+        await background.close()
+        // A closed doorbell must not be rung, so every shard is mute before the first one ends.
+        isMute = true
+        return { ends: logsLeft > 0 ? [] : shard.reports.logEnds(), logsLeft }
+      },
+      end() {
+        loop.close()
+        tier.close()
+        port.close()
+      },
+      abandon() {
+        isMute = true
+        stopAccepting()
+        loop.close()
+        Promise.all([shard.abandon(), background.close()])
+          .catch((error) => log.warn({ err: error }, 'an abandoned shard could not release all of its resources'))
+          .finally(tier.close)
+          // The port closes last, because the control thread may then remove the directory.
+          .finally(() => port.close())
+      },
+    }
+  }
+}
+
+function envOf({ shared, settings, shardIndex, directory }: ShardData, native: Native): Env {
+  const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, settings['log.dirs'], shardIndex, realClock))
+  if (native.kind !== 'addon') return env
+  const filesMax = shared.segmentFilesMax / LIMITS.removedFilesShare
+  return { ...env, disk: new GradualRemovals({ ...env, native, statfs: () => statfs(directory), filesMax }).disk }
+}

@@ -1,0 +1,168 @@
+// Everything that the control thread and a shard call on each other over their message port (base/lib/thread-calls.ts). Record batches
+// and urgent messages go through the rings instead.
+//
+// A new report or command is a method of `ShardApi`, implemented in shard-thread.ts. A new service of the control thread is a method
+// of `ControlApi`, implemented in broker-shards.ts. An error that a method throws ends the broker, unless its comment says "Rejects".
+
+import type { MessagePort } from 'node:worker_threads'
+import type { MirrorSource } from '../../../base/config/mirror-sources.ts'
+import type { Settings } from '../../../base/config/settings.ts'
+import type { DiskError } from '../../../base/lib/env.ts'
+import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../../base/model/damage.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
+import type { JwtVerdict } from '../../../base/sasl/server/exchange.ts'
+import type { ImageCopy } from '../../../cluster/metadata/image.ts'
+import type { PackedMetadata } from '../../../cluster/raft/packed-metadata.ts'
+import type { IsrChange, IsrChangeResponse } from '../../../cluster/replication/isr-tracker.ts'
+import type { ClientMetrics } from '../../../services/telemetry/client-telemetry.ts'
+import type { ConnectTier } from '../../../services/tier/tier-port.ts'
+import type { CleaningReport } from '../../../storage/cleaner/clean-log.ts'
+import type { CleaningJob } from '../../../storage/cleaner/cleaning-job.ts'
+import type { OffsetChange, PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
+import type { ShardDirectories } from '../../../storage/shard-storage/disk/shard-directory.ts'
+import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
+import type { RecoveryReport } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
+import type { UnknownPartition } from '../../../storage/shard-storage/unknown-partition.ts'
+import type { ConnectionList } from '../../api/connection-list.ts'
+import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
+import type { ControlThreadRequests } from '../../net/cold-requests.ts'
+import type { ChargeMirror, ShardMirrorReport } from '../../shard/mirror/mirror-leader.ts'
+import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
+import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
+import type { GroupLags } from '../../shard/reports/group-lags.ts'
+import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
+import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
+import type { AllPartitionOffsets } from '../../shard/reports/partition-offsets.ts'
+import type { ShardState } from '../../shard/reports/shard-state.ts'
+import type { SharedMemory } from '../../shard/shared-memory.ts'
+import type { NodeTls } from '../security/certificates.ts'
+
+/** The first message to a shard's thread. `ShardOptions` explains the members that both have. */
+export interface ShardData {
+  shardIndex: number
+  nodeId: number
+  hasFollowers: boolean
+  beginsTogether: boolean
+  clusterId: string
+  runEpoch: number
+  directory: string
+  directories: ShardDirectories
+  settings: Settings
+  /** The index of a listener is its number. */
+  listenerNames: readonly string[]
+  tls: NodeTls
+  ownDecoyKey: string
+  shared: SharedMemory
+  image: ImageCopy
+  logStarts: readonly PartitionOffset[]
+  cleanOffsets: readonly PartitionOffset[]
+  recoveryPoints: readonly PartitionOffset[]
+  lossMs: number
+  untornTopics: readonly string[]
+  /** The last wall clock time that an earlier run trusted, or null. */
+  trustedTimeMs: number | null
+}
+
+/** The methods of a shard that the control thread calls. */
+export interface ShardApi {
+  // The start, in this order. Every shard finishes a step before any shard begins the next: see server/shard/shard.ts.
+  recover(): Promise<RecoveryReport>
+  recoverStrays(partitions: readonly UnknownPartition[]): Promise<void>
+  checkpoint(): Promise<void>
+  /** Resolves to the kernel's id of the thread, or to null if the system has none. */
+  open(): Promise<number | null>
+  /** Only for the stand-in, whose sockets live on the shard. Returns the bound port. Rejects if the address cannot be bound. */
+  listen(listener: number, address: string, port: number, backlog: number): number
+  /** Takes a socket where the ring from the control thread belongs to the engine. */
+  accept(descriptor: number, listener: number, addressSlot: number): void
+
+  // Events.
+  applyMetadata(batch: PackedMetadata): void
+  /** Delivers the controller's responses to `ControlApi.alterIsr`. */
+  onIsrAltered(responses: readonly IsrChangeResponse[]): void
+  /** The node has new certificates, for the connections that open from now on. */
+  renewCertificates(tls: NodeTls): void
+  /** The settings of the source `changed` have been read again. */
+  useMirrorSources(sources: readonly MirrorSource[], changed: string): void
+  /** Another thread found that the shard's log directory has failed. */
+  loseDirectory(): void
+
+  // Reports.
+  /** A result also proves that the thread is not stuck. */
+  state(): ShardState
+  groupLags(): Promise<GroupLags>
+  clientMetrics(): ClientMetrics
+  /** It is null if the shard has never seen a mirror topic. */
+  mirrors(): ShardMirrorReport | null
+  partitionOffsets(): AllPartitionOffsets
+  connections(): ConnectionList
+  /** It has the traffic since the last call. */
+  ledTraffic(): Promise<LedTraffic>
+  /** Whether the broker responds at its inter-broker address, and is the one of that id and cluster. */
+  reach(brokerId: number, clusterId: string): Promise<boolean>
+  /** Whether the in-sync followers have every record that this shard has acknowledged. */
+  isAllReplicated(): boolean
+  /** For DescribeLogDirs. */
+  logSizes(): readonly LogSize[]
+  damage(isComplete: boolean): DamageReport
+  /** See `LocalLogs`. */
+  acceptLosses(acceptances: readonly LossAcceptance[]): Promise<(LossRefusal | undefined)[]>
+  /** For DescribeProducers: one list for each partition, empty if another shard owns it. */
+  activeProducers(partitions: readonly PartitionName[]): readonly (readonly ActiveProducer[])[]
+
+  // Balancing the load between shards: see shard-balancer.ts and partition-mover.ts.
+  partitionLoads(): Promise<readonly PartitionLoad[]>
+  shareConnections(shards: readonly number[]): void
+  mayMovePartitions(checkpointMsMax: number): Promise<boolean>
+  holdPartition(topicId: Uuid, partition: number): Promise<boolean>
+  /** Calls `ControlApi.handOver` before it resolves to true. */
+  givePartition(to: number): Promise<boolean>
+  takePartition(log: MovedLog): Promise<void>
+  partitionMoved(shard: number): void
+
+  // The shutdown, in this order, and again step by step on all shards.
+  /** Closes the client connections, and gives decided transactions a moment to write their markers on any shard. */
+  settle(): Promise<void>
+  /** Makes the appends in flight durable, and drains them. The shard wakes no other thread afterwards. */
+  close(): Promise<ClosedLogs>
+  /** Closes the port, which ends a worker thread. */
+  end(): void
+  /** Releases everything and finishes nothing. It replaces `Worker.terminate` for a shard that runs on the control thread. */
+  abandon(): void
+}
+
+/** The methods of the control thread that a shard calls. */
+export interface ControlApi extends ControlThreadRequests {
+  /** Resolves to -1 if no producer id is available now. */
+  takeProducerId(): Promise<number>
+  createDeadLetterTopic(name: string): Promise<number>
+  /** Only the shards of a node with a schema registry call it. */
+  areRegistered: AreRegistered
+  connectTier: ConnectTier
+  chargeMirror: ChargeMirror
+  verifyJwt(listenerName: string, token: string): Promise<JwtVerdict>
+  /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
+  storeLogStarts(changes: readonly OffsetChange[]): Promise<void>
+  storeCleanOffsets(changes: readonly OffsetChange[]): Promise<void>
+  /** Runs a compaction pass on a cleaner thread, which gets `port`. Resolves to null if it was cancelled. Rejects if it failed. */
+  cleanLog(job: CleaningJob, port: MessagePort): Promise<CleaningReport | null>
+  /** Resolves when the new owner has taken the log of the partition that this shard gives away. */
+  handOver(log: MovedLog): Promise<void>
+  /** Requests ISR changes for partitions that the shard leads. `ShardApi.onIsrAltered` follows. */
+  alterIsr(changes: readonly IsrChange[]): void
+  /** See `Membership`. */
+  markDamaged(marks: readonly DamageMark[]): void
+
+  /** The shard has applied the metadata up to and including `offset`. */
+  onApplied(offset: number): void
+  /** The shard trusts the wall clock at this time. */
+  onTimeTrusted(wallMs: number): void
+  /** The shard's log directory has run out of space for records, or has space again. */
+  onDisk(isFull: boolean): void
+  /** That broker's replicas, or this one's own, are far slower than the others of the partitions that the shard leads. */
+  onSlowBroker(brokerId: number): void
+  /** The shard's log directory has failed, and the shard goes on without it. */
+  onDirectoryLost(error: Error): void
+  /** The broker cannot go on. `disk` carries the members of a `DiskError`, which a structured clone drops. */
+  onFatal(error: Error, disk: Pick<DiskError, 'operation' | 'path' | 'code'> | null): void
+}

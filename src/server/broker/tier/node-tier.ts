@@ -1,0 +1,86 @@
+// A broker's tiered storage outside its shards: the thread, the deletions, its other duties, and the report about all of it.
+//
+// Thread: control. The first call starts the tier's thread. Shards send from its file descriptors, which end with it. So it ends
+// after them, and its death is fatal: another file could take the number of a descriptor that a response still refers to.
+
+import { threadProgram } from '../../../base/lib/package-folder.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import { tieredTopics } from '../../../cluster/metadata/protections.ts'
+import { type RelayToTier, type TierReport, type TierTraffic, totalOf } from '../../../services/tier/contract.ts'
+import type { ConnectTier } from '../../../services/tier/tier-port.ts'
+import type { TierHost, TierStart, TierThreadApi } from '../../../services/tier/tier-worker.ts'
+import type { ControlPlane } from '../control/control-plane.ts'
+import type { DataDirectories } from '../directories/data-directories.ts'
+import type { Service, ServingNode } from '../service.ts'
+import { ServiceThread } from '../threads/service-thread.ts'
+import { StoreDuties } from './store-duties.ts'
+import { TierDeletions, type TierDeletionsOptions } from './tier-deletions.ts'
+
+export interface NodeTierOptions extends Pick<TierDeletionsOptions, 'env' | 'settings' | 'log'> {
+  readonly holds: SharedArrayBuffer
+  readonly onFatal: (error: Error) => void
+}
+
+export class NodeTier implements Service {
+  /** These three are null until `prepare`. */
+  duties: StoreDuties | null = null
+  deletions: TierDeletions | null = null
+  #thread: ServiceThread<TierThreadApi, TierHost> | null = null
+  readonly #options: NodeTierOptions
+
+  constructor(options: NodeTierOptions) {
+    this.#options = options
+  }
+
+  prepare({ image, deletedTopics }: ControlPlane, { firstPath: directory }: DataDirectories): Promise<void> {
+    const { env, settings, log, holds, onFatal } = this.#options
+    this.#thread = new ServiceThread<TierThreadApi, TierHost>({
+      name: 'the tier',
+      program: threadProgram('services/tier/tier-worker'),
+      workerData: (): TierStart => ({ settings, cacheDirectory: directory, holds }),
+      host: { onError: (message) => log.error(message) },
+      onDeath: (error) => {
+        this.#thread!.close()
+        onFatal(error)
+      },
+    })
+    const options = { env, settings, directory, image, log, relay: this.#relay }
+    this.duties = new StoreDuties(options)
+    this.deletions = new TierDeletions(options)
+    return this.deletions.open(deletedTopics)
+  }
+
+  open({ directories, ownRoute }: ServingNode): void {
+    this.duties!.open(directories.onlineIds[0]!, ownRoute)
+  }
+
+  close(): void {
+    this.duties?.close()
+  }
+
+  async end(): Promise<void> {
+    await Promise.all([this.deletions?.close(), this.#thread?.close()])
+  }
+
+  /** Resolves to null while the thread has not started. */
+  async traffic(): Promise<TierTraffic | null> {
+    return this.#thread?.running ? (this.#relay('traffic', []) as Promise<TierTraffic>) : null
+  }
+
+  connect: ConnectTier = async (port) => this.#thread!.use().transferring(port).connect(port)
+
+  #relay: RelayToTier = async (name, args) => this.#thread!.use().call.call(name, args)
+}
+
+/** Resolves to null if the node has neither tiered topics nor a problem with its store. Without a store `tier` is null. */
+export async function tierReport(
+  tier: NodeTier | null,
+  image: MetadataImage,
+  shardStates: () => Promise<readonly { readonly tier: TierReport }[]>,
+): Promise<TierReport | null> {
+  const problems = [tier?.deletions?.problem ?? [], tier?.duties?.problems ?? []].flat()
+  if (problems.length === 0 && tieredTopics(image).length === 0) return null
+  if (tier === null) problems.push('there are tiered topics, but millrace.tier.url is not set')
+  const ofShards = (await shardStates()).map((state) => state.tier)
+  return totalOf([...ofShards, { problem: problems[0] ?? null, failures: problems.length }])
+}

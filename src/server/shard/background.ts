@@ -1,0 +1,10 @@
+// Slow work that a shard leaves to another thread. It needs only bytes, and none of the shard's state.
+import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
+import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
+
+export interface Background {
+  /** See `recompressAll`. */
+  recompress(job: RecompressionJob): Promise<Recompressed[]>
+  /** See storage/log/read/record-search.ts:findRecord. */
+  findRecord(search: RecordSearch): Promise<TimedOffset | null>
+}

@@ -1,0 +1,111 @@
+// Creates the group coordinators of a shard, and reports on them.
+//
+// Owner: the shard.
+
+import type { Settings } from '../../../base/config/settings.ts'
+import type { Clock, Random } from '../../../base/lib/env.ts'
+import { OFFSETS_TOPIC } from '../../../base/model/ids.ts'
+import type { RebalanceCause } from '../../../base/model/rebalance-causes.ts'
+import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
+import { LimitedLog } from '../../../base/observe/limited-log.ts'
+import type { Log } from '../../../base/observe/log.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
+import type { GroupMachineOptions, VisitCommitted } from '../../../groups/coordinator/groups/contract.ts'
+import { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
+import { HeartbeatPace } from '../../../groups/coordinator/groups/modern/pace.ts'
+import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
+import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+import { shortened } from '../../api/errors.ts'
+import type { CoordinatorHost } from './coordinator.ts'
+import type { CoordinatorKind } from './coordinators.ts'
+import { GroupCoordinator, type GroupServices } from './group-coordinator.ts'
+import { groupSettings } from './group-settings.ts'
+import { ImageTopics } from './group-topics.ts'
+import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
+
+/** A longer prefix, in characters, is omitted, because the member id must still fit into a string of the protocol. */
+const MEMBER_PREFIX_MAX = 1024
+
+export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServices {
+  image: MetadataImage
+  settings: Settings
+  /** Decides which topics a regular expression may match. If omitted, all. */
+  authorizer?: Authorizer | undefined
+  counters: Pick<Counters, 'add'>
+  clock: Clock
+  random: Random
+  /** Returns the wall-clock time, following a jump of the clock only as far as it is trusted. */
+  trustedMs: () => number
+  log: Log
+}
+
+export class GroupCoordinators implements CoordinatorKind {
+  readonly topic = OFFSETS_TOPIC
+  readonly served = 'groups'
+  readonly hasEpoch = false
+  readonly loadBytesMax: number
+  readonly #options: GroupCoordinatorsOptions
+  /** Clients decide how much groups log, so the rate is limited. */
+  readonly #log: LimitedLog
+  readonly #history: HistoryTopic | null
+  readonly #memory: CoordinatorMemory
+  readonly #shared: Pick<GroupMachineOptions, 'settings' | 'topics' | 'pace'>
+  readonly #coordinators = new Set<GroupCoordinator>()
+
+  constructor(options: GroupCoordinatorsOptions) {
+    const { settings, clock, log, image, authorizer = allowAll } = options
+    this.#shared = {
+      settings: groupSettings(settings, image),
+      topics: new ImageTopics(image, authorizer),
+      pace: new HeartbeatPace(),
+    }
+    this.#options = options
+    this.loadBytesMax = settings['offsets.load.buffer.size']
+    this.#memory = new CoordinatorMemory(settings['millrace.shard.group.bytes.max'])
+    this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
+    const historyTopic = settings['millrace.rebalance.history.topic']
+    this.#history = historyTopic ? new HistoryTopic(historyTopic, options, this.#log) : null
+  }
+
+  /** The memory of members, pending members and committed offsets. */
+  get heldBytes(): number {
+    return this.#memory.heldBytes
+  }
+
+  forEachCommitted(wallMs: number, visit: VisitCommitted): void {
+    for (const coordinator of this.#coordinators) coordinator.forEachCommitted(wallMs, visit)
+  }
+
+  create(route: PartitionRoute, host: CoordinatorHost): GroupCoordinator {
+    const { random, trustedMs, counters } = this.#options
+    const machine = new GroupMachine({
+      ...this.#shared,
+      onRebalanced: (group, rebalance) => {
+        counters.add(COUNTER[`rebalances:${rebalance.cause as RebalanceCause}`], 1)
+        void this.#history?.append(group, rebalance)
+      },
+      memory: this.#memory.part(),
+      trustedMs,
+      newMemberId: (prefix) => `${prefix.length <= MEMBER_PREFIX_MAX ? prefix : ''}-${randomHex(random)}`,
+      log: (message) => this.#log.write('info', () => ({ coordinator: route.partition }), shortened(message)),
+    })
+    const coordinator = new GroupCoordinator(route, host, machine, this.#options)
+    this.#coordinators.add(coordinator)
+    return coordinator
+  }
+
+  onRemoved(coordinator: GroupCoordinator): void {
+    this.#coordinators.delete(coordinator)
+  }
+
+  run(nowMs: number): void {
+    if (this.#log.hasLeftOut) this.#log.logLeftOut(nowMs)
+  }
+}
+
+/** Returns 128 random bits, formatted as a UUID. */
+function randomHex(random: Random): string {
+  const digits = Array.from(random.bytes(16), (byte) => byte.toString(16).padStart(2, '0')).join('')
+  return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}

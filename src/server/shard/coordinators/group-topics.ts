@@ -1,0 +1,83 @@
+// Shows the topics of the metadata image to group machines, and hashes them as Apache Kafka does (KIP-1101).
+//
+// Owner: the shard. With another hash, every move of a coordinator between Kafka and millrace would cost each group a rebalance.
+
+import { requireLibrary } from '../../../base/lib/libraries.ts'
+import { Operation, ResourceType } from '../../../base/model/acl.ts'
+import type { Caller } from '../../../base/model/caller.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { TopicImage } from '../../../cluster/metadata/topics.ts'
+import type { Authorizer } from '../../../cluster/security/authorizer.ts'
+import { EMPTY_HASH, type GroupTopics, type TopicShape } from '../../../groups/coordinator/groups/contract.ts'
+
+let library: typeof import('@node-rs/xxhash') | undefined
+
+export class ImageTopics implements GroupTopics {
+  readonly #image: MetadataImage
+  readonly #authorizer: Authorizer
+  /** The hashes of topics, for one version of the image. */
+  readonly #hashes = new Map<TopicImage, Buffer>()
+  #version = -1
+
+  constructor(image: MetadataImage, authorizer: Authorizer) {
+    this.#image = image
+    this.#authorizer = authorizer.silent ?? authorizer
+  }
+
+  readonly idOf = (name: string): Uuid | undefined => this.#image.topics.byName(name)?.topicId
+
+  nameOf(id: Uuid): string | undefined {
+    return this.#image.topics.byId(id)?.name
+  }
+
+  shapeOf(name: string): TopicShape | undefined {
+    const topic = this.#image.topics.byName(name)
+    return topic && { id: topic.topicId, partitionCount: topic.partitions.length }
+  }
+
+  *names(): Iterable<string> {
+    for (const { name } of this.#image.topics.all()) yield name
+  }
+
+  mayDescribe(caller: Caller, name: string): boolean {
+    return this.#authorizer.allows(caller, Operation.Describe, ResourceType.Topic, name)
+  }
+
+  hashOf(names: Iterable<string>): string {
+    if (this.#version !== this.#image.version) this.#hashes.clear()
+    this.#version = this.#image.version
+    const topics = [...names].sort().flatMap((name) => this.#image.topics.byName(name) ?? [])
+    for (const topic of topics) if (!this.#hashes.has(topic)) this.#hashes.set(topic, hash(this.#partsOf(topic)))
+    return topics.length === 0
+      ? EMPTY_HASH
+      : hash(topics.map((topic) => this.#hashes.get(topic)!))
+          .reverse()
+          .toString('hex')
+  }
+
+  /** Numbers are little-endian, the halves of the id too. A string is its UTF-16 units, and then its length. */
+  #partsOf({ topicId, name, partitions }: TopicImage): Buffer[] {
+    const text = (value: string) => [Buffer.from(value, 'utf16le'), int(value.length)]
+    const ofPartitions = partitions.flatMap(({ replicas }, index) => {
+      const racks = replicas.flatMap((id) => this.#image.brokers.get(id)?.rack ?? []).sort()
+      return [int(index), ...racks.flatMap((rack) => [int(rack.length), ...text(rack)])]
+    })
+    return [Buffer.of(0), Buffer.from(topicId, 'base64url').swap64(), ...text(name), int(partitions.length)].concat(
+      ofPartitions,
+    )
+  }
+}
+
+function int(value: number): Buffer {
+  const bytes = Buffer.allocUnsafe(4)
+  bytes.writeInt32LE(value)
+  return bytes
+}
+
+function hash(parts: readonly Buffer[]): Buffer {
+  library ??= requireLibrary<NonNullable<typeof library>>('@node-rs/xxhash')
+  const bytes = Buffer.allocUnsafe(8)
+  bytes.writeBigUInt64LE(library.xxh3.xxh64(Buffer.concat(parts)))
+  return bytes
+}

@@ -1,0 +1,97 @@
+// Creates the share coordinators of a shard, and drives their machines: to `Coordinator` they add the pruning of the log.
+//
+// Owner: the shard that owns the partition of __share_group_state.
+
+import type { Settings } from '../../../base/config/settings.ts'
+import { SHARE_STATE_TOPIC } from '../../../base/model/ids.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { CoordinatorEvent } from '../../../groups/coordinator/contract.ts'
+import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
+import type { ShareStateEffects, VisitShareState } from '../../../groups/coordinator/share/contract.ts'
+import { ShareStateMachine } from '../../../groups/coordinator/share/share-state-machine.ts'
+import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+import type { CallOwner } from '../../api/owner-calls.ts'
+import { Coordinator, type CoordinatorHost } from './coordinator.ts'
+import type { CoordinatorKind } from './coordinators.ts'
+
+export interface ShareCoordinatorsOptions {
+  image: MetadataImage
+  settings: Settings
+  callOwner: CallOwner
+  onShareCoordinator: () => void
+}
+
+export class ShareCoordinators implements CoordinatorKind {
+  readonly topic = SHARE_STATE_TOPIC
+  readonly served = 'share partitions'
+  readonly hasEpoch = false
+  readonly loadBytesMax: number
+  readonly #options: ShareCoordinatorsOptions
+  readonly #memory: CoordinatorMemory
+  readonly #coordinators = new Set<ShareCoordinator>()
+
+  constructor(options: ShareCoordinatorsOptions) {
+    this.#options = options
+    this.loadBytesMax = options.settings['share.coordinator.load.buffer.size']
+    this.#memory = new CoordinatorMemory(options.settings['millrace.shard.share.state.bytes.max'])
+  }
+
+  create(route: PartitionRoute, host: CoordinatorHost): ShareCoordinator {
+    const { image, settings, callOwner } = this.#options
+    const machine = new ShareStateMachine({
+      settings: {
+        updatesPerSnapshot: settings['share.coordinator.snapshot.update.records.per.snapshot'],
+        snapshotIntervalMs: settings['share.coordinator.cold.partition.snapshot.interval.ms'],
+        pruneIntervalMs: settings['share.coordinator.state.topic.prune.interval.ms'],
+        get batchBytesMax() {
+          const config = route.log?.config
+          return config ? Math.min(config.maxMessageBytes, config.segmentBytes) : settings['message.max.bytes']
+        },
+      },
+      memory: this.#memory.part(),
+      partitionCountOf: (topicId) => image.topics.byId(topicId)?.partitions.length ?? 0,
+      logEndOffset: () => route.log?.endOffset ?? 0,
+    })
+    const coordinator = new ShareCoordinator(route, host, machine, callOwner)
+    this.#coordinators.add(coordinator)
+    this.#options.onShareCoordinator()
+    return coordinator
+  }
+
+  onRemoved(coordinator: ShareCoordinator): void {
+    this.#coordinators.delete(coordinator)
+  }
+
+  get isEmpty(): boolean {
+    return this.#coordinators.size === 0
+  }
+
+  forEachStarted(visit: VisitShareState): void {
+    for (const coordinator of this.#coordinators) coordinator.forEachStarted(visit)
+  }
+}
+
+class ShareCoordinator extends Coordinator<CoordinatorEvent, ShareStateEffects> implements ShareStateEffects {
+  readonly #machine: ShareStateMachine
+  readonly #callOwner: CallOwner
+
+  constructor(route: PartitionRoute, host: CoordinatorHost, machine: ShareStateMachine, callOwner: CallOwner) {
+    super(route, host, machine)
+    this.#machine = machine
+    this.#callOwner = callOwner
+  }
+
+  forEachStarted(visit: VisitShareState): void {
+    if (this.isReady) this.#machine.forEachStarted(visit)
+  }
+
+  protected override get effects(): ShareStateEffects {
+    return this
+  }
+
+  /** Nothing waits for the followers, which learn the log start offset from their fetches. The next round repeats a failed deletion. */
+  prune(offset: number): void {
+    if (offset > this.route.log!.logStartOffset)
+      void this.#callOwner(this.route, 'deleteBefore', { offset, timeoutMs: 0 })
+  }
+}

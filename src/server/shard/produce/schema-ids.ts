@@ -1,0 +1,31 @@
+// Finds the schema ids in a batch of a topic with `confluent.key.schema.validation` or `confluent.value.schema.validation`.
+//
+// Thread: usually a background thread. Stateless.
+import { RecordCursor } from '../../../base/wire/record-cursor.ts'
+import { type RecordPart, SCHEMA_ID_HEADERS, type SchemaId, schemaIdAt } from '../../../base/wire/schema-id.ts'
+
+/** No producer uses this many versions at once. */
+const IDS_MAX = 1000
+
+/** Returns the distinct ids of an uncompressed batch, or null if a key or value that is not null has none. */
+export function schemaIdsOf(batch: Uint8Array, part: RecordPart): SchemaId[] | null {
+  const bytes = Buffer.from(batch.buffer, batch.byteOffset, batch.length)
+  const header = Buffer.from(SCHEMA_ID_HEADERS[part])
+  const ids = new Set<SchemaId>()
+  const cursor = new RecordCursor()
+  cursor.reset(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length)
+  while (cursor.next()) {
+    let at = part === 'key' ? cursor.keyOffset : cursor.valueOffset
+    let length = part === 'key' ? cursor.keyLength : cursor.valueLength
+    if (length < 0) continue
+    // Deserializers prefer the last such header to the prefix.
+    while (cursor.nextHeader()) {
+      if (header.compare(bytes, cursor.headerKeyOffset, cursor.headerKeyOffset + cursor.headerKeyLength) !== 0) continue
+      at = cursor.headerValueOffset
+      length = cursor.headerValueLength
+    }
+    const id = schemaIdAt(bytes, at, length)
+    if (id === null || ids.add(id).size > IDS_MAX) return null
+  }
+  return [...ids]
+}

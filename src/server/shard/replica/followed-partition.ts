@@ -1,0 +1,62 @@
+// The fetch state of one partition that this broker follows. A change of leader creates a new object.
+//
+// Owner: its ReplicaFetcher.
+import type { Timed } from '../../../base/lib/deadlines.ts'
+import type { CopyProgress } from '../../../cluster/replication/copy-progress.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+
+export class FollowedPartition implements Timed {
+  readonly route: PartitionRoute
+  readonly log: PartitionLog
+  readonly leaderId: number
+  /** The partition is no longer followed, or has another leader. */
+  isGone = false
+  /** The partition is not fetched, because it backs off or its log is being changed. */
+  isSuspended = false
+  /** The partition is in the leader's fetch session. */
+  isInSession = false
+  /** Whether the leader was last told that consumers read the partition here (KIP-392), and when one last did. */
+  isRead = false
+  readAtMs = Number.NEGATIVE_INFINITY
+  /** The next fetch must list the partition, or remove it from the session. */
+  isDirty = false
+  /** The leader's log start offset, capped by the high watermark and the local log end. */
+  leaderStartOffset = 0
+  /** A change of the log start offset is in flight. */
+  isStartMoving = false
+  /** Batches of transactions are being fsynced, although the topic does not require that. */
+  isSyncing = false
+  /** The next time at which a follower that is behind looks at the tier's end. */
+  tierCheckMs = 0
+  /** The number of errors since the last records, or since the leader epoch changed. */
+  failures = 0
+  /** The leader epoch and offset of the last request, to which a response refers. */
+  requestedEpoch = -1
+  requestedOffset = -1
+  /** The leader has confirmed that it has no record at this offset, and that this is no damage; -1 if it has not. */
+  confirmedGap = -1
+  /** The disk was full, so the last request was only for the leader's offsets. */
+  isRequestedWithoutRoom = false
+  /** It is null unless the copy of this replica has been throttled. */
+  copy: CopyProgress | null = null
+  /** The end of the backoff. */
+  deadlineMs = 0
+  heapIndex = -1
+
+  constructor(route: PartitionRoute, log: PartitionLog, leaderId: number) {
+    this.route = route
+    this.log = log
+    this.leaderId = leaderId
+  }
+
+  /** The whole log is as durable as the topic promises. Only then may the next offset be fetched, which acknowledges the earlier ones. */
+  get isSafe(): boolean {
+    return !this.isSyncing && this.log.promisedOffset === this.log.endOffset
+  }
+
+  get mayBeFetched(): boolean {
+    const { isClosed, isTruncating } = this.log
+    return !this.isGone && !this.isSuspended && !isClosed && !isTruncating && this.isSafe
+  }
+}

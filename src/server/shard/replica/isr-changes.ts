@@ -1,0 +1,253 @@
+// Proposes ISR expansions and shrinks to the controller, for the partitions that this shard leads.
+//
+// Owner: the shard. A partition costs time only when a replica outside its ISR fetches, and periodically while one inside it lags. The
+// control thread sends the AlterPartition requests: server/broker/lifecycle/alter-partition-manager.ts.
+
+import { NO_BROKER } from '../../../base/model/ids.ts'
+import { COUNTER } from '../../../base/observe/counters.ts'
+import { slowBrokerOf } from '../../../cluster/metadata/balance-state.ts'
+import {
+  type IsrChange,
+  type IsrChangeResponse,
+  type IsrContext,
+  type IsrTracker,
+  type ProposedMember,
+  verdictOf,
+  withIsr,
+} from '../../../cluster/replication/isr-tracker.ts'
+import { GrowthWatcher } from '../../../storage/log/growth-watchers.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
+import type { ShardCore } from '../shard-core.ts'
+
+/** The shortest interval between two lag checks, however small replica.lag.time.max.ms is. */
+const CHECK_MS_MIN = 100
+/** Checks are spread over ticks, because a shard may become the leader of very many partitions at once. */
+const CHECKS_PER_TICK = 1000
+const NOBODY: readonly number[] = []
+
+export interface IsrChangesOptions
+  extends Pick<ShardCore, 'nodeId' | 'clock' | 'image' | 'routes' | 'lease' | 'counters' | 'wake'> {
+  /** replica.lag.time.max.ms */
+  lagMsMax: number
+  /** Sends the changes to the controller. `onResponses` gets the responses, unless newer metadata comes first. */
+  alterIsr: (changes: readonly IsrChange[]) => void
+}
+
+export class IsrChanges implements IsrContext {
+  readonly #options: IsrChangesOptions
+  readonly lagMsMax: number
+  /** The logs in which a replica of the ISR lagged at the last check. */
+  readonly #behind = new Set<PartitionLog>()
+  /** Logs whose high watermark waits for a replica outside the ISR. */
+  readonly #joining = new Set<PartitionLog>()
+  /** The logs whose ISR may lack the slow broker. It fetches an idle one no more, so nothing else would let it join again. */
+  readonly #spared = new Set<PartitionLog>()
+  /** The epoch of each broker that may join an ISR, as of the last metadata; -1 if it may not. Empty while no replica is joining. */
+  readonly #eligibleEpochs = new Map<number, number>()
+  /** The logs of the current round that are still to be checked. */
+  #due: PartitionLog[] = []
+  #checkAtMs = Number.POSITIVE_INFINITY
+  #proposals: IsrChange[] = []
+  readonly #checkMs: number
+  /** The logs that may wait for the slow broker. An idle log keeps it in its ISR. */
+  #slowed: PartitionLog[] = []
+  slowId = NO_BROKER
+  /** The time of this tick. */
+  nowMs: number
+
+  constructor(options: IsrChangesOptions) {
+    this.#options = options
+    this.lagMsMax = options.lagMsMax
+    this.#checkMs = Math.max(CHECK_MS_MIN, options.lagMsMax / 2)
+    this.nowMs = options.clock.nowMs()
+  }
+
+  /** Schedules a lag check for a partition that this broker has begun to lead, or whose ISR was updated. */
+  onLed(log: PartitionLog): void {
+    this.#countChanges(log)
+    if (log.partition.isr !== null) this.#checkLater(log)
+  }
+
+  /** A follower has everything before its fetch offset. */
+  onFetched(log: PartitionLog, { replicaId, replicaEpoch, fetchOffset }: PartitionFetch): void {
+    const { endOffset } = log
+    const tracker = log.partition.isr
+    if (tracker?.fetched(replicaId, replicaEpoch, fetchOffset, endOffset, this.nowMs)) this.#decide(log, tracker)
+  }
+
+  /** A replica that the high watermark waits for may be on a broker that is down. */
+  onMetadataApplied(): void {
+    const slowId = slowBrokerOf(this.#options.image)
+    if (slowId !== this.slowId) this.#slowed = [...this.#behind, ...this.#joining, ...this.#spared]
+    if (slowId !== this.slowId) this.#spared.clear()
+    this.slowId = slowId
+    if (this.#joining.size === 0) this.#eligibleEpochs.clear()
+    else if (this.#haveBrokersChanged()) this.#decideAll()
+  }
+
+  onResponses(responses: readonly IsrChangeResponse[]): void {
+    for (const response of responses) {
+      const { topicId, partition, leaderEpoch, partitionEpoch } = response.change
+      const log = this.#options.routes.topicById(topicId)?.partitions[partition]?.log ?? null
+      // The leadership in which the proposal was made may have ended.
+      if (log === null || log.partition.isr === null || log.partition.leaderEpoch !== leaderEpoch) continue
+      if (log.partition.isr.others.partitionEpoch === partitionEpoch) this.#onResponse(log, log.partition.isr, response)
+    }
+    this.#options.wake()
+  }
+
+  /** Runs once a tick. */
+  run(nowMs: number): void {
+    if (nowMs >= this.#checkAtMs) this.#check()
+    if (this.#slowed.length > 0)
+      for (const log of this.#slowed.splice(-CHECKS_PER_TICK))
+        if (log.partition.isr !== null) this.#decide(log, log.partition.isr)
+    if (this.#proposals.length === 0) return
+    const proposals = this.#proposals
+    this.#proposals = []
+    this.#options.alterIsr(proposals)
+  }
+
+  /** The latest time at which `run` must be called; Infinity for never. */
+  nextDeadlineMs(): number {
+    return this.#slowed.length > 0 ? this.nowMs : this.#checkAtMs
+  }
+
+  mayJoin(replica: number, brokerEpoch: number): boolean {
+    const broker = this.#options.image.brokers.get(replica)
+    if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false
+    return brokerEpoch < 0 || brokerEpoch === broker.epoch
+  }
+
+  rackOf(replica: number): string | null {
+    return this.#options.image.brokers.get(replica)?.rack ?? null
+  }
+
+  get leaderRack(): string | null {
+    return this.rackOf(this.#options.nodeId)
+  }
+
+  /** A log has grown with which the whole ISR was caught up. */
+  onGrown(log: PartitionLog): void {
+    log.partition.isr?.hadAllUntil(this.nowMs)
+    this.#checkLater(log)
+  }
+
+  /** A replica that a reassignment has taken away has not fallen behind, so it counts as no shrink. */
+  #countChanges({ partition }: PartitionLog): void {
+    const { counters } = this.#options
+    const { all = NOBODY, inSync = NOBODY } = partition.isr?.others ?? {}
+    const before = partition.countedInSync ?? inSync
+    partition.countedInSync = inSync
+
+    if (before.some((id) => all.includes(id) && !inSync.includes(id))) counters.add(COUNTER.isrShrinks, 1)
+    if (inSync.some((id) => !before.includes(id))) counters.add(COUNTER.isrExpansions, 1)
+  }
+
+  #haveBrokersChanged(): boolean {
+    let isChanged = false
+    for (const { id, epoch } of this.#options.image.brokers.all()) {
+      const eligibleEpoch = this.mayJoin(id, epoch) ? epoch : -1
+      if (this.#eligibleEpochs.get(id) === eligibleEpoch) continue
+      this.#eligibleEpochs.set(id, eligibleEpoch)
+      isChanged = true
+    }
+    return isChanged
+  }
+
+  #decideAll(): void {
+    for (const log of this.#joining) {
+      if (log.partition.isr === null || log.isClosed) this.#joining.delete(log)
+      else this.#decide(log, log.partition.isr)
+    }
+  }
+
+  #onResponse(
+    log: PartitionLog,
+    tracker: IsrTracker,
+    { error, leaderEpoch, partitionEpoch, isr }: IsrChangeResponse,
+  ): void {
+    const verdict = verdictOf(error)
+    // Metadata will soon bring a new leader epoch, or the state that has overtaken the proposal.
+    if (verdict === 'unknown' || (verdict === 'altered' && leaderEpoch !== log.partition.leaderEpoch)) return
+    if (verdict === 'altered') {
+      log.partition.updateIsr(withIsr(tracker.others, isr, partitionEpoch))
+      this.onLed(log)
+    }
+    // A rejected replica is proposed again with its next fetch, unless metadata rules it out by then.
+    tracker.withdraw()
+    this.#countJoining(log, tracker)
+  }
+
+  #decide(log: PartitionLog, tracker: IsrTracker): void {
+    // The log's next shard would not know of the proposal, and so not wait for a replica that joins.
+    if (log.isMoving || log.isClosed) return
+    if (tracker.others.all.includes(this.slowId)) this.#spared.add(log)
+
+    // While acknowledgements run ahead of the followers, the leadership does not move, and no follower could keep up with them.
+    const { acknowledgedEnd, isBeingRemoved } = log.partition
+    const runsAhead = acknowledgedEnd > 0 && !isBeingRemoved && this.#options.lease.isHeld
+    const members = tracker.propose(log, this, runsAhead ? 0 : acknowledgedEnd)
+    if (members !== null) {
+      this.#proposals.push(this.#changeOf(log, tracker, members))
+      this.#options.wake()
+    }
+    this.#countJoining(log, tracker)
+  }
+
+  #countJoining(log: PartitionLog, tracker: IsrTracker): void {
+    const joining = tracker.joining(log, this)
+    log.partition.setJoiningReplicas(joining)
+    if (joining.length > 0) this.#joining.add(log)
+    else this.#joining.delete(log)
+  }
+
+  #changeOf(log: PartitionLog, { others }: IsrTracker, members: readonly ProposedMember[]): IsrChange {
+    const { nodeId, image } = this.#options
+    const { topicId, partition } = log.identity
+    const { leaderEpoch } = log.partition
+    const self = { brokerId: nodeId, brokerEpoch: image.brokers.get(nodeId)?.epoch ?? -1 }
+    return { topicId, partition, leaderEpoch, partitionEpoch: others.partitionEpoch, members: [self, ...members] }
+  }
+
+  #checkLater(log: PartitionLog): void {
+    this.#behind.add(log)
+    if (this.slowId !== NO_BROKER) this.#slowed.push(log)
+    if (this.#checkAtMs === Number.POSITIVE_INFINITY) this.#checkAtMs = this.nowMs + this.#checkMs
+  }
+
+  /** Checks the lagging logs. A log with which the whole ISR is caught up is not checked again until it grows. */
+  #check(): void {
+    if (this.#due.length === 0) this.#due = [...this.#behind]
+    for (const log of this.#due.splice(-CHECKS_PER_TICK)) {
+      const { endOffset } = log
+      const tracker = log.partition.isr
+      if (tracker !== null && !log.isClosed) {
+        this.#decide(log, tracker)
+        if (!tracker.haveAll(endOffset)) continue
+        log.waits.followers.add(new CaughtUpLog(this, log))
+      }
+      this.#behind.delete(log)
+    }
+    if (this.#due.length > 0) return
+    this.#checkAtMs = this.#behind.size === 0 ? Number.POSITIVE_INFINITY : this.nowMs + this.#checkMs
+  }
+}
+
+/** Waits for the log's next record. */
+class CaughtUpLog extends GrowthWatcher {
+  readonly #owner: IsrChanges
+  readonly #log: PartitionLog
+
+  constructor(owner: IsrChanges, log: PartitionLog) {
+    super()
+    this.#owner = owner
+    this.#log = log
+  }
+
+  override onGrown(): void {
+    this.leave()
+    this.#owner.onGrown(this.#log)
+  }
+}

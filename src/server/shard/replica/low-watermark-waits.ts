@@ -1,0 +1,109 @@
+// Makes DeleteRecords wait for the low watermark (KIP-107): until the other replicas have deleted the records too. One that still had them
+// could bring them back as the next leader. Replicas on brokers that are down are not waited for.
+//
+// Owner: the shard. A follower sends its log start offset with each fetch. That is used only while a request waits.
+
+import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
+import type { Clock } from '../../../base/lib/env.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { DeletionResult } from '../../api/owner-calls.ts'
+
+export interface LowWatermarkWaitsOptions {
+  clock: Clock
+  image: MetadataImage
+  nodeId: number
+  /** Schedules a tick. */
+  wake: () => void
+}
+
+export class LowWatermarkWaits {
+  readonly #options: LowWatermarkWaitsOptions
+  readonly #waits = new Set<DeletionWait>()
+  readonly #deadlines = new Deadlines<DeletionWait>()
+
+  constructor(options: LowWatermarkWaitsOptions) {
+    this.#options = options
+  }
+
+  /** Resolves to the low watermark once no live replica has a record before `offset`, or to an error. */
+  deleted(log: PartitionLog, offset: number, timeoutMs: number): Promise<DeletionResult> {
+    const { clock, wake } = this.#options
+    const replicas = this.#othersAlive(log)
+    if (replicas.length === 0) return Promise.resolve({ error: ErrorCode.None, logStartOffset: log.logStartOffset })
+    return new Promise((resolve) => {
+      const wait = new DeletionWait(log, offset, new Set(replicas), resolve)
+      wait.deadlineMs = clock.nowMs() + timeoutMs
+      this.#waits.add(wait)
+      this.#deadlines.add(wait)
+      log.waits.wakeFollowers()
+      wake()
+    })
+  }
+
+  /** The replica's log begins at `logStartOffset`. */
+  onFetch(log: PartitionLog, replica: number, logStartOffset: number): void {
+    if (this.#waits.size === 0) return
+    for (const wait of this.#waits) {
+      if (wait.log !== log || logStartOffset < wait.offset || !wait.missing.delete(replica)) continue
+      wait.lowWatermark = Math.min(wait.lowWatermark, logStartOffset)
+      if (wait.missing.size === 0) this.#end(wait, ErrorCode.None)
+    }
+  }
+
+  /** Another replica may lead, or a broker may be down. */
+  onMetadataApplied(): void {
+    for (const wait of this.#waits) {
+      const { log, missing } = wait
+      const alive = this.#othersAlive(log)
+      for (const replica of missing) if (!alive.includes(replica)) missing.delete(replica)
+      const error = log.partition.checkLeaderEpoch(-1)
+      if (error !== ErrorCode.None || missing.size === 0) this.#end(wait, error)
+    }
+  }
+
+  /** Fails the waits that have timed out. It runs once a tick. */
+  run(nowMs: number): void {
+    for (let due = this.#deadlines.popDue(nowMs); due !== undefined; due = this.#deadlines.popDue(nowMs)) {
+      this.#end(due, ErrorCode.RequestTimedOut)
+    }
+  }
+
+  /** The latest time at which `run` must be called; Infinity for never. */
+  nextDeadlineMs(): number {
+    return this.#deadlines.nextMs()
+  }
+
+  #end(wait: DeletionWait, error: ErrorCode): void {
+    this.#waits.delete(wait)
+    this.#deadlines.remove(wait)
+    const logStartOffset = error === ErrorCode.None ? Math.min(wait.lowWatermark, wait.log.logStartOffset) : -1
+    wait.resolve({ error, logStartOffset })
+  }
+
+  #othersAlive({ identity }: PartitionLog): readonly number[] {
+    const { image, nodeId } = this.#options
+    const replicas = image.topics.byId(identity.topicId)?.partitions[identity.partition]?.replicas
+    if (replicas === undefined) return []
+    return replicas.filter((id) => id !== nodeId && image.brokers.isAlive(id))
+  }
+}
+
+class DeletionWait implements Timed {
+  readonly log: PartitionLog
+  readonly offset: number
+  /** Replicas that may still have records before the offset. */
+  readonly missing: Set<number>
+  readonly resolve: (result: DeletionResult) => void
+  lowWatermark = Number.POSITIVE_INFINITY
+  deadlineMs = 0
+  heapIndex = -1
+
+  constructor(log: PartitionLog, offset: number, missing: Set<number>, resolve: (result: DeletionResult) => void) {
+    this.log = log
+    this.offset = offset
+    this.missing = missing
+    this.resolve = resolve
+  }
+}

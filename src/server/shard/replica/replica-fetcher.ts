@@ -1,0 +1,508 @@
+// Fetches this shard's partitions from one leader, with one request in flight at a time, and appends the batches unchanged.
+//
+// Owner: the shard. A response, an fsync and the next fetch follow each other. The next fetch acknowledges the last response, so it waits
+// until those records are as durable as their topics promise.
+//
+// While the disk is full, records are dropped, and each partition is fetched once a backoff. The responses still tell what the leader has
+// deleted, which frees room here.
+//
+// Invariant: a response is applied to a partition only if it was requested in the partition's current leader epoch.
+import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { FetchSessionEpoch } from '../../../base/model/fetch-session-epoch.ts'
+import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
+import type { Log } from '../../../base/observe/log.ts'
+import {
+  FetchRequest,
+  FetchResponse,
+  fetchApi,
+  type PartitionData,
+  readFetchResponse,
+  writeFetchRequest,
+} from '../../../base/wire/generated/01-fetch.ts'
+import {
+  type ListOffsetsTopic,
+  listOffsetsApi,
+  readListOffsetsResponse,
+  writeListOffsetsRequest,
+} from '../../../base/wire/generated/02-list-offsets.ts'
+import type { Reader } from '../../../base/wire/reader.ts'
+import type { Writer } from '../../../base/wire/writer.ts'
+import { isStaleMetadataError, outOfRangeAction, truncationOffsetFor } from '../../../cluster/replication/follower.ts'
+import type { BrokerLink, BrokerLinks, LinkUser } from '../inter-broker/broker-links.ts'
+import type { CopyThrottle } from './copy-throttle.ts'
+import { FetchedPartitions } from './fetched-partitions.ts'
+import type { FollowedPartition } from './followed-partition.ts'
+import type { FollowerAppends } from './follower-appends.ts'
+import type { FollowerChanges } from './follower-changes.ts'
+import type { ReplicationThrottles } from './replication-throttles.ts'
+
+/** From this version on, a response has the diverging epoch (KIP-595). */
+const FETCH_VERSION_MIN = 12
+const TOPIC_IDS_FROM = 13
+/** From this version on, ListOffsets validates the leader epoch (KIP-320). */
+const LIST_VERSION_MIN = 4
+/** The backoff when there is no memory for a request. */
+const NO_ROOM_MS = 5
+/** An error from stale metadata is logged after this many consecutive retries. */
+const FAILURES_BEFORE_WARNING = 10
+const TIER_CHECK_MS = 30_000
+
+export interface FetchSettings {
+  readonly waitMs: number
+  /** The most bytes in one response, and for each of its partitions. */
+  readonly bytesMax: number
+  readonly partitionBytesMax: number
+  readonly backoffMsMax: number
+}
+
+export interface ReplicaFetcherOptions {
+  readonly nodeId: number
+  readonly leaderId: number
+  readonly settings: FetchSettings
+  readonly links: BrokerLinks
+  readonly reader: Reader
+  /** This broker's epoch in the metadata. */
+  readonly brokerEpoch: () => number
+  /** Looks up a followed partition, whichever broker leads it now. */
+  readonly find: (topicId: string, partition: number) => FollowedPartition | undefined
+  readonly topicIdOf: (name: string) => string | undefined
+  /** Whether the disk has room for the partition's records. */
+  readonly hasRoom: (partition: FollowedPartition) => boolean
+  readonly followerAppends: Pick<FollowerAppends, 'append'>
+  readonly changes: FollowerChanges
+  readonly throttles: ReplicationThrottles
+  readonly copies: CopyThrottle
+  readonly log: Log
+  /** The time of this tick. */
+  readonly nowMs: () => number
+  /** Schedules a tick. */
+  readonly wake: () => void
+}
+
+type RequestKind = 'none' | 'records' | 'ends' | 'starts'
+
+export class ReplicaFetcher implements LinkUser {
+  readonly reader: Reader
+  readonly #options: ReplicaFetcherOptions
+  readonly #partitions: FetchedPartitions
+  readonly #session = new FetchSessionEpoch()
+  readonly #request = new FetchRequest()
+  readonly #response = new FetchResponse()
+  #version = 0
+  readonly #writeFetch = (writer: Writer) => writeFetchRequest(writer, this.#version, this.#request)
+  #link: BrokerLink | null = null
+  /** The address of the link. */
+  #address = ''
+  /** The kind of the request in flight. */
+  #inFlight: RequestKind = 'none'
+  /** The partitions that got OFFSET_OUT_OF_RANGE; and, in the same order, the leader's log end offsets once they are known. */
+  #outOfRange: FollowedPartition[] = []
+  #leaderEndOffsets: number[] = []
+  /** The end of a backoff of the whole fetcher; Infinity if there is none. */
+  #resumeAtMs = Number.POSITIVE_INFINITY
+  /** An error that affects all fetches was logged already. */
+  #hasWarned = false
+
+  constructor(options: ReplicaFetcherOptions) {
+    this.#options = options
+    this.reader = options.reader
+    const { settings, throttles, copies, hasRoom, nowMs, wake } = options
+    const throttleMs = ({ log }: FollowedPartition) => throttles.followerThrottleMs(log.identity)
+    const { partitionBytesMax: bytesMax, backoffMsMax } = settings
+    this.#partitions = new FetchedPartitions({ bytesMax, backoffMsMax, throttleMs, copies, hasRoom, nowMs, wake })
+  }
+
+  get isEmpty(): boolean {
+    return this.#partitions.isEmpty
+  }
+
+  /** Connects to the leader's current address, unless the link goes there already. */
+  connect(host: string, port: number): void {
+    const address = `${host}:${port}`
+    if (address === this.#address) return
+    if (this.#link !== null) this.close()
+    this.#address = address
+    this.#link = this.#options.links.open(host, port, this)
+  }
+
+  close(): void {
+    this.#link?.close()
+    this.#link = null
+    this.#address = ''
+    this.onLost()
+  }
+
+  add(partition: FollowedPartition): void {
+    this.#partitions.add(partition)
+  }
+
+  remove(partition: FollowedPartition): void {
+    this.#partitions.remove(partition)
+  }
+
+  /** Metadata has changed the partition, but not its leader. In a new leader epoch, an earlier error may no longer apply. */
+  onChanged(partition: FollowedPartition): void {
+    if (partition.requestedEpoch === partition.log.partition.leaderEpoch) return
+    partition.failures = 0
+    if (partition.heapIndex >= 0) this.#partitions.resume(partition)
+    this.#partitions.markDirty(partition)
+  }
+
+  /** A consumer reads the partition here, so the leader must send new high watermarks promptly. */
+  onRead(partition: FollowedPartition): void {
+    partition.readAtMs = this.#nowMs()
+    if (!partition.isRead) this.#partitions.markDirty(partition)
+  }
+
+  /** Truncates the log, so that it is fetched again from `offset` on. Resolves to false if it is being changed already. */
+  async refetch(partition: FollowedPartition, offset: number): Promise<boolean> {
+    if (partition.heapIndex >= 0) this.#partitions.resume(partition)
+    const { log, isSuspended } = partition
+    if (isSuspended || log.isClosed || log.isTruncating) return false
+    const { changes } = this.#options
+    const truncation = offset > log.localStartOffset ? changes.truncate(log, offset) : changes.empty(log)
+    this.#partitions.suspendDuring(partition, truncation)
+    await truncation
+    return true
+  }
+
+  /** Runs once a tick, after the storage's work. */
+  run(nowMs: number): void {
+    this.#partitions.run(nowMs)
+    if (nowMs < this.#resumeAtMs && this.#resumeAtMs !== Number.POSITIVE_INFINITY) return
+    this.#resumeAtMs = Number.POSITIVE_INFINITY
+    if (this.#link === null || !this.#link.isReady || this.#inFlight !== 'none') return
+    if (this.#outOfRange.length > 0) this.#sendListOffsets(this.#link)
+    else if (this.#partitions.areReady) this.#sendFetch(this.#link)
+  }
+
+  nextDeadlineMs(): number {
+    return Math.min(this.#resumeAtMs, this.#partitions.nextDeadlineMs())
+  }
+
+  #nowMs(): number {
+    return this.#options.nowMs()
+  }
+
+  // --- the link -----------------------------------------------------------------------------------------------------
+
+  onReady(): void {
+    this.#session.onDisconnected()
+  }
+
+  onLost(): void {
+    this.#session.onDisconnected()
+    this.#inFlight = 'none'
+    this.#leaderEndOffsets = []
+  }
+
+  onResponse(reader: Reader, block: number): void {
+    const kind = this.#inFlight
+    this.#inFlight = 'none'
+    if (kind === 'records') this.#onFetchResponse(reader, block)
+    else this.#onListOffsetsResponse(reader, kind === 'ends')
+  }
+
+  // --- records ------------------------------------------------------------------------------------------------------
+
+  #sendFetch(link: BrokerLink): void {
+    this.#version = link.versionOf(fetchApi)
+    if (this.#version < FETCH_VERSION_MIN) {
+      this.#backOff('the leader is too old to be followed')
+      return
+    }
+    this.#fillRequest()
+    const { isFull } = this.#session
+    this.#partitions.fill(this.#request, isFull)
+    this.#request.maxWaitMs = Math.min(this.#options.settings.waitMs, this.#partitions.resumeInMs)
+    if (isFull && this.#request.topics.count === 0) return
+    if (!link.send(fetchApi.key, this.#version, this.#writeFetch)) {
+      this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
+      return
+    }
+    this.#inFlight = 'records'
+    this.#partitions.onSent(isFull)
+  }
+
+  #fillRequest(): void {
+    const { nodeId, brokerEpoch, settings } = this.#options
+    const request = this.#request
+    request.reset()
+    // Each version has one of the two fields.
+    request.replicaId = nodeId
+    request.replicaState.replicaId = nodeId
+    request.replicaState.replicaEpoch = brokerEpoch()
+    request.minBytes = 1
+    request.maxBytes = settings.bytesMax
+    request.sessionId = this.#session.id
+    request.sessionEpoch = this.#session.epoch
+  }
+
+  #onFetchResponse(reader: Reader, block: number): void {
+    const { errorCode, sessionId, responses } = readFetchResponse(reader, this.#version, this.#response)
+    if (errorCode !== ErrorCode.None) {
+      const { isFull } = this.#session
+      if (!this.#session.onError(errorCode) || isFull)
+        this.#backOff(`the leader rejects a fetch: ${errorName(errorCode)}`)
+      return
+    }
+    this.#hasWarned = false
+    this.#session.onResponse(sessionId)
+    for (let i = 0; i < responses.count; i++) {
+      const { topic, topicId, partitions } = responses.at(i)
+      const id = this.#version >= TOPIC_IDS_FROM ? topicId : this.#options.topicIdOf(topic)
+      if (id === undefined) continue
+      for (let j = 0; j < partitions.count; j++) {
+        const data = partitions.at(j)
+        const partition = this.#options.find(id, data.partitionIndex)
+        if (partition !== undefined && this.#isCurrent(partition)) this.#onPartitionData(partition, data, block)
+      }
+    }
+  }
+
+  /** Whether the partition was requested from this leader, in its current epoch and at its current log end. */
+  #isCurrent({ leaderId, isSuspended, requestedEpoch, requestedOffset, log }: FollowedPartition): boolean {
+    const isSame = requestedEpoch === log.partition.leaderEpoch && requestedOffset === log.endOffset
+    return leaderId === this.#options.leaderId && isSame && !isSuspended && !log.isClosed && !log.isTruncating
+  }
+
+  #onPartitionData(partition: FollowedPartition, data: PartitionData, block: number): void {
+    const { log, requestedOffset } = partition
+    const { errorCode, divergingEpoch, recordsOffset, recordsLength, highWatermark, logStartOffset } = data
+    if (errorCode !== ErrorCode.None) {
+      if (errorCode === ErrorCode.OffsetMovedToTieredStorage && this.#options.hasRoom(partition))
+        this.#copyHistory(partition)
+      else this.#onError(partition, errorCode)
+      return
+    }
+    if (divergingEpoch.epoch >= 0) {
+      this.#truncate(partition, truncationOffsetFor(log.leaderEpochs, log.endOffset, divergingEpoch))
+      return
+    }
+    const hasRoom = !partition.isRequestedWithoutRoom && this.#options.hasRoom(partition)
+    const error =
+      recordsLength > 0 && hasRoom
+        ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block, partition.confirmedGap)
+        : (ErrorCode.None as ErrorCode)
+    this.#options.throttles.onReceived(log.identity, recordsLength)
+    this.#options.copies.onFetched(partition, recordsLength, highWatermark)
+    if (highWatermark > requestedOffset) log.markLate()
+    log.partition.onLeaderHighWatermark(highWatermark)
+    partition.leaderStartOffset = Math.max(
+      partition.leaderStartOffset,
+      Math.min(logStartOffset, highWatermark, log.endOffset),
+    )
+    this.#advanceStart(partition)
+    if (log.endOffset > requestedOffset) {
+      if (!log.config.durable && this.#needsSync(partition, data)) this.#sync(partition)
+      this.#partitions.onAppended(partition)
+    }
+    if (!hasRoom) this.#partitions.backOff(partition, ErrorCode.KafkaStorageError)
+    else if (error !== ErrorCode.None) this.#onRejected(partition, error, data, block)
+    else if (recordsLength > 0 && log.endOffset === requestedOffset)
+      this.#onBadBatch(partition, ErrorCode.CorruptMessage)
+    else if (log.tier !== null && highWatermark > log.endOffset && this.#nowMs() >= partition.tierCheckMs) {
+      // A replica in the ISR is never behind the high watermark, so no producer waits for this.
+      partition.tierCheckMs = this.#nowMs() + TIER_CHECK_MS
+      this.#partitions.suspendDuring(partition, this.#options.changes.catchUp(log, highWatermark))
+    }
+  }
+
+  /**
+   * Committed transactions survive a power cut in every topic. A coordinator has the ISR fsync before it commits, and forgets the
+   * transaction once its markers are acknowledged. So a follower fsyncs markers, and all that it copies while it is outside the ISR.
+   *
+   * A replica that a reassignment adds fsyncs its copy too, because it takes the place of one that has long had those records on disk.
+   */
+  #needsSync({ route, log }: FollowedPartition, { recordsOffset, recordsLength }: PartitionData): boolean {
+    const { nodeId, changes } = this.#options
+    const { isr, addingReplicas } = route.topic.image.partitions[route.partition]!
+    if (log.transactions === null) return addingReplicas.includes(nodeId) && !isr.includes(nodeId)
+    return !isr.includes(nodeId) || changes.hasMarker(recordsOffset, recordsLength)
+  }
+
+  #sync(partition: FollowedPartition): void {
+    const { changes, wake } = this.#options
+    const { log } = partition
+    partition.isSyncing = true
+    changes.sync(log).then(() => {
+      partition.isSyncing = false
+      wake()
+    })
+  }
+
+  // --- errors -------------------------------------------------------------------------------------------------------
+
+  #onError(partition: FollowedPartition, error: number): void {
+    if (error === ErrorCode.OffsetOutOfRange) {
+      this.#partitions.suspend(partition)
+      this.#outOfRange.push(partition)
+      return
+    }
+    if (partition.failures === (isStaleMetadataError(error) ? FAILURES_BEFORE_WARNING : 0)) {
+      const fields = { ...nameOf(partition), leader: this.#options.leaderId, error: errorName(error) }
+      this.#options.log.warn(fields, 'fetching a partition from its leader failed: retrying')
+    }
+    this.#partitions.backOff(partition, error)
+  }
+
+  async #copyHistory(partition: FollowedPartition): Promise<void> {
+    const { changes, throttles, wake } = this.#options
+    this.#partitions.suspend(partition)
+    const bytes = await changes.copyAsConsumer(partition)
+    if (partition.isGone) return
+    throttles.onReceived(partition.log.identity, bytes)
+    this.#partitions.resume(partition)
+    if (bytes > 0) this.#partitions.onAppended(partition)
+    else this.#onError(partition, ErrorCode.OffsetMovedToTieredStorage)
+    wake()
+  }
+
+  /** Handles batches that the log has rejected. */
+  #onRejected(partition: FollowedPartition, error: ErrorCode, data: PartitionData, block: number): void {
+    const { recordsOffset, recordsLength, highWatermark } = data
+    const { changes } = this.#options
+    if (error === ErrorCode.NotLeaderOrFollower) this.#onError(partition, error)
+    else if (error === ErrorCode.OffsetNotAvailable) {
+      // After other batches, the next response begins with this one, and may prove its gap.
+      if (partition.log.endOffset === partition.requestedOffset) void this.#confirmGap(partition)
+    } else if (error !== ErrorCode.OffsetOutOfRange) this.#onBadBatch(partition, error)
+    else if (changes.startsWithinBatch(partition.log, recordsOffset)) {
+      this.#partitions.suspendDuring(
+        partition,
+        changes.truncateFullyAndAppend(partition.log, recordsOffset, recordsLength, block, highWatermark),
+      )
+    } else this.#onBadBatch(partition, ErrorCode.CorruptMessage)
+  }
+
+  /** The leader sends its files unread, so it does not know of their damage. */
+  #onBadBatch(partition: FollowedPartition, error: ErrorCode): void {
+    void this.#options.changes.questionLeader(partition)
+    this.#onError(partition, error)
+  }
+
+  async #confirmGap(partition: FollowedPartition): Promise<void> {
+    const { changes, wake } = this.#options
+    const { endOffset } = partition.log
+    this.#partitions.suspend(partition)
+    const isIntact = await changes.questionLeader(partition)
+    if (partition.isGone) return
+    this.#partitions.resume(partition)
+    if (isIntact) partition.confirmedGap = endOffset
+    else this.#onError(partition, ErrorCode.CorruptMessage)
+    wake()
+  }
+
+  #truncate(partition: FollowedPartition, offset: number): void {
+    const { log } = partition
+    if (offset >= log.endOffset) {
+      // The response is invalid, and would repeat at once without a backoff.
+      this.#onError(partition, ErrorCode.UnknownServerError)
+      return
+    }
+    // A mirror that is copied anew starts earlier than before.
+    partition.leaderStartOffset = Math.min(partition.leaderStartOffset, offset)
+    const { endOffset, highWatermark } = log
+    const fields = { ...nameOf(partition), leader: this.#options.leaderId, offset, endOffset, highWatermark }
+    if (offset >= highWatermark) this.#options.log.info(fields, 'truncating records that the leader does not have')
+    else this.#options.log.warn(fields, 'truncating committed records that the leader does not have')
+    this.#partitions.suspendDuring(partition, this.#options.changes.truncate(log, offset))
+  }
+
+  /** Advances the log start offset to the leader's. */
+  #advanceStart(partition: FollowedPartition): void {
+    const { log, leaderStartOffset } = partition
+    if (partition.isStartMoving || leaderStartOffset <= log.logStartOffset) return
+    partition.isStartMoving = true
+    this.#options.changes.advanceStart(log, leaderStartOffset).then(() => {
+      partition.isStartMoving = false
+      if (partition.isGone) return
+      // A DeleteRecords request may wait at the leader for the new offset.
+      this.#partitions.markDirty(partition)
+      if (partition.leaderStartOffset > leaderStartOffset) this.#advanceStart(partition)
+      this.#options.wake()
+    })
+  }
+
+  // --- where the leader's logs begin and end ------------------------------------------------------------------------
+
+  #sendListOffsets(link: BrokerLink): void {
+    const isFirst = this.#leaderEndOffsets.length === 0
+    const version = link.versionOf(listOffsetsApi)
+    const request = {
+      replicaId: this.#options.nodeId,
+      isolationLevel: 0,
+      topics: this.#outOfRange.map((partition) => listOffsetsTopicOf(partition, isFirst ? LATEST : EARLIEST)),
+      timeoutMs: this.#options.settings.waitMs,
+    }
+    const isSent =
+      version >= LIST_VERSION_MIN &&
+      link.send(listOffsetsApi.key, version, (writer) => writeListOffsetsRequest(writer, version, request))
+    this.#version = version
+    if (isSent) this.#inFlight = isFirst ? 'ends' : 'starts'
+    else this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
+  }
+
+  #onListOffsetsResponse(reader: Reader, areEnds: boolean): void {
+    const { topics } = readListOffsetsResponse(reader, this.#version)
+    const found = new Map<string, number>()
+    for (const { name, partitions } of topics) {
+      for (const { partitionIndex, errorCode, offset } of partitions) {
+        if (errorCode === ErrorCode.None) found.set(`${name}-${partitionIndex}`, offset)
+      }
+    }
+    const offsets = this.#outOfRange.map(({ route }) => found.get(`${route.topic.image.name}-${route.partition}`) ?? -1)
+    if (areEnds) {
+      this.#leaderEndOffsets = offsets
+      return
+    }
+    const outOfRange = this.#outOfRange
+    const ends = this.#leaderEndOffsets
+    this.#outOfRange = []
+    this.#leaderEndOffsets = []
+    for (const [i, partition] of outOfRange.entries()) this.#handleOutOfRange(partition, offsets[i]!, ends[i]!)
+  }
+
+  /** `startOffset` and `endOffset` are the range of the leader's log; below zero if the leader returned an error. */
+  #handleOutOfRange(partition: FollowedPartition, startOffset: number, endOffset: number): void {
+    if (partition.isGone) return
+    const { log, requestedEpoch } = partition
+    this.#partitions.resume(partition)
+    if (requestedEpoch !== log.partition.leaderEpoch || log.isClosed || log.isTruncating) return
+    const isKnown = startOffset >= 0 && endOffset >= startOffset
+    const action = isKnown ? outOfRangeAction(log.endOffset, { startOffset, endOffset }) : null
+    if (action === null) {
+      // The log end may be within the leader's range by now.
+      this.#partitions.backOff(partition, ErrorCode.UnknownLeaderEpoch)
+      return
+    }
+    if (action.kind === 'truncate') {
+      this.#truncate(partition, action.offset)
+      return
+    }
+    const fields = {
+      ...nameOf(partition),
+      leader: this.#options.leaderId,
+      offset: action.offset,
+      endOffset: log.endOffset,
+    }
+    this.#options.log.info(fields, 'the leader has deleted records that are missing here: truncating the log fully')
+    this.#partitions.suspendDuring(partition, this.#options.changes.truncateFully(log, action.offset))
+  }
+
+  /** Backs off after an error that affects all partitions of this leader. */
+  #backOff(why: string): void {
+    if (!this.#hasWarned) this.#options.log.warn({ leader: this.#options.leaderId }, why)
+    this.#hasWarned = true
+    this.#resumeAtMs = this.#nowMs() + this.#options.settings.backoffMsMax
+  }
+}
+
+function nameOf({ route }: FollowedPartition): { topic: string; partition: number } {
+  return { topic: route.topic.image.name, partition: route.partition }
+}
+
+function listOffsetsTopicOf({ route, log }: FollowedPartition, timestamp: number): ListOffsetsTopic {
+  const partition = { partitionIndex: route.partition, currentLeaderEpoch: log.partition.leaderEpoch, timestamp }
+  return { name: route.topic.image.name, partitions: [partition] }
+}

@@ -1,0 +1,44 @@
+// The leader's side of a follower's fetch: validates that it comes from a replica, and records that replica's progress. A follower
+// acknowledges everything before its fetch offset.
+//
+// Owner: the shard of the partition, whose metadata decides.
+
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
+import type { Replication } from './replication.ts'
+
+/**
+ * Returns the error for a broker that is not a follower of the partition. That broker may have newer metadata, so the error is retriable:
+ * UNKNOWN_LEADER_EPOCH, or NOT_LEADER_OR_FOLLOWER if it sent no epoch.
+ */
+export function validateReplica(image: MetadataImage, { identity }: PartitionLog, fetch: PartitionFetch): ErrorCode {
+  const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
+  // The leader does not follow itself.
+  const isFollower = partition?.leader !== fetch.replicaId && partition?.replicas.includes(fetch.replicaId)
+  if (isFollower) return ErrorCode.None
+  return fetch.currentLeaderEpoch < 0 ? ErrorCode.NotLeaderOrFollower : ErrorCode.UnknownLeaderEpoch
+}
+
+/**
+ * Records the replica's offset, on a fetch's first read only: the replica may have restarted with fewer records while the fetch waited.
+ * Rejects a fetch with a stale broker epoch (KIP-903).
+ */
+export function countReplica(
+  { brokers }: MetadataImage,
+  replication: Replication | null,
+  log: PartitionLog,
+  fetch: PartitionFetch,
+): ErrorCode {
+  const { replicaId, replicaEpoch, replicaLogStartOffset, fetchOffset, isFirstRead } = fetch
+  if (!isFirstRead) return ErrorCode.None
+  const isStaleInMetadata =
+    replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
+  if (isStaleInMetadata || log.partition.isr?.isStaleBrokerEpoch(replicaId, replicaEpoch))
+    return ErrorCode.NotLeaderOrFollower
+  log.partition.onReplicaFetched(replicaId, fetchOffset)
+  replication?.isrChanges.onFetched(log, fetch)
+  replication?.lowWatermarkWaits.onFetch(log, replicaId, replicaLogStartOffset)
+  return ErrorCode.None
+}

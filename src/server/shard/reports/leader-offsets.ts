@@ -1,0 +1,100 @@
+// Looks up offsets at the leaders of partitions, for one report. Equal look-ups are sent once, and those that come together share requests.
+//
+// Owner: the shard.
+
+import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { type ListOffsetsTopic, listOffsetsCodec } from '../../../base/wire/generated/02-list-offsets.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
+
+const ANY_EPOCH = -1
+const CONSUMER = -1
+/** A scrape waits two seconds for a shard, and must get the other results even if one leader does not respond. */
+export const REPORT_MS_MAX = 1500
+
+export interface LeaderOffsetsOptions {
+  readonly image: MetadataImage
+  readonly brokerRequests: Pick<BrokerRequests, 'send'>
+  readonly clock: { nowMs(): number }
+  /** Schedules a tick, which sends the requests. */
+  readonly wake: () => void
+}
+
+/** The result of a look-up, or the reason why it is unknown. */
+export type Found = { readonly offset: number; readonly timestamp: number } | { readonly unknown: string }
+
+interface LookUp {
+  readonly topic: string
+  readonly partition: number
+  readonly timestamp: number
+  resolve(found: Found): void
+}
+
+export class LeaderOffsets {
+  readonly #options: LeaderOffsetsOptions
+  readonly #deadlineMs: number
+  readonly #known = new Map<string, Promise<Found>>()
+  /** The look-ups that wait, by leader. A leader has one request in flight. */
+  readonly #waiting = new Map<number, LookUp[]>()
+
+  constructor(options: LeaderOffsetsOptions, deadlineMs = options.clock.nowMs() + REPORT_MS_MAX) {
+    this.#options = options
+    this.#deadlineMs = deadlineMs
+  }
+
+  lookUp(topic: string, partition: number, timestamp: number): Promise<Found> {
+    const key = `${topic} ${partition} ${timestamp}`
+    if (!this.#known.has(key))
+      this.#known.set(key, new Promise((resolve) => this.#add({ topic, partition, timestamp, resolve })))
+    return this.#known.get(key)!
+  }
+
+  #add(lookUp: LookUp): void {
+    const leader = this.#options.image.topics.byName(lookUp.topic)?.partitions[lookUp.partition]?.leader ?? -1
+    const waiting = this.#waiting.get(leader)
+    if (waiting !== undefined) waiting.push(lookUp)
+    else {
+      this.#waiting.set(leader, [lookUp])
+      queueMicrotask(() => this.#drain(leader))
+    }
+  }
+
+  /** A request may name a partition only once. */
+  async #drain(leader: number): Promise<void> {
+    for (let waiting = this.#waiting.get(leader)!; waiting.length > 0; waiting = this.#waiting.get(leader)!) {
+      const sent = new Map<string, LookUp>()
+      const isFirst = (each: LookUp) => !sent.has(nameOf(each)) && Boolean(sent.set(nameOf(each), each))
+      this.#waiting.set(
+        leader,
+        waiting.filter((each) => !isFirst(each)),
+      )
+      await this.#send(leader, sent)
+    }
+    this.#waiting.delete(leader)
+  }
+
+  async #send(leader: number, lookUps: ReadonlyMap<string, LookUp>): Promise<void> {
+    const { image, brokerRequests, clock, wake } = this.#options
+    const topics = new Map<string, ListOffsetsTopic>()
+    for (const { topic: name, partition: partitionIndex, timestamp } of lookUps.values()) {
+      if (!topics.has(name)) topics.set(name, { name, partitions: [] })
+      topics.get(name)!.partitions.push({ partitionIndex, currentLeaderEpoch: ANY_EPOCH, timestamp })
+    }
+    const timeoutMs = Math.floor(this.#deadlineMs - clock.nowMs())
+    const request = { replicaId: CONSUMER, isolationLevel: 0, topics: [...topics.values()], timeoutMs }
+    const sending = timeoutMs > 0 ? brokerRequests.send(leader, listOffsetsCodec, request, timeoutMs) : null
+    wake()
+    for (const { name: topic, partitions } of (await sending)?.topics ?? []) {
+      for (const { partitionIndex: partition, errorCode, offset, timestamp } of partitions)
+        lookUps
+          .get(nameOf({ topic, partition }))
+          ?.resolve(errorCode === ErrorCode.None ? { offset, timestamp } : { unknown: errorName(errorCode) })
+    }
+    const unknown = image.brokers.isAlive(leader) ? `broker ${leader} does not answer` : 'offline'
+    for (const { resolve } of lookUps.values()) resolve({ unknown })
+  }
+}
+
+function nameOf({ topic, partition }: Pick<LookUp, 'topic' | 'partition'>): string {
+  return `${topic}-${partition}`
+}

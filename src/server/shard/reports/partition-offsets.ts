@@ -1,0 +1,47 @@
+// Reports the durable offset, high watermark, log end offset and follower lags of a shard's partitions, for metrics. Owner: the shard.
+import type { LogSummary } from '../../../storage/log/log-summary.ts'
+
+export interface PartitionOffsets {
+  readonly topic: string
+  readonly partition: number
+  readonly durableOffset: number
+  readonly highWatermark: number
+  readonly logEndOffset: number
+}
+
+/** A follower of a busy partition always lacks the newest records. Less than this does not count as lag. */
+const LAG_MS_MIN = 1000
+
+/** A follower that lags behind a partition that this broker leads. */
+export interface ReplicaLag {
+  readonly topic: string
+  readonly partition: number
+  readonly replica: number
+  readonly records: number
+  /** The time since it was last caught up, or null if this leader has never seen it caught up. */
+  readonly ms: number | null
+}
+
+export interface AllPartitionOffsets {
+  readonly offsets: readonly PartitionOffsets[]
+  readonly lags: readonly ReplicaLag[]
+  /** The number of partitions that are omitted. */
+  readonly leftOut: number
+}
+
+/** Reports at most `countMax` partitions, and only those that ever had a record. */
+export function partitionOffsets(logs: Iterable<LogSummary>, countMax: number, nowMs: number): AllPartitionOffsets {
+  const offsets: PartitionOffsets[] = []
+  const lags: ReplicaLag[] = []
+  let leftOut = 0
+  for (const { identity, durableOffset, highWatermark, endOffset, partition: state } of logs) {
+    if (endOffset === 0) continue
+    const { topic, partition } = identity
+    for (const lag of state?.isr?.lags(endOffset, nowMs) ?? []) {
+      if (lags.length < countMax && (lag.ms ?? LAG_MS_MIN) >= LAG_MS_MIN) lags.push({ topic, partition, ...lag })
+    }
+    if (offsets.length === countMax) leftOut++
+    else offsets.push({ topic, partition, durableOffset, highWatermark, logEndOffset: endOffset })
+  }
+  return { offsets, lags, leftOut }
+}

@@ -1,0 +1,93 @@
+// The options that a shard is started with. server/broker/threads/shard-thread.ts assembles them.
+
+import type { Arena, ArenaView } from '../../base/memory/arena.ts'
+import type { DamageMark } from '../../base/model/damage.ts'
+import type { Native } from '../../base/native/contract.ts'
+import type { IsrChange } from '../../cluster/replication/isr-tracker.ts'
+import type { Authorizer } from '../../cluster/security/authorizer.ts'
+import type { RelayToTier } from '../../services/tier/contract.ts'
+import type { OffsetChange, PartitionOffset } from '../../storage/shard-storage/disk/offset-checkpoint.ts'
+import type { ShardDirectories } from '../../storage/shard-storage/disk/shard-directory.ts'
+import type { UpkeepSetup } from '../../storage/upkeep/upkeep.ts'
+import type { Background } from './background.ts'
+import type { BrokerLinks } from './inter-broker/broker-links.ts'
+import type { AreRegistered } from './produce/schema-validation.ts'
+import type { SharedMemory } from './shared-memory.ts'
+
+/** The options that `ShardCore` is made of. */
+export interface CoreOptions extends Pick<UpkeepSetup, 'settings' | 'env' | 'log'> {
+  shardIndex: number
+  nodeId: number
+  /**
+   * Other brokers replicate from this one, so the high watermark waits for the ISR. If omitted, any other replicas in the
+   * metadata belong to a cluster that no longer exists, and are not waited for.
+   */
+  hasFollowers?: boolean
+  /** A light load is expected, so the first partitions begin on one shard: see `Routes.beginTogether`. */
+  beginsTogether?: boolean
+  /** The connections to other brokers. If omitted, the shard follows no partition. */
+  links?: BrokerLinks
+  /** If omitted, the node has one log directory. */
+  directories?: ShardDirectories
+  native: Native
+  shared: SharedMemory
+  arena: Arena
+  /** The arenas of all shards by number, including this shard's. */
+  arenas: readonly ArenaView[]
+  /** Schedules a tick of a thread, which may be this one. */
+  wake: (thread: number) => void
+}
+
+export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
+  /** The shard has a thread to itself and no listeners, so nearly all work arrives through the rings. False if omitted. */
+  hasOnlyRings?: boolean
+  /** Decides which topics a regular expression of a consumer group may match. If omitted, all. */
+  authorizer?: Authorizer
+  /** The number of starts of this data directory. */
+  runEpoch: number
+  directory: string
+  /** The directory is on a file system in memory. */
+  isOnlyMemory: boolean
+  /** The log directory has failed, and the shard goes on without it. */
+  onDirectoryLost?: (error: Error) => void
+  /** The log directory has run out of space for records, or has space again. */
+  onDisk?: (isFull: boolean) => void
+  /** The log start offsets that deletions have raised, as of the start. */
+  logStarts: readonly PartitionOffset[]
+  /** Stores new log start offsets of this shard's partitions, and resolves when they are durable. */
+  storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
+  /** The recovery points of another broker, such as Apache Kafka, that ran on this directory before. Empty if there was none. */
+  recoveryPoints: readonly PartitionOffset[]
+  /** See `LastRun`. */
+  lossMs: number
+  /** See `ShardRecoveryOptions`. */
+  untornTopics: readonly string[]
+  /** The offsets up to which the logs are compacted, as of the start. */
+  cleanOffsets: readonly PartitionOffset[]
+  /** The reactor's doorbell, which the disk queues ring. */
+  doorbell: number
+  background: Background
+  /** Requests ISR changes from the controller; the responses go to `IsrChanges`. If omitted, the ISR never changes. */
+  alterIsr?: (changes: readonly IsrChange[]) => void
+  /** Has the controller mark replicas as damaged, or remove their marks. If omitted, no replica is fenced. */
+  markDamaged?: (marks: readonly DamageMark[]) => void
+  onSlowBroker?: (brokerId: number) => void
+  /** Takes a producer id from the control thread's pool, or resolves to -1 if none is available now. Never rejects. */
+  takeProducerId?: () => Promise<number>
+  /** Resolves once the topic is in the image, or could not be created. Never rejects. If omitted, none is created. */
+  createInternalTopic?: (name: string) => Promise<unknown>
+  /** Creates a topic that takes dead letters, and resolves to the error. If omitted, none is created. */
+  createDeadLetterTopic?: (name: string) => Promise<number>
+  /** Asks the node's schema registry. If omitted, topics with schema validation reject every batch. */
+  areRegistered?: AreRegistered
+  /** Calls the tier's thread. If omitted, nothing is uploaded. */
+  tier?: RelayToTier
+  /** Counts bytes against the rate of a mirror's source, and resolves to the pause that follows. If omitted, there is none. */
+  chargeMirror?: (source: string, bytes: number) => Promise<number>
+  /** Called when the broker cannot go on. */
+  onFatal: (error: Error) => void
+  /** Called when another shard is short of memory. */
+  onRelieve: () => void
+  /** Receives a connection that the control thread has accepted for this shard or, if `isKnown`, that another shard passes on. */
+  onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean) => void
+}

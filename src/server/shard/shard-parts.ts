@@ -1,0 +1,204 @@
+// Assembles a shard from its core and its features, and gives their parts an order.
+//
+// Owner: the shard. shard.ts drives the parts at a start, in each tick and at a shutdown.
+
+import { Lazy } from '../../base/lib/lazy.ts'
+import { randomUuid } from '../../base/model/uuid.ts'
+import { ClientTelemetry } from '../../services/telemetry/client-telemetry.ts'
+import { BatchScan } from '../../storage/shard-storage/batch-scan.ts'
+import { assembleCoordination, type Coordination } from './coordination.ts'
+import { assembleReading, type Reading } from './fetch/reading.ts'
+import { LocalLogs } from './local-logs.ts'
+import { ShardMirrors } from './mirror/shard-mirrors.ts'
+import { MovingPartition } from './moving-partition.ts'
+import { Produces } from './produce/produces.ts'
+import { assembleReplication, type Replication } from './replica/replication.ts'
+import { createShardCore, type ShardCore } from './shard-core.ts'
+import { ShardMessages } from './shard-messages.ts'
+import type { ShardOptions } from './shard-options.ts'
+import { PartList } from './shard-part.ts'
+import { ShardReports } from './shard-reports.ts'
+import { assembleShareGroups, type ShareGroups } from './share/share-groups.ts'
+import { ShownBrokers } from './shown-brokers.ts'
+
+export abstract class ShardParts {
+  readonly options: ShardOptions
+  readonly core: ShardCore
+  readonly image: ShardCore['image']
+  readonly routes: ShardCore['routes']
+  readonly counters: ShardCore['counters']
+  readonly logs: LocalLogs
+  readonly produces: Produces
+  /** Null on a single node. */
+  readonly replication: Replication | null
+  readonly reading: Reading
+  readonly coordination: Coordination
+  readonly shareGroups: Lazy<ShareGroups>
+  readonly shownBrokers: ShownBrokers
+  readonly mirrors: ShardMirrors
+  readonly reports: ShardReports
+  readonly telemetry: ClientTelemetry
+  protected readonly moving: MovingPartition
+  protected readonly parts = new PartList()
+  /** True from `beginTick` to the end of `work`. Work that is queued meanwhile runs in this tick, and needs no wake-up. */
+  protected isTicking = false
+  readonly #messages: ShardMessages
+
+  constructor(options: ShardOptions) {
+    this.options = options
+    this.core = this.#createCore()
+    this.logs = this.#createLogs()
+    const { core, logs } = this
+    const { image, clock, random, settings } = core
+    this.image = image
+    this.routes = core.routes
+    this.counters = core.counters
+    this.moving = new MovingPartition(() => clock.nowMs(), core.wakeAgain)
+    this.produces = this.#createProduces()
+    this.replication = core.hasFollowers
+      ? assembleReplication(core, logs.followed, options.alterIsr, options.onSlowBroker, options.markDamaged)
+      : null
+    this.reading = assembleReading(core, logs, this.replication, options)
+    this.coordination = this.#createCoordination()
+    const { replication, reading, coordination } = this
+    this.shareGroups = new Lazy(
+      () => assembleShareGroups(core, logs, reading, coordination, options),
+      () => this.#listParts(),
+    )
+    this.mirrors = new ShardMirrors(core, logs, options.chargeMirror)
+    this.shownBrokers = new ShownBrokers(image.brokers, clock, settings['broker.session.timeout.ms'])
+    this.reports = new ShardReports({
+      ...core,
+      ...coordination,
+      coordinators: coordination.groups,
+      logs,
+      shareGroups: this.shareGroups,
+    })
+    this.telemetry = new ClientTelemetry({
+      image,
+      nowMs: () => clock.nowMs(),
+      newId: () => randomUuid((count) => random.bytes(count)),
+      bytesMax: settings['telemetry.max.bytes'],
+    })
+    this.#messages = new ShardMessages(this, options.onAccepted)
+    this.#listParts()
+    // The log manager listens before the coordinators and the replica fetchers, because they need the partition's log.
+    if (replication !== null)
+      for (const each of [replication.throttles, replication.copies, replication.copyTargets, replication.slowReplicas])
+        image.listen(each)
+    for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers, this.mirrors])
+      image.listen(each)
+    if (replication !== null) image.listen(replication.fences)
+    if (replication?.followers) image.listen(replication.followers)
+  }
+
+  /** Resolves to -1 if no producer id is available now. Never rejects. */
+  takeProducerId(): Promise<number> {
+    return this.options.takeProducerId?.() ?? Promise.resolve(-1)
+  }
+
+  abstract relieveMemory(): void
+
+  abstract relieve(): void
+
+  /** A part comes after those that give it work within a tick. The list is made again when a feature is built. */
+  #listParts(): void {
+    const { core, logs, replication, reading, coordination } = this
+    const shareGroups = this.shareGroups.built
+    const parts = [
+      shareGroups?.parts,
+      coordination.coordinators,
+      logs.upkeep,
+      logs.tier.built?.parts,
+      reading.commits,
+      this.moving,
+      reading.metadataWaits,
+      replication?.followers,
+      coordination.transactions,
+      core.brokerRequests,
+      shareGroups?.toCoordinators,
+      replication?.lowWatermarkWaits,
+      reading.fetches,
+      replication?.isrChanges,
+      replication?.fences,
+      replication?.slowReplicas,
+      replication?.peerRequests,
+      // Only a partition with other replicas holds acknowledgements back, and the followers' fetches release them.
+      replication === null ? null : this.produces.acknowledgements,
+      this.mirrors,
+      this.#messages,
+    ]
+    this.parts.set(parts.flatMap((part) => part ?? []))
+    // The tick that is running may have taken the old list.
+    if (this.isTicking) core.wakeAgain()
+  }
+
+  #createCore(): ShardCore {
+    return createShardCore(this.options, {
+      openLog: (route) => this.logs.manager.openNew(route),
+      settingsOf: (topic) => this.logs.manager.configOf(topic),
+      onFailure: (error) => this.logs.storage.onFailure(error),
+      onMessage: (thread, words, at) => this.#messages.onMessage(thread, words, at),
+      local: () => this.coordination.localBroker,
+      nowMs: () => this.reading.fetches.nowMs,
+      wake: () => {
+        if (!this.isTicking) this.core.wakeAgain()
+      },
+    })
+  }
+
+  #createLogs(): LocalLogs {
+    return new LocalLogs(this.core, {
+      shard: this.options,
+      shareStartOf: (key) => this.shareGroups.get().shareStates.startOffsetOf(key),
+      onLed: (log) => this.replication?.isrChanges.onLed(log),
+      onTierBuilt: () => this.#listParts(),
+      onDamageChanged: (log) => {
+        this.replication?.fences.onDamageChanged(log)
+        this.coordination.coordinators.onDamageChanged(log)
+      },
+      replication: {
+        isFenced: (log) => this.replication?.fences.isFenced(log) === true,
+        refetch: async (log, offset) => (await this.replication?.followers?.refetch(log, offset)) === true,
+      },
+      onLost: () => {
+        this.coordination.coordinators.close()
+        this.replication?.followers?.close()
+        this.mirrors.close()
+      },
+    })
+  }
+
+  #createProduces(): Produces {
+    const { background, doorbell, areRegistered } = this.options
+    const { directory, storage } = this.logs
+    return new Produces({
+      ...this.core,
+      ...{ background, doorbell, areRegistered, directory, storage },
+      moving: this.moving,
+      verificationRequests: {
+        addPartition: (request) => this.coordination.transactions.verificationRequests.addPartition(request),
+      },
+      relieve: () => this.relieveMemory(),
+    })
+  }
+
+  #createCoordination(): Coordination {
+    const { storage, manager, upkeep } = this.logs
+    return assembleCoordination(this.core, {
+      produces: this.produces,
+      callOwner: this.reading.ownerCalls.call,
+      awaitMetadata: (isKnown) => this.reading.metadataWaits.until(isKnown),
+      scan: new BatchScan(storage.drainer, storage.files, this.core.holds, storage.fileChanges),
+      sync: (log) => storage.directWrites.sync(log),
+      logs: () => manager.logs,
+      suspect: (log) => void upkeep.inspector.inspectLog(log),
+      trustedMs: () => upkeep.trustedMs(),
+      authorizer: this.options.authorizer,
+      takeProducerId: () => this.takeProducerId(),
+      shareStates: () => this.shareGroups.get().shareStates,
+      // `OvertakenQueues` watches a coordinator's share partitions even if no member fetches.
+      onShareCoordinator: () => this.shareGroups.get(),
+    })
+  }
+}

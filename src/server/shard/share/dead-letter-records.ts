@@ -1,0 +1,123 @@
+// Builds the records of a dead-letter topic, with the headers and messages of Apache Kafka 4.4 (KIP-1191). Owner: the shard.
+
+import { DEAD_LETTER_HEADER } from '../../../base/config/groups/dead-letter-topics.ts'
+import { BATCH_HEADER_BYTES, batchLastOffset } from '../../../base/wire/record-batch.ts'
+import type { RecordToAppend } from '../../../base/wire/record-batch-builder.ts'
+import { encodeText } from '../../../base/wire/text.ts'
+import { type FetchedRecord, recordAt } from '../../../client/records.ts'
+import type { DeadLetter } from '../../../groups/share/contract.ts'
+import { forEachRecord, viewOf } from './batch-records.ts'
+
+/** The lengths and deltas of a record, and the lengths of a header, take no more. */
+const RECORD_OVERHEAD_BYTES = 32
+const HEADER_OVERHEAD_BYTES = 8
+const RECORDS_MAX = 2000
+
+export interface Origin {
+  readonly groupId: string
+  readonly topic: string
+  readonly partition: number
+  /** Returns the last error that a worker has reported for the record, or null. */
+  failureOf(offset: number): string | null
+  /**
+   * Resolves to the log's first batch that ends at or after this offset, in memory that stays valid, or to null if the
+   * offset is gone. After a rejection it is called again.
+   */
+  readBatch(offset: number): Promise<Uint8Array | null>
+}
+
+type Copy = Pick<FetchedRecord, 'key' | 'value' | 'headers'>
+
+export interface DeadLetterBatch {
+  /** They stand for the first offsets of the letters. There is at least one. */
+  readonly records: RecordToAppend[]
+  /** An offset whose copy was left out, because it does not fit into a batch. */
+  oversizedOffset: number | null
+}
+
+/** A record that the log no longer has, or that cannot be read, gets its headers alone. */
+export async function deadLetterBatch(
+  origin: Origin,
+  letters: readonly DeadLetter[],
+  { copiesRecords, bytesMax, timestampMs }: { copiesRecords: boolean; bytesMax: number; timestampMs: number },
+): Promise<DeadLetterBatch> {
+  const batch: DeadLetterBatch = { records: [], oversizedOffset: null }
+  const copies = copiesRecords ? new Copies(origin, letters.slice(0, RECORDS_MAX)) : null
+  let bytes = BATCH_HEADER_BYTES
+  for (const letter of letters.slice(0, RECORDS_MAX)) {
+    for (let offset = letter.firstOffset; offset <= letter.lastOffset; offset++) {
+      const bare = { timestampMs, headers: headersOf(origin, letter, offset) }
+      const copy = await copies?.of(offset)
+      const whole = copy === undefined ? bare : { ...bare, ...copy, headers: [...copy.headers, ...bare.headers] }
+      const record = whole !== bare && BATCH_HEADER_BYTES + bytesOf(whole) > bytesMax ? bare : whole
+      bytes += bytesOf(record)
+      if (batch.records.length === RECORDS_MAX || (batch.records.length > 0 && bytes > bytesMax)) return batch
+      if (record !== whole) batch.oversizedOffset = offset
+      batch.records.push(record)
+    }
+  }
+  return batch
+}
+
+/** Keeps the records of the letters that lie in the batch which it has read last. */
+class Copies {
+  readonly #origin: Origin
+  readonly #letters: readonly DeadLetter[]
+  readonly #copies = new Map<number, Copy>()
+  #firstOffset = 0
+  #lastOffset = -1
+
+  constructor(origin: Origin, letters: readonly DeadLetter[]) {
+    this.#origin = origin
+    this.#letters = letters.toSorted((a, b) => a.firstOffset - b.firstOffset)
+  }
+
+  async of(offset: number): Promise<Copy | undefined> {
+    if (offset < this.#firstOffset || offset > this.#lastOffset) await this.#read(offset)
+    return this.#copies.get(offset)
+  }
+
+  async #read(from: number): Promise<void> {
+    const batch = await this.#origin.readBatch(from)
+    const letters = this.#letters
+    this.#copies.clear()
+    this.#firstOffset = from
+    this.#lastOffset = batch === null ? from : batchLastOffset(viewOf(batch), 0)
+    if (batch === null) return
+    let at = 0
+    forEachRecord(batch, (offset, cursor, bytes) => {
+      while (at < letters.length && letters[at]!.lastOffset < offset) at++
+      if (offset < from || offset > this.#lastOffset || offset < (letters[at]?.firstOffset ?? offset + 1)) return
+      if (this.#copies.size === RECORDS_MAX) this.#lastOffset = offset - 1
+      else this.#copies.set(offset, copyOf(recordAt(bytes, viewOf(bytes), cursor)))
+    })
+  }
+}
+
+/** A record's own headers cannot pass for those that say where it comes from. */
+function copyOf({ key, value, headers }: FetchedRecord): Copy {
+  return { key, value, headers: headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER)) }
+}
+
+function headersOf(origin: Origin, { deliveryCount, isRejected }: DeadLetter, offset: number) {
+  const { topic, partition, groupId: group } = origin
+  const message = isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'
+  const failure = origin.failureOf(offset)
+  const texts = {
+    topic,
+    partition,
+    offset,
+    group,
+    'delivery.count': deliveryCount,
+    message,
+    ...(failure && { failure }),
+  }
+  return Object.entries(texts).map(([name, text]) => ({ key: DEAD_LETTER_HEADER + name, value: encodeText(`${text}`) }))
+}
+
+function bytesOf({ key, value, headers = [] }: RecordToAppend): number {
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers)
+    bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0)
+  return bytes
+}

@@ -1,0 +1,155 @@
+// Appends rejected records, and those at the delivery count limit, to their group's dead-letter topic (KIP-1191). It
+// retries for as long as it takes, so a record may arrive twice. Meanwhile the record stays open, and a notice says why.
+//
+// Owner: the shard. Each share partition has one append in flight.
+
+import { DEAD_LETTERS_ENABLE, settersOf, takesDeadLetters } from '../../../base/config/groups/dead-letter-topics.ts'
+import type { TopicSettings } from '../../../base/config/topic-configs.ts'
+import type { Clock } from '../../../base/lib/env.ts'
+import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { LimitedLog } from '../../../base/observe/limited-log.ts'
+import type { Log } from '../../../base/observe/log.ts'
+import { RESOURCE_GROUP } from '../../../cluster/metadata/configs.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
+import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
+import type { DeadLetter, OffsetRange } from '../../../groups/share/contract.ts'
+import type { Routes } from '../../../storage/shard-storage/routes.ts'
+import { missingRight } from '../../api/dead-letter-rights.ts'
+import type { InternalProducer } from '../produce/internal-producer.ts'
+import { deadLetterBatch, type Origin } from './dead-letter-records.ts'
+
+const PREFIX = 'errors.deadletterqueue.topic.name.prefix'
+const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable'
+const RETRY_MS_MIN = 50
+const RETRY_MS_MAX = 2000
+/** A change of the topic's leader is over sooner, and is worth no warning. */
+const QUIET_MS = 1000
+
+/** One share partition. It must be the same object in every call. */
+export interface DeadLetterSource extends Origin {
+  /** Returns the group's current configs. With null it has no dead-letter topic any more, and its letters count as appended. */
+  target(): { readonly topic: string; readonly copiesRecords: boolean } | null
+  /** Once the share partition is dropped, its letters are forgotten. */
+  isDropped(): boolean
+  /** It is called after each failed attempt, once the failures have lasted. */
+  onStuck(topic: string, problem: string): void
+  /** It is called outside a tick. */
+  onAppended(ranges: readonly OffsetRange[]): void
+}
+
+export interface DeadLettersOptions {
+  settings: Readonly<{
+    'node.id': number
+    [PREFIX]: string
+    [AUTO_CREATE]: boolean
+    'millrace.log.client.lines.max': number
+  }>
+  image: { readonly configs: Pick<MetadataImage['configs'], 'of' | 'ofTopic'> }
+  authorizer: Authorizer | undefined
+  routes: Pick<Routes, 'topicByName'>
+  settingsOf: (topic: string) => Pick<TopicSettings, 'maxMessageBytes'>
+  producer: Pick<InternalProducer, 'produce'>
+  /** Creates the topic with `errors.deadletterqueue.group.enable`, and resolves to the error. */
+  createDeadLetterTopic: ((name: string) => Promise<number>) | undefined
+  clock: Clock
+  log: Log
+}
+
+export class DeadLetters {
+  readonly #options: DeadLettersOptions
+  readonly #log: LimitedLog
+  readonly #queues = new Map<DeadLetterSource, DeadLetter[]>()
+
+  constructor(options: DeadLettersOptions) {
+    const { settings, log, clock } = options
+    this.#options = options
+    this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
+  }
+
+  append(source: DeadLetterSource, letters: readonly DeadLetter[]): void {
+    const queue = this.#queues.get(source)
+    if (queue !== undefined) for (const letter of letters) queue.push(letter)
+    else if (letters.length > 0) void this.#drain(source, [...letters])
+  }
+
+  async #drain(source: DeadLetterSource, queue: DeadLetter[]): Promise<void> {
+    this.#queues.set(source, queue)
+    for (let retryMs = RETRY_MS_MIN; queue.length > 0 && !source.isDropped(); ) {
+      const result = await this.#attempt(source, queue).catch((error: Error) => error.message)
+      if (source.isDropped()) break
+      if (typeof result === 'number') {
+        retryMs = RETRY_MS_MIN
+        source.onAppended(takeFirst(queue, result))
+        continue
+      }
+      if (retryMs >= QUIET_MS) source.onStuck(source.target()?.topic ?? '', result)
+      await this.#options.clock.sleep(retryMs)
+      retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)
+    }
+    this.#queues.delete(source)
+  }
+
+  /** Resolves to the number of offsets that are done, or to the problem. */
+  async #attempt(source: DeadLetterSource, queue: readonly DeadLetter[]): Promise<number | string> {
+    const { settings, image, routes, settingsOf, producer, clock, authorizer = allowAll } = this.#options
+    const target = source.target()
+    if (target === null)
+      return queue.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
+    const { topic, copiesRecords } = target
+    if (topic.startsWith('__')) return 'the name of a dead-letter topic must not begin with two underscores'
+    const prefix = dynamicSetting(image.configs, settings, PREFIX)
+    if (!topic.startsWith(prefix)) return `the topic's name does not begin with ${PREFIX}, which is ${prefix}`
+    if (topic === source.topic) return 'the group reads that topic, so the letters would come back for ever'
+    for (const caller of settersOf(image.configs.of(RESOURCE_GROUP, source.groupId))) {
+      const missing = missingRight({ authorizer, caller }, source.topic, topic, copiesRecords)
+      if (missing !== null) return missing
+    }
+    if (routes.topicByName(topic) === undefined) return this.#create(topic)
+    if (!takesDeadLetters(image.configs.ofTopic(topic))) return `the topic does not have ${DEAD_LETTERS_ENABLE}=true`
+    const rules = { copiesRecords, bytesMax: settingsOf(topic).maxMessageBytes, timestampMs: clock.wallMs() }
+    const { records, oversizedOffset } = await deadLetterBatch(source, queue, rules)
+    const partitions = routes.topicByName(topic)?.partitions ?? []
+    if (partitions.length === 0) return 'the topic does not exist'
+    const error = await producer.produce(partitions[source.partition % partitions.length]!, records)
+    if (error !== ErrorCode.None) return errorName(error)
+    if (oversizedOffset !== null) {
+      const message = `the dead letter of offset ${oversizedOffset} has no copy of its record, which exceeds the max.message.bytes of its topic`
+      const fields = () => ({
+        group: source.groupId,
+        topic: source.topic,
+        partition: source.partition,
+        deadLetterTopic: topic,
+      })
+      this.#log.writeSeldom('oversized dead letter', 'warn', fields, message)
+    }
+    return records.length
+  }
+
+  /** Resolves to what keeps the present attempt from succeeding. */
+  async #create(topic: string): Promise<string> {
+    const { settings, image, createDeadLetterTopic } = this.#options
+    if (!dynamicSetting(image.configs, settings, AUTO_CREATE) || createDeadLetterTopic === undefined)
+      return `the topic does not exist, and ${AUTO_CREATE} is false`
+    const error = await createDeadLetterTopic(topic)
+    return error === ErrorCode.None
+      ? 'the topic is being created'
+      : `the topic could not be created: ${errorName(error)}`
+  }
+}
+
+/** Removes this many offsets from the front of the queue, and returns them. */
+function takeFirst(queue: DeadLetter[], count: number): OffsetRange[] {
+  const taken: OffsetRange[] = []
+  let wholeCount = 0
+  for (let left = count; left > 0; ) {
+    const letter = queue[wholeCount]!
+    const lastOffset = Math.min(letter.lastOffset, letter.firstOffset + left - 1)
+    taken.push({ firstOffset: letter.firstOffset, lastOffset })
+    left -= lastOffset - letter.firstOffset + 1
+    if (lastOffset < letter.lastOffset) queue[wholeCount] = { ...letter, firstOffset: lastOffset + 1 }
+    else wholeCount++
+  }
+  queue.splice(0, wholeCount)
+  return taken
+}

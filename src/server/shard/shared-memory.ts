@@ -1,0 +1,74 @@
+// All memory that threads share. The control thread creates it once, and posts it to every shard. The control thread is the
+// last thread, number `shards`. If it runs the engine (apps/engine/caller-channels.ts), it also has an arena, and rings from the shards.
+import { LIMITS, ringSlotsWithin } from '../../base/config/limits.ts'
+import { createDirectoryTurnsMemory } from '../../base/lib/directory-turns.ts'
+import { type ArenaMemory, createArenaMemory } from '../../base/memory/arena.ts'
+import { createDescriptorHoldsMemory } from '../../base/memory/descriptor-holds.ts'
+import { createCountersMemory } from '../../base/observe/counters.ts'
+import { createErrorCountsMemory } from '../../base/observe/error-counts.ts'
+import { createHistogramsMemory } from '../../base/observe/histograms.ts'
+import { createRingMemory } from '../../base/ring/descriptor.ts'
+import { createSleepMemory } from '../../base/ring/sleep.ts'
+import { createBudgetsMemory } from '../../cluster/quota/budgets.ts'
+import { createLeaseMemory } from './produce/lease-memory.ts'
+
+export interface SharedMemory {
+  shards: number
+  arenas: ArenaMemory[]
+  /** `rings[from][to]`. Null from a thread to itself, and towards a control thread without the engine, which gets calls on its ports. */
+  rings: (SharedArrayBuffer | null)[][]
+  /** The limit on the requests in flight from one thread to another. */
+  ringCredits: number
+  sleep: SharedArrayBuffer
+  descriptorHolds: SharedArrayBuffer
+  /** Each log directory has a turn here. The turn names the thread that fsyncs, or the error of a failed fsync. */
+  directoryTurns: SharedArrayBuffer
+  /** The limit on the segment files that each shard keeps open. */
+  segmentFilesMax: number
+  counters: SharedArrayBuffer
+  /** The counts of the errors in each thread's responses. */
+  errors: SharedArrayBuffer
+  histograms: SharedArrayBuffer
+  /** The counts of closed connections, by the slot of the client's address (server/net/address-counts.ts). */
+  addresses: SharedArrayBuffer
+  /** The use of client quotas (cluster/quota/budgets.ts). */
+  budgets: SharedArrayBuffer
+  /** Whether the shards may acknowledge records on their own (produce/lease-memory.ts). */
+  lease: SharedArrayBuffer
+  /** Each thread's doorbell + 1, or 0 before it has one. */
+  doorbells: SharedArrayBuffer
+}
+
+/** `engineArenaBytes` is the size of the control thread's arena, or 0 if it does not run the engine. */
+export function createSharedMemory(
+  shards: number,
+  arenaBytes: number,
+  engineArenaBytes = 0,
+  segmentFilesMax: number = LIMITS.segmentFilesOpenMax,
+): SharedMemory {
+  const threads = shards + 1
+  const receivers = engineArenaBytes > 0 ? threads : shards
+  const arenaSizes = Array.from({ length: receivers }, (_, thread) => (thread < shards ? arenaBytes : engineArenaBytes))
+  const ringSlots = ringSlotsWithin(threads)
+  const rings = Array.from({ length: threads }, (_, from) =>
+    Array.from({ length: threads }, (_, to) => (from === to || to >= receivers ? null : createRingMemory(ringSlots))),
+  )
+  return {
+    shards,
+    arenas: arenaSizes.map((bytes) => createArenaMemory(bytes, LIMITS.arenaBlockBytes)),
+    rings,
+    ringCredits: ringSlots / LIMITS.ringCreditShare,
+    sleep: createSleepMemory(threads),
+    descriptorHolds: createDescriptorHoldsMemory(shards, segmentFilesMax),
+    // There are at most as many log directories as shards.
+    directoryTurns: createDirectoryTurnsMemory(shards),
+    segmentFilesMax,
+    counters: createCountersMemory(threads),
+    errors: createErrorCountsMemory(threads),
+    histograms: createHistogramsMemory(shards),
+    addresses: new SharedArrayBuffer(LIMITS.addressesMax * 4),
+    budgets: createBudgetsMemory(),
+    lease: createLeaseMemory(),
+    doorbells: new SharedArrayBuffer(threads * 4),
+  }
+}

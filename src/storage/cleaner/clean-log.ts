@@ -1,0 +1,359 @@
+// One compaction pass over a log. It builds the offset map from the dirty part, then rewrites every segment from the
+// log start on without the obsolete records, and swaps the new segments in.
+//
+// It runs wherever there is a `CleaningWorld`, normally on a cleaner thread. It touches files only, never the shard's
+// memory. It needs the offset map and a few buffers, and more only for a batch that is larger than those.
+//
+// A corrupt batch fails the pass, because rewriting it would hide the corruption behind a new CRC.
+import { decompressedBatch } from '../../base/compression/record-batches.ts'
+import { LIMITS } from '../../base/config/limits.ts'
+import type { Crc32c } from '../../base/lib/crc32c.ts'
+import type { Disk, DiskFile } from '../../base/lib/env.ts'
+import {
+  BATCH_MAGIC,
+  batchBaseOffset,
+  batchBytes,
+  batchCompression,
+  batchIsControl,
+  batchIsTransactional,
+  batchLastOffset,
+  batchMagic,
+  batchProducerId,
+  isBatchIntact,
+} from '../../base/wire/record-batch.ts'
+import { RecordCursor } from '../../base/wire/record-cursor.ts'
+import { readWholeBatches } from '../log/read/whole-batches.ts'
+import { TombstoneHold, type TombstoneReport } from '../log/retention-hold.ts'
+import { segmentPath } from '../log/segment/segment.ts'
+import { BatchCleaner } from './batch-cleaner.ts'
+import { CleanedSegment } from './cleaned-segment.ts'
+import type { CleaningJob } from './cleaning-job.ts'
+import type { KeyHash } from './key-hash.ts'
+import { KEY_BYTES, OffsetMap } from './offset-map.ts'
+import { groupSegments, type SegmentSizes } from './segment-groups.ts'
+import { removeCleaned, type SegmentChange } from './segment-swap.ts'
+import { AbortedTransactions } from './transactions.ts'
+
+const BUFFER_BYTES_MIN = 4096
+/**
+ * The offset map has this many slots for each dirty record, if memory allows. The fuller it is, the slower a lookup.
+ */
+const MAP_SPARE = 1.5
+
+export interface CleaningMemory {
+  /** The size of the offset map, which is filled up to `mapLoadFactor`. */
+  readonly mapBytes: number
+  readonly mapLoadFactor: number
+  /** The size of the read and write buffers together. */
+  readonly bufferBytes: number
+}
+
+export interface CleaningWorld {
+  readonly disk: Disk
+  readonly crc32c: Crc32c
+  readonly hash: KeyHash
+  readonly memory: CleaningMemory
+  /** Resolves when this many bytes may be read or written. */
+  throttle(bytes: number): Promise<void>
+  /**
+   * Swaps the cleaned segment in, and resolves when that is durable. False means that the log has changed and the pass
+   * must end.
+   */
+  swapIn(change: SegmentChange): Promise<boolean>
+  /** Aborts the pass. */
+  readonly signal: AbortSignal
+}
+
+export interface CleaningReport {
+  /** The log is clean up to here. */
+  readonly cleanOffset: number
+  readonly readBytes: number
+  readonly writtenBytes: number
+  readonly keys: number
+  readonly tombstones: TombstoneReport
+}
+
+/** Resolves to null if the pass was aborted. Segments that were already swapped in stay. */
+export function cleanLog(job: CleaningJob, world: CleaningWorld): Promise<CleaningReport | null> {
+  return new CleaningPass(job, world).run()
+}
+
+class CleaningPass {
+  readonly #job: CleaningJob
+  readonly #world: CleaningWorld
+  readonly #bufferBytes: number
+  readonly #map: OffsetMap
+  readonly #cursor = new RecordCursor()
+  readonly #aborted = new AbortedTransactions()
+  #knowsAborted = false
+  /** The first offset of the earliest transaction that has no marker yet. */
+  #firstOpenOffset = Number.POSITIVE_INFINITY
+  #readBytes = 0
+  #writtenBytes = 0
+
+  constructor(job: CleaningJob, world: CleaningWorld) {
+    this.#job = job
+    this.#world = world
+    // Half is for reading and half for writing.
+    this.#bufferBytes = Math.max(world.memory.bufferBytes >>> 1, BUFFER_BYTES_MIN)
+    this.#map = newOffsetMap(job, world)
+  }
+
+  async run(): Promise<CleaningReport | null> {
+    const { endOffset, segments, producers, timeMs, deleteRetentionMs, keepsTombstones } = this.#job
+    const mappedEndOffset = await this.#buildOffsetMap()
+    if (this.#world.signal.aborted) return null
+    const hold = new TombstoneHold(this.#job.hold)
+    const cleaner = new BatchCleaner({
+      map: this.#map,
+      mappedEndOffset,
+      endOffset,
+      producers: new Map(producers.map((producer) => [producer.producerId, producer])),
+      aborted: this.#aborted,
+      timeMs,
+      deleteRetentionMs,
+      keepsTombstones,
+      hold,
+      crc32c: this.#world.crc32c,
+    })
+    const cleaned = await this.#withIndexSizes(segments.filter(({ baseOffset }) => baseOffset < mappedEndOffset))
+    let cleanOffset = mappedEndOffset
+    for (const group of groupSegments(cleaned, endOffset, this.#job)) {
+      const outcome = await this.#cleanGroup(cleaner, group)
+      if (outcome === 'ended') return null
+      if (outcome === 'cleaned') continue
+      // This group keeps obsolete records. The log must stay dirty from here on, or their tombstones would be removed
+      // before them.
+      cleanOffset = Math.max(this.#job.dirtyOffset, group[0]!.baseOffset)
+      break
+    }
+    const { heldBytes, heldStartOffset, heldEndOffset, unreadBytes } = hold
+    return {
+      cleanOffset,
+      readBytes: this.#readBytes,
+      writtenBytes: this.#writtenBytes,
+      keys: this.#map.count,
+      tombstones: { heldBytes, heldStartOffset, heldEndOffset, unreadBytes },
+    }
+  }
+
+  /**
+   * Fills the offset map from the dirty part. Returns the end of that part, or the offset at which the map was full.
+   */
+  async #buildOffsetMap(): Promise<number> {
+    const { segments, dirtyOffset, endOffset } = this.#job
+    let mappedEndOffset = dirtyOffset
+    for (const [i, segment] of segments.entries()) {
+      if (segment.baseOffset >= endOffset) break
+      const segmentEndOffset = segments[i + 1]?.baseOffset ?? endOffset
+      if (segmentEndOffset <= dirtyOffset) continue
+      const isWhole = await this.#forEachBatch(segment, (batch, view) => {
+        const lastOffset = batchLastOffset(view, 0)
+        if (lastOffset < dirtyOffset) return true
+        // The map stops at the first open transaction.
+        if (lastOffset >= this.#firstOpenOffset) return false
+        const fullAt =
+          batchIsControl(view, 0) || this.#isAborted(view)
+            ? null
+            : mapKeys(this.#map, batch, view, this.#job.dirtyOffset, this.#cursor)
+        mappedEndOffset = Math.max(mappedEndOffset, fullAt ?? lastOffset + 1)
+        return fullAt === null
+      })
+      if (!isWhole) return mappedEndOffset
+      // No record lies between the last batch and the segment's end.
+      mappedEndOffset = segmentEndOffset
+    }
+    return mappedEndOffset
+  }
+
+  #isAborted(view: DataView): boolean {
+    return batchIsTransactional(view, 0) && this.#aborted.has(batchProducerId(view, 0), batchBaseOffset(view, 0))
+  }
+
+  /** Finds the aborted transactions. It reads all segments, because a marker may come long after its records. */
+  async #findAborted(): Promise<void> {
+    const cursor = new RecordCursor()
+    for (const segment of this.#job.segments) {
+      await this.#forEachBatch(segment, (batch, view) => {
+        if (!batchIsTransactional(view, 0)) return true
+        let controlType = -1
+        if (batchIsControl(view, 0)) {
+          cursor.reset(batch, view, 0, batch.length)
+          if (cursor.next()) controlType = cursor.controlType
+        }
+        this.#aborted.add(view, 0, controlType)
+        return true
+      })
+    }
+    this.#firstOpenOffset = this.#aborted.firstOpenOffset
+  }
+
+  async #withIndexSizes(segments: CleaningJob['segments']): Promise<SegmentSizes[]> {
+    const { disk } = this.#world
+    const { directory } = this.#job.identity
+    const sizes: SegmentSizes[] = []
+    for (const { baseOffset, bytes } of segments) {
+      const offsetIndexBytes = await sizeOf(disk, segmentPath(directory, baseOffset, 'index'))
+      const timeIndexBytes = await sizeOf(disk, segmentPath(directory, baseOffset, 'timeindex'))
+      sizes.push({ baseOffset, bytes, offsetIndexBytes, timeIndexBytes })
+    }
+    return sizes
+  }
+
+  /**
+   * `ended`: the pass was aborted. `too-long`: the result would exceed the largest segment size, so the group stays as
+   * it is.
+   */
+  async #cleanGroup(cleaner: BatchCleaner, group: readonly SegmentSizes[]): Promise<'cleaned' | 'ended' | 'too-long'> {
+    const { disk } = this.#world
+    const { identity, indexIntervalBytes } = this.#job
+    const { baseOffset } = group[0]!
+    const original =
+      group.length === 1 ? await disk.open(segmentPath(identity.directory, baseOffset, 'log'), 'read') : null
+    const output = new CleanedSegment(disk, identity, baseOffset, indexIntervalBytes, this.#bufferBytes, original)
+    let isSwapped = false
+    try {
+      for (const segment of group) {
+        await this.#forEachBatch(
+          segment,
+          (batch) => {
+            const left = cleaner.clean(batch)
+            output.append(left, left === batch)
+            return true
+          },
+          () => this.#flush(output),
+        )
+        if (this.#world.signal.aborted) return 'ended'
+      }
+      if (output.isTooLong) return 'too-long'
+      if (output.isSame) return 'cleaned'
+      await output.finish()
+      isSwapped = await this.#world.swapIn(this.#changeOf(group, output))
+      return isSwapped ? 'cleaned' : 'ended'
+    } finally {
+      await original?.close()
+      await output.close()
+      this.#writtenBytes += output.writtenBytes
+      if (!isSwapped && !output.isSame) await removeCleaned(disk, identity.directory, baseOffset)
+    }
+  }
+
+  async #flush(output: CleanedSegment): Promise<void> {
+    const before = output.writtenBytes
+    await output.flush()
+    if (output.writtenBytes > before) await this.#world.throttle(output.writtenBytes - before)
+  }
+
+  #changeOf(group: readonly SegmentSizes[], { segment }: CleanedSegment): SegmentChange {
+    const replaced = group.map(({ baseOffset }) => baseOffset)
+    const next = this.#job.segments.find(({ baseOffset }) => baseOffset > replaced.at(-1)!)
+    const { baseOffset, appendedBytes, firstTimestamp, largestTimestamp, largestTimestampOffset } = segment
+    return {
+      baseOffset,
+      endOffset: next?.baseOffset ?? this.#job.endOffset,
+      replaced,
+      bytes: appendedBytes,
+      firstTimestamp,
+      largestTimestamp,
+      largestTimestampOffset,
+    }
+  }
+
+  /**
+   * Validates the segment's batches and passes them to `onBatch` in order. Resolves to false if `onBatch` returns false
+   * or the pass is aborted. `onRun` is awaited after each buffer.
+   */
+  async #forEachBatch(
+    segment: CleaningJob['segments'][number],
+    onBatch: (batch: Uint8Array, view: DataView) => boolean,
+    onRun: () => Promise<void> = async () => undefined,
+  ): Promise<boolean> {
+    const { disk } = this.#world
+    if (segment.bytes === 0) return true
+    const file = await disk.open(segmentPath(this.#job.identity.directory, segment.baseOffset, 'log'), 'read')
+    const buffer = new Uint8Array(Math.min(this.#bufferBytes, segment.bytes))
+    try {
+      for (let position = 0; position < segment.bytes; ) {
+        const run = await readWholeBatches(file, position, segment.bytes, buffer)
+        const runView = viewOf(run)
+        this.#readBytes += run.length
+        await this.#world.throttle(run.length)
+        if (this.#world.signal.aborted) return false
+        for (let at = 0; at < run.length; ) {
+          const batch = run.subarray(at, at + batchBytes(runView, at))
+          const view = viewOf(batch)
+          this.#checkIntact(file, position + at, batch, view)
+          if (!this.#knowsAborted && batchIsTransactional(view, 0)) {
+            this.#knowsAborted = true
+            await this.#findAborted()
+            if (this.#world.signal.aborted) return false
+          }
+          if (!onBatch(batch, view)) return false
+          at += batch.length
+        }
+        await onRun()
+        position += run.length
+      }
+      return true
+    } finally {
+      await file.close()
+    }
+  }
+
+  #checkIntact({ path }: DiskFile, position: number, batch: Uint8Array, view: DataView): void {
+    if (batchMagic(view, 0) !== BATCH_MAGIC)
+      throw new Error(`${path}: the batch at ${position} has an old message format`)
+    if (!isBatchIntact(batch, this.#world.crc32c)) throw new Error(`${path}: the batch at ${position} is corrupt`)
+  }
+}
+
+/** Sizes the map for at most one distinct key per record of the dirty part. */
+export function newOffsetMap(
+  { dirtyOffset, endOffset }: Pick<CleaningJob, 'dirtyOffset' | 'endOffset'>,
+  { hash, memory }: { hash: KeyHash; memory: Pick<CleaningMemory, 'mapBytes' | 'mapLoadFactor'> },
+): OffsetMap {
+  const slotsMax = Math.max(2, Math.floor(memory.mapBytes / KEY_BYTES))
+  const records = Math.max(1, endOffset - dirtyOffset)
+  const slots = Math.min(slotsMax, Math.ceil(records * MAP_SPARE) + 1)
+  const keysMax = Math.floor(slotsMax * memory.mapLoadFactor)
+  return new OffsetMap(hash, slots, Math.min(slots - 1, Math.max(1, keysMax)))
+}
+
+async function sizeOf(disk: Disk, path: string): Promise<number> {
+  if (!(await disk.exists(path))) return 0
+  const file = await disk.open(path, 'read')
+  try {
+    return await file.size()
+  } finally {
+    await file.close()
+  }
+}
+
+function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, byteLength)
+}
+
+/**
+ * Maps the batch's keys and returns null. If the map fills up, returns the offset after the last record that fitted.
+ */
+export function mapKeys(
+  map: OffsetMap,
+  batch: Uint8Array,
+  view: DataView,
+  dirtyOffset: number,
+  cursor: RecordCursor,
+): number | null {
+  const decompressed =
+    batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
+  const baseOffset = batchBaseOffset(view, 0)
+  let mappedOffset = 0
+  cursor.reset(decompressed, decompressed === batch ? view : viewOf(decompressed), 0, decompressed.length)
+  while (cursor.next()) {
+    const offset = baseOffset + cursor.offsetDelta
+    if (cursor.keyLength < 0 || offset < dirtyOffset) continue
+    if (map.isFull) return mappedOffset
+    map.set(decompressed, cursor.keyOffset, cursor.keyLength, offset)
+    mappedOffset = offset + 1
+  }
+  return null
+}

@@ -1,0 +1,64 @@
+// A 128-bit tabulation hash of record keys, so that the offset map need not hold the keys. Each byte selects a row of
+// random words by its value and position, and the rows are XORed. Without knowing the tables, a producer makes two keys
+// collide only by chance, once in 2^128. So each thread draws new tables and never exposes a hash.
+//
+// Pure. Hot: no allocation.
+import type { Random } from '../../base/lib/env.ts'
+
+/** A key is hashed in blocks of this size. A second set of tables mixes in the hash of the earlier blocks. */
+const BLOCK_BYTES = 16
+const ROW_WORDS = 4
+const TABLE_WORDS = 2 * BLOCK_BYTES * 256 * ROW_WORDS
+
+export class KeyHash {
+  readonly #words: Int32Array
+  readonly #before = new Int32Array(ROW_WORDS)
+  readonly #beforeBytes = new Uint8Array(this.#before.buffer)
+  /** The four words of the last key's hash. */
+  a = 0
+  b = 0
+  c = 0
+  d = 0
+
+  constructor(random: Random) {
+    const bytes = random.bytes(TABLE_WORDS * 4)
+    this.#words = new Int32Array(bytes.slice().buffer)
+  }
+
+  take(bytes: Uint8Array, offset: number, length: number): void {
+    const words = this.#words
+    const end = offset + length
+    let a = 0
+    let b = 0
+    let c = 0
+    let d = 0
+    let place = 0
+    for (let at = offset; at < end; at++) {
+      if (place === BLOCK_BYTES) {
+        const before = this.#before
+        before[0] = a
+        before[1] = b
+        before[2] = c
+        before[3] = d
+        a = b = c = d = 0
+        for (; place < 2 * BLOCK_BYTES; place++) {
+          const row = ((place << 8) | this.#beforeBytes[place - BLOCK_BYTES]!) * ROW_WORDS
+          a ^= words[row]!
+          b ^= words[row + 1]!
+          c ^= words[row + 2]!
+          d ^= words[row + 3]!
+        }
+        place = 0
+      }
+      const row = ((place++ << 8) | bytes[at]!) * ROW_WORDS
+      a ^= words[row]!
+      b ^= words[row + 1]!
+      c ^= words[row + 2]!
+      d ^= words[row + 3]!
+    }
+    this.a = a
+    this.b = b
+    this.c = c
+    this.d = d
+  }
+}

@@ -1,0 +1,50 @@
+// A partition's row in a checkpoint. checkpoint-part.ts encodes it.
+import type { StoredDamage } from '../log/damage.ts'
+import type { ProducerBatch } from '../log/producers/producer-state.ts'
+import type { TransactionalProducer } from '../log/producers/transactions.ts'
+
+/** No segment is so short, so this says that a segment has records, and that its size is unknown. */
+export const UNKNOWN_SIZE = 1
+
+export interface SealedSegment {
+  readonly baseOffset: number
+  readonly bytes: number
+}
+
+export interface PartitionCheckpoint {
+  topicId: string
+  partition: number
+  /**
+   * If set, the journal may lack the batches beyond `drainedOffset`, so recovery keeps the segments as far as they are
+   * intact. If not set, the journal has everything beyond.
+   */
+  isWalked?: true
+  /** Offsets may be missing between and within its batches. */
+  isSparse?: true
+  /** Its log start may be only the local one: see storage/log/tier-state.ts. */
+  isTiered?: true
+  logStartOffset: number
+  /** All records before this offset are in fsynced segments. */
+  drainedOffset: number
+  /** A lower bound of the high watermark, which may have advanced since. */
+  highWatermark: number
+  /** The base offset of the segment that contains `drainedOffset`, and that offset's position in the file. */
+  segmentBaseOffset: number
+  segmentBytes: number
+  segmentFirstTimestamp: number
+  segmentLargestTimestamp: number
+  segmentLargestTimestampOffset: number
+  leaderEpochs: [number, number][]
+  /** The segments before the one at `segmentBaseOffset`, by which recovery notices a file that is missing or short. */
+  sealedSegments?: SealedSegment[]
+  damage?: StoredDamage
+  producers: { producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }[]
+  /** The release that wrote the row tracks transactions. Earlier ones did not, so their rows say nothing about them. */
+  followsTransactions?: boolean
+  /** The transaction state at the drained offset. Only a log that had transactions has it. */
+  transactions?: { producers: readonly TransactionalProducer[]; abortedSegments: readonly number[] }
+  /** The row was taken while a truncation had left the transaction state wrong, so recovery rebuilds it from the batches. */
+  hasStaleTransactions?: true
+  /** Batches after the drained offset that exist only in this row. They were recovered from the last run's journal. */
+  kept?: Uint8Array
+}

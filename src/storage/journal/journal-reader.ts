@@ -1,0 +1,125 @@
+// Reads one journal of the last run, as often as recovery needs it. `open` decides once how: replay.ts reads an intact
+// journal, and salvage.ts any other.
+//
+// Owner: a shard during recovery. Every shard reads every journal of its directory, and comes to the same result.
+import { LIMITS } from '../../base/config/limits.ts'
+import { isBadBlock } from '../../base/lib/read-around.ts'
+import type { Arena } from '../../base/memory/arena.ts'
+import { isBatchEntry } from '../log/entry-kinds.ts'
+import type { BatchCheck } from './batch-check.ts'
+import { type Checkpoint, journalPath } from './checkpoint.ts'
+import { CorruptJournalError } from './corrupt-journal-error.ts'
+import {
+  type ExpectedJournal,
+  expectedJournal,
+  hasManifest,
+  isManifestReadable,
+  type JournalPlace,
+  longestFileBytes,
+  requireFiles,
+} from './manifest.ts'
+import { readNeededRun } from './needed-run.ts'
+import { checkHeadlessFiles, type ReplayOptions, replayJournal } from './replay.ts'
+import { replaySalvage, type Salvage, type SalvageVisitor, salvageJournal } from './salvage.ts'
+import type { JournalEntry } from './write-format.ts'
+
+export type JournalVisitor = Pick<SalvageVisitor, 'onEntry'> &
+  Partial<Pick<SalvageVisitor, 'onFileEnd' | 'onTorn' | 'onLostBatch'>>
+
+export interface JournalDamage {
+  /** The first thing that was found, in words. */
+  readonly fault: string
+  /** Whether acknowledged records may be among what is missing. */
+  readonly hasLoss: boolean
+  /** The files that may have remains of them. */
+  readonly paths: readonly string[]
+}
+
+export class JournalReader {
+  readonly checkpoint: Checkpoint
+  readonly place: JournalPlace
+  /** The journal has entries without a batch, by which logs are opened. */
+  hasBatchless = false
+  /** Without its manifest, a journal that has lost its end looks complete. */
+  isManifestDamaged = false
+  /** The run has left a manifest, as those of format 5 and later do. */
+  hasManifest = false
+  /** A clean shutdown has drained everything, and written the checkpoint. */
+  isClosed = false
+  damage: JournalDamage | null = null
+  readonly #options: ReplayOptions
+  #salvage: Salvage | null = null
+
+  constructor(place: JournalPlace, checkpoint: Checkpoint, arena: Arena, check: BatchCheck) {
+    this.checkpoint = checkpoint
+    this.place = place
+    this.#options = {
+      ...place,
+      arena,
+      runEpoch: checkpoint.runEpoch,
+      generation: checkpoint.generation,
+      fromSequence: checkpoint.replayFromSequence,
+      onWrite: (end) => check.beginWrite(end),
+      isBatchIntact: (offset, entry) => check.isIntact(offset, entry),
+      onEntry: () => undefined,
+      onFileEnd: async () => undefined,
+    }
+  }
+
+  /** See `Salvage`. */
+  get lostSequence(): number {
+    return this.#salvage?.lostSequence ?? 0
+  }
+
+  /** Validates the whole journal, and changes nothing. `onBatch` may get a batch twice. */
+  async open(onBatch: (entry: JournalEntry) => void): Promise<void> {
+    const { place } = this
+    const { runEpoch, unsyncedSequence } = this.checkpoint
+    const neededRun = await readNeededRun(place.disk, place.directory)
+    const isNeeded = neededRun === runEpoch
+    this.isManifestDamaged = (isNeeded || (await hasManifest(place))) && !(await isManifestReadable(place))
+    let expected = await expectedJournal(place, runEpoch)
+    this.hasManifest = !expected.isGuessed
+    this.isClosed = this.hasManifest && neededRun === 0
+    if (isNeeded && this.isManifestDamaged) {
+      const files = Math.max(expected.files, LIMITS.journalFiles)
+      expected = { ...expected, files, fileBytes: await longestFileBytes(place) }
+    }
+
+    const onEntry = (entry: JournalEntry) => {
+      if (isBatchEntry(entry.kind)) onBatch(entry)
+      else this.hasBatchless = true
+    }
+    const fault = await this.#faultOf(expected, onEntry)
+    if (fault === null) return
+
+    const salvage = await salvageJournal(this.#options, { ...expected, unsyncedSequence, isClosed: this.isClosed })
+    this.#salvage = salvage
+    const paths = new Set(
+      Array.from(salvage.fileNumbersAtLoss, (number) => journalPath(place.directory, place.shard, number)),
+    )
+    await this.read({ onEntry, onLostBatch: (_entry, path) => void paths.add(path) })
+    this.damage = { fault, hasLoss: salvage.lostSequence > 0 || paths.size > 0, paths: [...paths] }
+  }
+
+  async read(visitor: JournalVisitor): Promise<void> {
+    const options = { ...this.#options, onLostBatch: () => undefined, ...visitor }
+    if (this.#salvage === null) await replayJournal(options)
+    else await replaySalvage(options, this.#salvage)
+  }
+
+  /** Resolves to null if the journal can be read from end to end. */
+  async #faultOf(expected: ExpectedJournal, onEntry: ReplayOptions['onEntry']): Promise<string | null> {
+    const { directory, shard } = this.place
+    try {
+      await requireFiles(this.place, expected)
+      const next = await replayJournal({ ...this.#options, onEntry })
+      await checkHeadlessFiles(this.#options)
+      if (next >= this.checkpoint.unsyncedSequence && next > expected.sealedSequence) return null
+      return `${directory}/millrace-shard-${shard}.journal-*: write ${next} was fsynced, but is missing or damaged`
+    } catch (error) {
+      if (error instanceof CorruptJournalError || isBadBlock(error)) return error.message
+      throw error
+    }
+  }
+}

@@ -1,0 +1,180 @@
+// Keeps records of a log for groups that have not read them yet (`millrace.retention.hold.groups`), within limits. Pure.
+//
+// From the slowest group's committed offset on, two kinds of data are held: segments that retention would delete, and tombstones and
+// transaction markers that compaction would drop. Older values of a key are not held: compaction promises only the latest.
+//
+// Each kind is limited separately, in bytes and in the time since it was due for removal. Beyond a limit, records are removed unread: the
+// oldest segments first, but the newest tombstones first, because a compaction pass reaches the oldest first.
+import type { HoldLimits } from '../../base/config/topic-configs.ts'
+import type { Retained } from './tier-state.ts'
+
+interface HeldLog {
+  readonly config: { readonly retentionHold: HoldLimits }
+  readonly retained: readonly Retained[]
+  readonly logStartOffset: number
+  readonly endOffset: number
+}
+
+/** The limits for one compaction pass. Plain data, which is posted to the cleaner's thread. */
+export interface TombstoneLimits {
+  /** Everything before this offset was read. */
+  readonly readOffset: number
+  /** Everything before this offset was held for too long. */
+  readonly overdueOffset: number
+  readonly bytes: number
+}
+
+/** The tombstones and markers that were due for removal in a pass: those it held, and those it removed. */
+export interface TombstoneReport {
+  readonly heldBytes: number
+  /** The offset of the first one that is held; Infinity if none is. */
+  readonly heldStartOffset: number
+  /** The offset after the last one that is held. */
+  readonly heldEndOffset: number
+  /** The bytes of those that were removed unread. */
+  readonly unreadBytes: number
+}
+
+export const NOTHING_HELD: TombstoneLimits = { readOffset: Number.POSITIVE_INFINITY, overdueOffset: 0, bytes: 0 }
+
+/** A warning is logged when this share of a limit is used. It repeats only after use has fallen below CALM_SHARE. */
+const ALARM_SHARE = 0.8
+const CALM_SHARE = 0.5
+/** The number of points in time that are tracked within `HoldLimits.ms`. */
+const MOMENTS_MAX = 64
+
+export class RetentionHold {
+  readonly #log: HeldLog
+  readonly #segments = new Held()
+  readonly #tombstones = new Held()
+  #readOffset = 0
+  #isAlarmed = false
+  /** A mirror's source has deleted the records before this offset. Here they are due for removal, and held like any others. */
+  sourceStartOffset = 0
+
+  constructor(log: HeldLog) {
+    this.#log = log
+  }
+
+  /** The committed offset of the slowest group; 0 while it has none, or it is unknown. */
+  get readOffset(): number {
+    return this.#readOffset
+  }
+
+  onCommitted(readOffset: number): void {
+    this.#readOffset = readOffset
+    this.#tombstones.release(readOffset)
+  }
+
+  get bytes(): number {
+    return this.#segments.bytes + this.#tombstones.bytes
+  }
+
+  /** The used share of the nearest limit. Above 1, records are removed unread. */
+  usedShare(nowMs: number): number {
+    const { retentionHold } = this.#log.config
+    return Math.max(this.#segments.usedShare(retentionHold, nowMs), this.#tombstones.usedShare(retentionHold, nowMs))
+  }
+
+  /** Returns true once when a limit is nearly reached, and again only after use has fallen. */
+  isAlarming(nowMs: number): boolean {
+    const share = this.usedShare(nowMs)
+    const wasAlarmed = this.#isAlarmed
+    this.#isAlarmed = share >= (wasAlarmed ? CALM_SHARE : ALARM_SHARE)
+    return this.#isAlarmed && !wasAlarmed
+  }
+
+  /** Retention would delete the `expired` oldest segments. Returns how many may be deleted, and their unread bytes. */
+  release(expired: number, nowMs: number): { count: number; unreadBytes: number } {
+    const { retained: segments, logStartOffset, endOffset, config } = this.#log
+    const limits = config.retentionHold
+    const endOf = (index: number): number => segments[index + 1]?.baseOffset ?? endOffset
+    let count = 0
+    while (count < expired && endOf(count) <= Math.max(this.#readOffset, logStartOffset)) count++
+    let heldBytes = 0
+    for (let i = count; i < expired; i++) heldBytes += segments[i]!.appendedBytes
+    if (count < expired) this.#segments.hold(endOf(expired - 1), limits, nowMs)
+    const overdueOffset = this.#segments.overdueOffset(limits, nowMs)
+    let unreadBytes = 0
+    for (; count < expired && (heldBytes > limits.bytes || endOf(count) <= overdueOffset); count++) {
+      heldBytes -= segments[count]!.appendedBytes
+      unreadBytes += segments[count]!.appendedBytes
+    }
+    this.#segments.bytes = heldBytes
+    this.#segments.release(count < expired ? segments[count]!.baseOffset : Number.POSITIVE_INFINITY)
+    return { count, unreadBytes }
+  }
+
+  tombstoneLimits(nowMs: number): TombstoneLimits {
+    const { retentionHold } = this.#log.config
+    const overdueOffset = this.#tombstones.overdueOffset(retentionHold, nowMs)
+    return { readOffset: this.#readOffset, overdueOffset, bytes: retentionHold.bytes }
+  }
+
+  onCleaned({ heldBytes, heldStartOffset, heldEndOffset }: TombstoneReport, nowMs: number): void {
+    this.#tombstones.release(heldStartOffset)
+    if (heldBytes > 0) this.#tombstones.hold(heldEndOffset, this.#log.config.retentionHold, nowMs)
+    this.#tombstones.bytes = heldBytes
+  }
+}
+
+/** The hold during one compaction pass, which presents tombstones and markers in log order. */
+export class TombstoneHold implements TombstoneReport {
+  readonly #limits: TombstoneLimits
+  heldBytes = 0
+  heldStartOffset = Number.POSITIVE_INFINITY
+  heldEndOffset = 0
+  unreadBytes = 0
+
+  constructor(limits: TombstoneLimits) {
+    this.#limits = limits
+  }
+
+  /** Returns whether a tombstone or marker that is due for removal is kept all the same. */
+  keeps(offset: number, recordBytes: number): boolean {
+    const { readOffset, overdueOffset, bytes } = this.#limits
+    if (offset < readOffset) return false
+    if (offset < overdueOffset || this.heldBytes + recordBytes > bytes) {
+      this.unreadBytes += recordBytes
+      return false
+    }
+    this.heldBytes += recordBytes
+    this.heldStartOffset = Math.min(this.heldStartOffset, offset)
+    this.heldEndOffset = offset + 1
+    return true
+  }
+}
+
+/** The held segments, or the held tombstones. */
+class Held {
+  bytes = 0
+  /** Each moment holds the offsets from the moment before up to `endOffset`, since `sinceMs`. Both grow. */
+  readonly #moments: { endOffset: number; readonly sinceMs: number }[] = []
+
+  /** Holds everything before `endOffset` from now on, unless it is held already. */
+  hold(endOffset: number, { ms }: HoldLimits, nowMs: number): void {
+    const moments = this.#moments
+    while (moments.length > 1 && moments.at(-2)!.endOffset >= endOffset) moments.pop()
+    const last = moments.at(-1)
+    const isKnown = last !== undefined && (last.endOffset >= endOffset || nowMs - last.sinceMs < ms / MOMENTS_MAX)
+    if (isKnown) last.endOffset = endOffset
+    else moments.push({ endOffset, sinceMs: nowMs })
+  }
+
+  /** Releases everything before `offset`. */
+  release(offset: number): void {
+    while (this.#moments.length > 0 && this.#moments[0]!.endOffset <= offset) this.#moments.shift()
+    if (this.#moments.length === 0) this.bytes = 0
+  }
+
+  /** Everything before the returned offset was held for too long. */
+  overdueOffset({ ms }: HoldLimits, nowMs: number): number {
+    return this.#moments.findLast(({ sinceMs }) => nowMs - sinceMs >= ms)?.endOffset ?? 0
+  }
+
+  usedShare(limits: HoldLimits, nowMs: number): number {
+    const oldest = this.#moments[0]
+    if (oldest === undefined) return 0
+    return Math.max(this.bytes / limits.bytes, (nowMs - oldest.sinceMs) / limits.ms)
+  }
+}

@@ -1,0 +1,86 @@
+// The I/O threads of one shard: one for the journal, one for segment writes, and a few for segment fsyncs, because an
+// fsync may take long and no write may wait behind it.
+//
+// Owner: the shard. `poll` runs once a tick.
+import { LIMITS } from '../../../base/config/limits.ts'
+import type { ArenaView } from '../../../base/memory/arena.ts'
+import {
+  type ArenaBytes,
+  type DiskQueue,
+  type DiskRing,
+  type Native,
+  PROGRESS_WORDS,
+} from '../../../base/native/contract.ts'
+import type { Log } from '../../../base/observe/log.ts'
+import { DiskWriter } from './disk-writer.ts'
+
+export interface DiskQueuesOptions {
+  shardIndex: number
+  native: Native
+  arenas: readonly ArenaView[]
+  doorbell: number
+  directory: string
+  /** Whether the journal may use io_uring. */
+  isRingWanted: boolean
+  log: Log
+}
+
+export class DiskQueues {
+  readonly #options: DiskQueuesOptions
+  readonly #arenaBytes: readonly ArenaBytes[]
+  /** The progress words of each queue, the journal's first: see PROGRESS_WAITING. */
+  readonly progress: Int32Array[] = [progressWords()]
+  readonly writer: DiskWriter
+  readonly syncers: readonly DiskWriter[]
+
+  constructor(options: DiskQueuesOptions) {
+    this.#options = options
+    this.#arenaBytes = options.arenas.map(({ bytes }) => bytes)
+    this.writer = this.#newWriter(LIMITS.uncachedPieceBytes)
+    this.syncers = Array.from({ length: LIMITS.segmentSyncThreads }, () => this.#newWriter(0))
+  }
+
+  /** Reports completed writes and fsyncs. */
+  poll(): void {
+    this.writer.poll()
+    for (let i = 0; i < this.syncers.length; i++) this.syncers[i]!.poll()
+  }
+
+  close(): void {
+    this.writer.close()
+    for (const writer of this.syncers) writer.close()
+  }
+
+  /** Opens the journal's queue, which uses `progress[0]`. The journal closes it, and the ring too. */
+  openJournalQueue(writeBytesMax: number): DiskQueue {
+    const { native, doorbell } = this.#options
+    return native.createDiskQueue(this.#arenaBytes, this.progress[0]!, doorbell, writeBytesMax)
+  }
+
+  /** Returns null if io_uring is unavailable. The journal's thread then does every write. */
+  openRing(): DiskRing | null {
+    const { shardIndex, isRingWanted, native, doorbell, log } = this.#options
+    if (!isRingWanted) return null
+    try {
+      const ring = native.createDiskRing(this.#arenaBytes, doorbell)
+      if (shardIndex === 0) log.info('io_uring fsyncs small appends')
+      return ring
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      if (shardIndex === 0) log.info({ code }, 'no io_uring here: threads fsync small appends too, which takes longer')
+      return null
+    }
+  }
+
+  #newWriter(alignedBytesMax: number): DiskWriter {
+    const { native, doorbell, directory } = this.#options
+    const progress = progressWords()
+    this.progress.push(progress)
+    const queue = native.createDiskQueue(this.#arenaBytes, progress, doorbell, alignedBytesMax)
+    return new DiskWriter(queue, progress, directory)
+  }
+}
+
+function progressWords(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(PROGRESS_WORDS * 4))
+}

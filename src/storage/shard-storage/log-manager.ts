@@ -1,0 +1,457 @@
+// Manages the logs of this shard's partitions. A log is opened by recovery or by its first request, and is closed and removed when its
+// partition leaves this broker. replica-roles.ts makes it a leader or a follower.
+//
+// Owner: the shard. An idle partition with nothing on disk is only a route. Its first request creates its log, and the first drain its
+// directory and files. After startup, small logs may sleep in the same way: see recovery/sleeping-logs.ts.
+
+import type { Settings } from '../../base/config/settings.ts'
+import { type ServerProperty, type TopicSettings, topicSettings } from '../../base/config/topic-configs.ts'
+import type { Disk } from '../../base/lib/env.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { isReadOnly } from '../../base/model/mirror.ts'
+import type { Uuid } from '../../base/model/uuid.ts'
+import type { InternTable } from '../../base/wire/intern.ts'
+import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
+import type { MetadataImage } from '../../cluster/metadata/image.ts'
+import type { ImageListener } from '../../cluster/metadata/listener.ts'
+import { mirroredTopicOf, mirrorStateOf } from '../../cluster/metadata/mirrors.ts'
+import { serverPropertyOf } from '../../cluster/metadata/topic-defaults.ts'
+import type { TopicImage } from '../../cluster/metadata/topics.ts'
+import { emptyLogAt } from '../log/empty-log.ts'
+import type { LogIdentity } from '../log/identity.ts'
+import type { LogSummary } from '../log/log-summary.ts'
+import { PartitionLog } from '../log/partition-log.ts'
+import type { RecoveredLog } from '../log/recovered-log.ts'
+import { removeSegmentFiles, type SegmentFiles } from '../log/segment/segment-files.ts'
+import type { RollSource } from '../log/segment/segment-list.ts'
+import { TierState } from '../log/tier-state.ts'
+import type { RowChanges } from './checkpoint/row-changes.ts'
+import type { FileChanges } from './disk/file-changes.ts'
+import type { LogDirectories } from './disk/log-directories.ts'
+import type { OffsetChange } from './disk/offset-checkpoint.ts'
+import { maySleep, type SleepingLogs } from './recovery/sleeping-logs.ts'
+import { LogRemovals } from './removal/log-removals.ts'
+import { ReplicaRoles, type ReplicaRolesOptions } from './replica-roles.ts'
+import type { PartitionRoute } from './routes.ts'
+import type { UnknownPartition } from './unknown-partition.ts'
+import type { DirectWrites } from './write/direct-writes.ts'
+import type { Drainer } from './write/drainer.ts'
+
+/** A mirror's log start follows the source's, and must never pass it. */
+const NO_RETENTION = { retentionMs: Number.POSITIVE_INFINITY, retentionBytes: Number.POSITIVE_INFINITY }
+
+export interface LogManagerOptions extends ReplicaRolesOptions {
+  shardIndex: number
+  disk: Disk
+  image: MetadataImage
+  names: InternTable
+  topicIds: InternTable
+  settings: Settings
+  directories: LogDirectories
+  files: SegmentFiles
+  drainer: Drainer
+  directWrites: DirectWrites
+  fileChanges: FileChanges
+  rolls: RollSource
+  rows: RowChanges
+  sleeping: SleepingLogs
+  storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
+  storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
+  /** Called when a log is closed for deletion. Resolves when others have released its files. */
+  onLeaving: (log: PartitionLog) => Promise<void>
+  /** Called when a log with a tier is opened, or gets new settings. */
+  onTiered: () => void
+  /** Called when a damaged log is opened. */
+  onDamaged: (log: PartitionLog) => void
+  /** See `LogRemovalsOptions`. */
+  isOpen: () => boolean
+  forget: (log: PartitionLog) => Promise<void>
+  checkpoint: () => Promise<void>
+  /** Switches the log between journaled and direct, if its settings call for that. */
+  reroute: (log: PartitionLog) => void
+  onFailure: (error: Error) => void
+}
+
+export class LogManager implements ImageListener {
+  readonly #options: LogManagerOptions
+  readonly #logs = new Set<PartitionLog>()
+  readonly #compacted = new Set<PartitionLog>()
+  readonly #held = new Set<PartitionLog>()
+  readonly #tiered = new Set<PartitionLog>()
+  readonly #removals: LogRemovals
+  readonly #roles: ReplicaRoles
+  /** Reads a dynamic broker config. */
+  readonly server: ServerProperty
+  /** The settings of each topic that exists. */
+  readonly #configs = new Map<string, TopicSettings>()
+  /** The settings of topics without overrides; null until one needs them. */
+  #defaults: TopicSettings | null = null
+  /** The partitions that recovery has found and metadata does not have, by topic id. */
+  readonly #unknown = new Map<Uuid, Set<number>>()
+  #isLost = false
+
+  constructor(options: LogManagerOptions) {
+    this.#options = options
+    const { settings, image, nodeId } = options
+    const file: ServerProperty = (name) => settings.given[name as keyof typeof settings.given]
+    this.server = serverPropertyOf(image.configs, nodeId, file)
+    const { routes } = options
+    this.#roles = new ReplicaRoles(options)
+    this.#removals = new LogRemovals({
+      ...options,
+      hasTopic: (topicId) => routes.topicById(topicId) !== undefined,
+      isHere: ({ topicId, partition }) => this.#isLocal(routes.topicById(topicId)?.partitions[partition]),
+    })
+  }
+
+  /** The open logs. */
+  get logs(): ReadonlySet<PartitionLog> {
+    return this.#logs
+  }
+
+  /** Yields all logs, and wakes each sleeping one in its turn. Such a log is yielded again among the open logs. */
+  *everyLog(): Generator<PartitionLog> {
+    for (const route of this.#options.sleeping.routes()) yield this.#openWithoutFiles(route)
+    yield* this.#logs
+  }
+
+  /** Yields a summary of every open or sleeping log, and wakes none. */
+  *summaries(): Generator<LogSummary> {
+    yield* this.#logs
+    yield* this.#options.sleeping.summaries()
+  }
+
+  /** The logs whose cleanup.policy includes `compact`. */
+  get compacted(): ReadonlySet<PartitionLog> {
+    return this.#compacted
+  }
+
+  /** The logs that may keep records for groups which have not read them. */
+  get held(): ReadonlySet<PartitionLog> {
+    return this.#held
+  }
+
+  get tiered(): ReadonlySet<PartitionLog> {
+    return this.#tiered
+  }
+
+  /** The leader has found that its tier goes further than its log. */
+  leadAfterClaim(log: PartitionLog): void {
+    this.#roles.leadAfterClaim(log)
+  }
+
+  leadAfterTruncation(log: PartitionLog): Promise<void> {
+    return this.#roles.leadAfterTruncation(log)
+  }
+
+  /** Tiering is off, and the tier is empty. */
+  endTiering(log: PartitionLog): void {
+    log.tier = null
+    this.#tiered.delete(log)
+  }
+
+  topicCreated(topic: TopicImage): void {
+    const { routes, names, topicIds } = this.#options
+    routes.addTopic(topic)
+    names.add(topic.name)
+    topicIds.add(topic.topicId)
+  }
+
+  partitionAdded(topic: TopicImage, partition: number): void {
+    this.#options.routes.addPartition(topic, partition)
+  }
+
+  /** Opens the log of a partition that sleeps or has no records. Returns null if it is not on this shard, or is still being removed. */
+  openNew(route: PartitionRoute): PartitionLog | null {
+    if (route.shard !== this.#options.shardIndex || route.placement === 'elsewhere') return null
+    return this.#removals.isBusy(this.identityOf(route)) ? null : this.#openWithoutFiles(route)
+  }
+
+  #openWithoutFiles(route: PartitionRoute): PartitionLog {
+    const log = this.open(route, emptyLogAt(this.identityOf(route), 0), 0)
+    // The log may be direct at once: recovery walks a log without a row, and the journal has none of its batches. A sleeping log has a
+    // row, but it wakes before its topic's settings change, so it does not want to be direct.
+    if (log.wantsDirect) log.goDirect()
+    // This epoch needs no checkpoint row: after a restart it begins at the log end too.
+    if (this.leads(route)) log.leaderEpochs.assign(log.partition.leaderEpoch, log.endOffset)
+    this.#roles.awaitsTier(log, route.topic.image.partitions[route.partition]!)
+    return log
+  }
+
+  wakeAll(): void {
+    this.#wake(this.#options.sleeping.routes())
+  }
+
+  #wake(routes: Iterable<PartitionRoute> = []): void {
+    for (const route of routes) if (this.#options.sleeping.has(route)) this.#openWithoutFiles(route)
+  }
+
+  /** Returns the partition's route if its log may sleep, else null. The log must not be open, and no other broker may copy it. */
+  sleeperOf(topicId: Uuid, partition: number): PartitionRoute | null {
+    const { routes, hasFollowers } = this.#options
+    const route = routes.topicById(topicId)?.partitions[partition]
+    if (hasFollowers || !this.#isLocal(route) || route.log !== null || !this.leads(route)) return null
+    const config = this.configOf(route.topic.image.name)
+    return maySleep(route, config) ? route : null
+  }
+
+  /** Records where the current epoch begins in each log that this broker leads. It runs after recovery, before the first checkpoint. */
+  beginEpochs(): void {
+    for (const log of this.#logs) this.#beginEpoch(log)
+  }
+
+  partitionChanged(topic: TopicImage, partition: number): void {
+    const { routes, nodeId } = this.#options
+    const image = topic.partitions[partition]!
+    const wasElsewhere = routes.topicById(topic.topicId)?.partitions[partition]?.placement === 'elsewhere'
+    const route = routes.changePartition(topic, partition)
+    // A new partition, for which this node has now chosen a directory, may be led here at once.
+    if (wasElsewhere && this.#isLocal(route) && image.leader !== nodeId) this.#removals.prepare(this.identityOf(route))
+    if (route !== undefined && !(this.#isLocal(route) && image.leader === nodeId)) this.#wake([route])
+    if (!route?.log) return
+    const { log } = route
+    if (route.placement === 'elsewhere') {
+      this.#drop(route, ErrorCode.NotLeaderOrFollower)
+      this.removeLeaving()
+      return
+    }
+    if (route.placement === 'offline') {
+      log.close(ErrorCode.KafkaStorageError)
+      return
+    }
+    this.#roles.onPartitionChanged(log, image)
+  }
+
+  topicDeleted(topic: TopicImage): void {
+    const { routes, names, topicIds } = this.#options
+    this.#wake(routes.topicById(topic.topicId)?.partitions)
+    names.remove(topic.name)
+    topicIds.remove(topic.topicId)
+    this.#configs.delete(topic.name)
+    for (const route of routes.removeTopic(topic)) this.#drop(route, ErrorCode.UnknownTopicOrPartition)
+    // The name may be another topic's by now.
+    if (routes.topicByName(topic.name) !== undefined) names.add(topic.name)
+    this.removeLeaving()
+  }
+
+  hiddenConfigChanged(name: string): void {
+    const topic = mirroredTopicOf(this.#options.image, name)
+    if (topic !== undefined) this.#configure(topic.name)
+  }
+
+  configsChanged(resourceType: number, resourceName: string): void {
+    if (resourceType === RESOURCE_TOPIC) this.#configure(resourceName)
+    else if (resourceType === RESOURCE_BROKER && (resourceName === '' || resourceName === `${this.#options.nodeId}`)) {
+      this.#defaults = null
+      for (const { name } of this.#options.image.topics.all()) this.#configure(name)
+    }
+  }
+
+  /**
+   * Opens the log of a partition that the journal has batches of. Null if the partition does not live here. `highWatermark` comes
+   * from the log's row in the checkpoint.
+   */
+  openForReplay(topicId: Uuid, partition: number, highWatermark: number): PartitionLog | null {
+    const route = this.#options.routes.topicById(topicId)?.partitions[partition]
+    if (route === undefined) this.#noteUnknown(topicId, partition)
+    if (!this.#isLocal(route)) return null
+    return route.log ?? this.open(route, emptyLogAt(this.identityOf(route), 0), highWatermark)
+  }
+
+  /** Closes all logs with KAFKA_STORAGE_ERROR, because the log directory has failed. */
+  loseDirectory(): void {
+    this.#isLost = true
+    this.wakeAll()
+    for (const log of this.#logs) log.close(ErrorCode.KafkaStorageError)
+  }
+
+  /** Returns the partitions of this shard that are online. */
+  localRoutes(): PartitionRoute[] {
+    const found: PartitionRoute[] = []
+    for (const topic of this.#options.routes.topics()) {
+      for (const route of topic.partitions) if (this.#isLocal(route)) found.push(route)
+    }
+    return found
+  }
+
+  /** Whether the partition is on this shard, and online. */
+  isLocal(topicId: string, partition: number): boolean {
+    const route = this.#options.routes.topicById(topicId)?.partitions[partition]
+    if (route === undefined) this.#noteUnknown(topicId, partition)
+    return this.#isLocal(route)
+  }
+
+  /** Returns and forgets the partitions that recovery has found and metadata does not have. */
+  takeUnknown(): UnknownPartition[] {
+    const unknown = [...this.#unknown].flatMap(([topicId, partitions]) =>
+      Array.from(partitions, (partition) => ({ topicId, partition })),
+    )
+    this.#unknown.clear()
+    return unknown
+  }
+
+  /** Every replica in the ISR is known to have had the records before `highWatermark`. */
+  open(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
+    const { image, idWords } = route.topic
+    const { rolls, rows, sleeping } = this.#options
+    const log = new PartitionLog(this.identityOf(route), idWords, this.configOf(image.name), state, rolls, rows)
+    this.#roles.onOpened(log, image.partitions[route.partition]!, highWatermark)
+    route.log = log
+    this.#logs.add(log)
+    this.#classify(log)
+    sleeping.wake(route, log)
+    if (log.damage !== null) this.#options.onDamaged(log)
+    if (this.#isLost || route.placement === 'offline') log.close(ErrorCode.KafkaStorageError)
+    return log
+  }
+
+  /** Closes a log that another shard has taken over. Its files stay where they are. */
+  handOver(route: PartitionRoute, shard: number): void {
+    const log = route.log!
+    const { routes, directories } = this.#options
+    route.log = null
+    // The route changes before `close` wakes the readers, which look up the new shard there.
+    routes.move(route, shard)
+    this.#logs.delete(log)
+    this.#compacted.delete(log)
+    this.#held.delete(log)
+    this.#tiered.delete(log)
+    directories.forget(log.identity)
+    log.close(ErrorCode.NotLeaderOrFollower)
+  }
+
+  /** Opens the log of a partition that another shard had. */
+  take(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
+    const { routes, shardIndex } = this.#options
+    // Nothing may run between these two calls: a request for the partition would open an empty log.
+    routes.move(route, shardIndex)
+    const log = this.open(route, state, highWatermark)
+    log.beforeRowChange()
+    return log
+  }
+
+  identityOf(route: PartitionRoute): LogIdentity {
+    const { name, topicId } = route.topic.image
+    const directory = this.#options.directories.pathOf(name, route.partition)
+    return { topic: name, topicId, partition: route.partition, directory }
+  }
+
+  /** Internal topics are durable and have no retention hold and no tier, whatever the defaults are. */
+  configOf(topic: string): TopicSettings {
+    let config = this.#configs.get(topic)
+    if (config === undefined) {
+      const overrides = this.#options.image.configs.ofTopic(topic)
+      this.#defaults ??= topicSettings(undefined, this.server)
+      config = overrides === undefined ? this.#defaults : topicSettings(overrides, this.server)
+      if (isInternalTopic(topic)) {
+        config = {
+          ...config,
+          durable: true,
+          tiering: this.#defaults.tiering,
+          retentionHold: { ...config.retentionHold, groups: [] },
+        }
+      }
+      const mirror = mirrorStateOf(this.#options.image, topic)
+      if (mirror !== null) config = { ...config, mirror, ...(isReadOnly(mirror) && NO_RETENTION) }
+      if (this.#options.routes.topicByName(topic) !== undefined) this.#configs.set(topic, config)
+    }
+    return config
+  }
+
+  /** Continues the removal of dropped logs. It runs when the journal opens, and after each journal write. */
+  removeLeaving(): void {
+    this.#removals.run()
+  }
+
+  /** Removes the segments before the log start offset, and their files. A file that is being read stays open. */
+  async removeObsolete(log: PartitionLog): Promise<void> {
+    const { disk, drainer, files, fileChanges } = this.#options
+    if (!log.hasObsolete) return fileChanges.whenIdle(log)
+    await fileChanges.run(log, async () => {
+      // The files belong to another shard by now, or are removed with the partition.
+      if (log.isClosed) return
+      for (const segment of log.takeObsolete()) {
+        await drainer.leave(segment)
+        await files.forget(segment)
+        await removeSegmentFiles(disk, log.identity.directory, segment.baseOffset)
+      }
+    })
+  }
+
+  /** Applies the topic's current settings to its logs. */
+  #configure(name: string): void {
+    const topic = this.#options.routes.topicByName(name)
+    this.#wake(topic?.partitions)
+    this.#configs.delete(name)
+    const config = this.configOf(name)
+    for (const { log, partition } of topic?.partitions ?? []) {
+      if (log === null) continue
+      // The log's checkpoint row says how it is recovered.
+      if (log.config.durable !== config.durable) log.beforeRowChange()
+      log.configure(config)
+      this.#classify(log)
+      // min.insync.replicas may have changed.
+      if (log.partition.isLeader) this.#roles.updateIsr(log, topic!.image.partitions[partition]!)
+      this.#options.reroute(log)
+    }
+  }
+
+  /** Drops a partition that has left this broker: waiting requests get the error, and its files are removed. */
+  #drop(route: PartitionRoute, error: ErrorCode): void {
+    const { log } = route
+    route.log = null
+    if (log === null) return
+    this.#logs.delete(log)
+    // Files on a failed disk are left there.
+    if (log.closedError === ErrorCode.KafkaStorageError) return
+    log.close(error)
+    this.#compacted.delete(log)
+    this.#held.delete(log)
+    this.#tiered.delete(log)
+    this.#removals.add(log)
+  }
+
+  #beginEpoch(log: PartitionLog): void {
+    const { topicId, partition } = log.identity
+    const route = this.#options.routes.topicById(topicId)!.partitions[partition]!
+    if (this.leads(route) && !this.#roles.awaitsTier(log, route.topic.image.partitions[partition]!)) log.beginEpoch()
+  }
+
+  isOnlyReplica({ identity }: PartitionLog): boolean {
+    const { routes, hasFollowers } = this.#options
+    return (
+      !hasFollowers || routes.topicById(identity.topicId)!.image.partitions[identity.partition]!.replicas.length === 1
+    )
+  }
+
+  /** Whether this broker is the partition's leader according to metadata. */
+  leads({ topic, partition }: PartitionRoute): boolean {
+    return topic.image.partitions[partition]!.leader === this.#options.nodeId
+  }
+
+  #isLocal(route: PartitionRoute | undefined): route is PartitionRoute {
+    return route !== undefined && route.shard === this.#options.shardIndex && route.placement === 'here'
+  }
+
+  #noteUnknown(topicId: Uuid, partition: number): void {
+    const partitions = this.#unknown.get(topicId)
+    if (partitions === undefined) this.#unknown.set(topicId, new Set([partition]))
+    else partitions.add(partition)
+  }
+
+  /** Puts the log into the sets of logs that its topic's settings call for. */
+  #classify(log: PartitionLog): void {
+    if (log.config.cleanupPolicy.compact) this.#compacted.add(log)
+    else this.#compacted.delete(log)
+    if (log.config.tiering.isOn && this.#options.settings.tier !== null) log.tier ??= new TierState(null)
+    if (log.tier !== null) {
+      this.#tiered.add(log)
+      this.#options.onTiered()
+    }
+    const isHeld = log.config.retentionHold.groups.length > 0
+    log.holdForGroups(isHeld)
+    if (isHeld) this.#held.add(log)
+    else this.#held.delete(log)
+  }
+}

@@ -1,0 +1,128 @@
+// Removes the files of partitions that were deleted, or reassigned to other brokers.
+//
+// Owner: the shard. A reassigned replica may come back at any time. It then starts empty, so nothing of the old one may
+// survive:
+//
+//   1. A journal entry truncates the log fully. Older checkpoint rows and batches do not count from then on.
+//   2. The directory is removed, durably.
+//   3. A checkpoint follows that covers the entry. Until then recovery would drop any segment of the new log, so it
+//      cannot be opened.
+import type { Disk } from '../../../base/lib/env.ts'
+import { dirname } from '../../../base/lib/paths.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
+import type { LogIdentity } from '../../log/identity.ts'
+import type { PartitionLog } from '../../log/partition-log.ts'
+import { removeSegmentFiles, type SegmentFiles } from '../../log/segment/segment-files.ts'
+import type { FileChanges } from '../disk/file-changes.ts'
+import type { LogDirectories } from '../disk/log-directories.ts'
+import type { OffsetChange } from '../disk/offset-checkpoint.ts'
+import type { DirectWrites } from '../write/direct-writes.ts'
+import type { Drainer } from '../write/drainer.ts'
+
+export interface LogRemovalsOptions {
+  disk: Disk
+  directories: LogDirectories
+  files: SegmentFiles
+  drainer: Drainer
+  directWrites: DirectWrites
+  fileChanges: FileChanges
+  storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
+  storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
+  /** Called for a log that is closed for deletion. Resolves when others have released its files. */
+  onLeaving: (log: PartitionLog) => Promise<void>
+  /** Whether recovery is over and the journal is open. */
+  isOpen: () => boolean
+  /** Resolves when a durable journal entry has voided everything that is on disk for the log. */
+  forget: (log: PartitionLog) => Promise<void>
+  /** Resolves when a checkpoint is durable that began after this call. */
+  checkpoint: () => Promise<void>
+  hasTopic: (topicId: Uuid) => boolean
+  isHere: (partition: LogIdentity) => boolean
+  onFailure: (error: Error) => void
+}
+
+export class LogRemovals {
+  readonly #options: LogRemovalsOptions
+  /** Closed logs with batches that the journal still reads. */
+  readonly #waiting = new Set<PartitionLog>()
+  /** The partitions whose directories are being removed or made, by path. */
+  readonly #busy = new Map<string, Uuid>()
+
+  constructor(options: LogRemovalsOptions) {
+    this.#options = options
+  }
+
+  /** Whether the partition's log has to wait before it is opened. */
+  isBusy({ directory, topicId }: LogIdentity): boolean {
+    return this.#busy.get(directory) === topicId
+  }
+
+  /** Queues a closed log. `run` removes its files. */
+  add(log: PartitionLog): void {
+    this.#options.directories.leave(log.identity)
+    this.#busy.set(log.identity.directory, log.identity.topicId)
+    this.#waiting.add(log)
+  }
+
+  /** Removes the closed logs whose batches the journal has finished with. Called after each journal write. */
+  run(): void {
+    const { isOpen, onFailure } = this.#options
+    // Until the journal is open, recovery still depends on the last run's files.
+    if (this.#waiting.size === 0 || !isOpen()) return
+    for (const log of this.#waiting) {
+      if (log.durableOffset < log.journaledOffset) continue
+      this.#waiting.delete(log)
+      this.#remove(log).catch(onFailure)
+    }
+  }
+
+  /**
+   * Prepares for a replica that is assigned to this node, where an earlier one may have been set aside as a stray. The
+   * next start would move the stray back if its place were empty. So the new replica gets its directory before its
+   * first record.
+   */
+  prepare(identity: LogIdentity): void {
+    if (this.isBusy(identity)) return
+    this.#busy.set(identity.directory, identity.topicId)
+    this.#makeRoom(identity).catch(this.#options.onFailure)
+  }
+
+  async #remove(log: PartitionLog): Promise<void> {
+    const { disk, drainer, directWrites, files, directories, fileChanges } = this.#options
+    const { onLeaving, storeLogStarts, storeCleanOffsets, hasTopic, forget, checkpoint } = this.#options
+    await onLeaving(log)
+    await directWrites.whenIdle(log)
+    const mayReturn = hasTopic(log.identity.topicId)
+    if (mayReturn) {
+      // A file change in flight may write journal entries too.
+      await fileChanges.whenIdle(log)
+      await forget(log)
+    }
+    await drainer.discard(log)
+    // Once the log is gone, its directory may belong to another topic.
+    await fileChanges.whenIdle(log)
+    for (const segment of log.segments) await files.forget(segment)
+    const { topic, partition, directory } = log.identity
+    const isStored = log.checkpoint.logStart > 0 || log.cleanOffset > 0
+    // On a full disk the writes below wait for space, which removing these files may free.
+    if (isStored) for (const { baseOffset } of log.segments) await removeSegmentFiles(disk, directory, baseOffset)
+    // This comes before the directory is removed, because the directory's topic id tells which topic a stored offset
+    // belongs to.
+    if (log.checkpoint.logStart > 0) await storeLogStarts([{ topic, partition, offset: null }])
+    if (log.cleanOffset > 0) await storeCleanOffsets([{ topic, partition, offset: null }])
+    await directories.remove(log.identity)
+    if (mayReturn) {
+      // After the checkpoint, recovery would trust a directory that a power cut has brought back.
+      await disk.syncDirectory(dirname(directory))
+      await checkpoint()
+    }
+    await this.#makeRoom(log.identity)
+  }
+
+  /** Allows the log to be opened again. If the replica is assigned here, its directory is created first. */
+  async #makeRoom(identity: LogIdentity): Promise<void> {
+    const { directories, isHere } = this.#options
+    if (isHere(identity)) await directories.ensure(identity)
+    if (this.isBusy(identity)) this.#busy.delete(identity.directory)
+  }
+}

@@ -1,0 +1,113 @@
+// How `produce` parses its input: as lines, and as JSON records.
+import { describe, expect, test } from 'vitest'
+import { JsonReader } from '../../../../src/apps/cli/records/json-reader.ts'
+import { Lines } from '../../../../src/apps/cli/records/lines.ts'
+import { recordFromJson } from '../../../../src/apps/cli/records/record-json.ts'
+import { seededFractions } from '../../../kit/random.ts'
+
+describe('lines', () => {
+  const linesOf = (input: string | Buffer, isRaw = false) => {
+    const lines = new Lines(isRaw)
+    const bytes = typeof input === 'string' ? Buffer.from(input, 'latin1') : input
+    return [...lines.take(bytes), ...lines.end()].map((line) => line.toString('latin1'))
+  }
+
+  test.each([
+    ['\x08\x00\n', ['\x08\x00']],
+    ['\x08\x00\n\x00\x01\n', ['\x08\x00', '\x00\x01']],
+    ['\x08\x0d\n', ['\x08\x0d']],
+    ['A\x00\nB', ['A\x00', 'B']],
+    ['\xef\xbb\xbf a \r\n\r\ncaf\xe9\r\nb\rc\r', [' a ', '', 'caf\xe9', 'b\rc']],
+    ['\xef\xbb\xbf', []],
+  ])('%j has the lines %j', (input, lines) => expect(linesOf(input)).toEqual(lines))
+
+  test.each(['\ufeffa\n', 'a\nb\n', '\nb\n', 'цена 5 €\r\n', 'no line feed'])('%j in UTF-16 is rejected', (text) => {
+    const bytes = Buffer.from(text, 'utf16le')
+    expect(() => linesOf(bytes)).toThrow('the text is UTF-16')
+    expect(() => linesOf(bytes.swap16())).toThrow('the text is UTF-16')
+  })
+
+  test('other text that line feeds cannot split is rejected', () => {
+    expect(() => linesOf('a\rb\r')).toThrow('the lines end with CR alone')
+    expect(() => linesOf('\xff\xfe\0\0a\0\0\0\n\0\0\0')).toThrow('the text is UTF-32')
+  })
+
+  test('raw lines keep every byte', () => {
+    for (const line of ['\xef\xbb\xbfa\r', '\xff\xfea\0', 'a\rb'])
+      expect(linesOf(`${line}\n${line}`, true)).toEqual([line, line])
+  })
+})
+
+describe('JSON', () => {
+  const read = (line: string) => recordFromJson(Buffer.from(line))
+
+  test.each([
+    '{"id":12345678901234567890, "id":1.10,"2":-0,"1":1E400}',
+    '[ "\\u00e9", "\\ud800", "é" ]',
+    '9007199254740993',
+    'false',
+    '{"base64":"QQ==","name":"a file"}',
+    '{"name":"a file","base64":"QQ=="}',
+    '{"file":{"base64":"QQ=="}}',
+  ])('the value %s is stored as it was written', (json) => {
+    const { key, value } = read(`{"key": ${json} ,"value":${json}}`)!
+    expect([`${key}`, `${value}`]).toEqual([json, json])
+  })
+
+  test('text and base64 give their bytes', () => {
+    const record = read('\ufeff {"key":{"base64":"/w"},"value":"é\\ud83d\\ude00\\n","headers":[{"key":"a"}]}\t')
+    expect(record).toMatchObject({
+      key: Buffer.of(0xff),
+      value: Buffer.from('é😀\n'),
+      headers: [{ key: 'a', value: null }],
+    })
+  })
+
+  test('a blank line is skipped', () => expect(['', ' \t\r'].map(read)).toEqual([null, null]))
+
+  test.each([
+    ['{"value":"a","value":"b"}', "a record has 'value' twice"],
+    ['{"Value":"a"}', "'Value' is not a field of a record"],
+    ['{"value":"a","headers":[{"key":"a","vlaue":"b"}]}', "'vlaue' is not a field of a header"],
+    ['{"value":"a","headers":[{"key":{"base64":"/w=="}}]}', "a header's 'key' is not a string"],
+    ['{"value":"\\ud800"}', 'half of a surrogate pair'],
+    ['{"value":{"base64":"QUJDR"}}', 'is truncated'],
+    ['{"value":{"base64":"QU JD"}}', 'not valid base64'],
+    ['{"value":"a","timestamp":9007199254740993}', "'timestamp' is not a number"],
+    ['{"value":"a","partition":"1"}', "'partition' is not a partition number"],
+    ['{"value":"a"}{"value":"b"}', 'the end of the line is expected at byte 14'],
+    ['{"value":"a', `'"' is expected before the line ends`],
+    ['[{"value":"a"}]', 'it is not a JSON object'],
+  ])('%s is rejected', (line, message) => expect(() => read(line)).toThrow(message))
+
+  test('other encodings and deep nesting are rejected', () => {
+    expect(() => recordFromJson(Buffer.from('{"value":"caf\xe9"}', 'latin1'))).toThrow('it is not UTF-8')
+    expect(read(`{"value":${'['.repeat(999)}${']'.repeat(999)}}`)!.value).toHaveLength(1998)
+    expect(() => read(`{"value":${'['.repeat(1e6)}`)).toThrow('nested more than 1000 levels deep')
+  })
+
+  test('the reader accepts exactly the texts that JSON.parse accepts', () => {
+    const seed = Date.now() % 1_000_000
+    const random = seededFractions(seed)
+    const below = (count: number) => Math.floor(random() * count)
+    const sample = '{"a":[1,-0.5e+3,true,null,{}],"b\\\\":"\\u00e9\\"", "c":[[]]}'
+    const characters = '{}[]",:\\ \t0-.eu'
+    const succeeds = (parse: () => void) => {
+      try {
+        parse()
+        return true
+      } catch {
+        return false
+      }
+    }
+    for (let i = 0; i < 3000; i++) {
+      const at = below(sample.length)
+      const text = sample.slice(0, at) + characters.charAt(below(characters.length + 2)) + sample.slice(at + below(3))
+      const reader = new JsonReader(Buffer.from(text))
+      expect(
+        succeeds(() => reader.raw() && reader.end()),
+        `${text} (seed ${seed})`,
+      ).toBe(succeeds(() => JSON.parse(text)))
+    }
+  })
+})

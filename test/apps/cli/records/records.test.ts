@@ -1,0 +1,263 @@
+// `millrace produce` and `millrace consume` against brokers in memory.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Client } from '../../../kit/client.ts'
+import { endTransaction, initProducer, whenComplete, write } from '../../../kit/transaction-client.ts'
+import { millrace as run, type Session } from '../millrace.ts'
+import { feeding, following } from './running.ts'
+
+type Package = typeof import('../../../../src/index.ts')
+const { Broker } = (await import(new URL('../../../../dist/esm/index.js', import.meta.url).href)) as Package
+let broker: Awaited<ReturnType<typeof Broker.start>>
+
+beforeAll(async () => {
+  broker = await Broker.start({ memory: true, settings: { 'group.initial.rebalance.delay.ms': 0 } })
+})
+afterAll(() => broker.close())
+
+const millrace = (line: string, session?: Session) => run(line, broker.bootstrap, session)
+
+test('lines become records of a new topic, and come back in order', async () => {
+  const input = ['one\ntw', 'o\n\nfour, with ümlaut']
+  expect(await millrace('produce numbers', { input })).toEqual(['exit 0', 'numbers: 4 records written'])
+  expect(await millrace('consume numbers --from beginning --count 2')).toEqual(['exit 0', 'one', 'two'])
+  const all = await millrace('consume numbers --until-end --show offset')
+  expect(all.map((line) => Buffer.from(line, 'latin1').toString())).toEqual([
+    ...['exit 0', '0\tone', '1\ttwo', '2\t', '3\tfour, with ümlaut'],
+  ])
+  expect(await millrace('consume numbers --from -1 --count 1 --show partition,offset')).toEqual([
+    ...['exit 0', '0\t3\tfour, with Ã¼mlaut'],
+  ])
+})
+
+test('a byte order mark and CRLF are stripped, other bytes are kept, and UTF-16 is rejected', async () => {
+  const input = [Buffer.concat([Buffer.from([0xef, 0xbb, 0xbf]), Buffer.from('a\r\nb\r\n'), Buffer.from([0xe9, 0x0a])])]
+  expect(await millrace('produce saved', { input })).toEqual(['exit 0', 'saved: 3 records written'])
+  expect(await millrace('consume saved --until-end')).toEqual(['exit 0', 'a', 'b', '\xe9'])
+  expect(await millrace('consume saved --until-end', { isShown: true })).toEqual(['exit 0', 'a', 'b', '\\xe9'])
+  for (const text of ['\ufeffa\n', 'no mark\r\n']) {
+    expect(await millrace('produce saved', { input: [Buffer.from(text, 'utf16le')] })).toEqual([
+      ...['exit 1', 'saved: 0 records written', '! millrace: the text is UTF-16: save it as UTF-8'],
+    ])
+  }
+})
+
+test('control characters in records are escaped on a terminal', async () => {
+  await millrace('produce traps', { input: ['\x1b[2Jgone\tback\n'] })
+  expect(await millrace('consume traps --until-end', { isShown: true })).toEqual(['exit 0', '\\x1b[2Jgone\\x09back'])
+  expect(await millrace('consume traps --until-end')).toEqual(['exit 0', '\x1b[2Jgone\tback'])
+})
+
+test('keys decide the partition, as with Kafka, and a line without one is rejected after those before it', async () => {
+  await millrace('topic create orders --partitions 3')
+  const input = ['a:1\nb:2\na:3\nnothing\nc:4\n']
+  expect(await millrace('produce orders --key-separator :', { input })).toEqual([
+    ...['exit 1', 'orders: 3 records written', "! millrace: line 4: it has no ':' after a key"],
+  ])
+  const [exit, ...records] = await millrace('consume orders --until-end --show partition,key')
+  expect(exit).toBe('exit 0')
+  expect(records.sort()).toEqual(['1\ta\t1', '1\ta\t3', '2\tb\t2'])
+  expect(await millrace('produce orders --partition 7', { input: ['x\n'] })).toEqual([
+    'exit 1',
+    'orders: 0 records written',
+    '! millrace: line 1: orders has no partition 7 (UNKNOWN_TOPIC_OR_PARTITION)',
+  ])
+})
+
+test('the spellings of the Kafka console tools are accepted', async () => {
+  expect(await millrace('produce tabs --key-separator \\t', { input: ['a\t1\n \nb\t2\n\n'] })).toEqual([
+    ...['exit 0', 'tabs: 2 records written'],
+  ])
+  expect(await millrace('consume tabs --from-beginning --max-messages 1 --show key')).toEqual(['exit 0', 'a\t1'])
+})
+
+test('a topic is copied by JSON, whatever its records hold', async () => {
+  const odd = {
+    key: { base64: '/w==' },
+    value: null,
+    headers: [{ key: 'trace', value: '7' }],
+    timestamp: 1000,
+    partition: 0,
+  }
+  const input = [`${JSON.stringify(odd)}\n{"key":"k","value":"text"}\n`]
+  expect(await millrace('produce source --json', { input })).toEqual(['exit 0', 'source: 2 records written'])
+  const [, ...lines] = await millrace('consume source --until-end --json')
+  expect(JSON.parse(lines[0]!)).toEqual({ topic: 'source', offset: 0, ...odd })
+  await millrace('produce copy --json', { input: [lines.join('\n')] })
+  const [, ...copied] = await millrace('consume copy --until-end --json')
+  expect(copied.map((line) => ({ ...JSON.parse(line), topic: 'source' }))).toEqual(
+    lines.map((line) => JSON.parse(line)),
+  )
+  expect(await millrace('produce copy --json', { input: ['{"key":"k"}\n'] })).toEqual([
+    ...['exit 1', 'copy: 0 records written', "! millrace: line 1: it has no 'value'; use null for a tombstone"],
+  ])
+})
+
+test('a consumer prints new records until Ctrl-C', async () => {
+  await millrace('topic create news')
+  const consumer = following('consume news --from 0', broker.bootstrap)
+  for (const line of ['first', 'second']) {
+    await millrace('produce news', { input: [`${line}\n`] })
+    await consumer.sees(line)
+  }
+  expect(await consumer.interrupt()).toEqual(['exit 0', 'first', 'second'])
+})
+
+test('a group resumes at its committed offsets in every partition', async () => {
+  await millrace('topic create work --partitions 2')
+  await millrace('produce work --partition 0', { input: ['a\nb\n'] })
+  await millrace('produce work --partition 1', { input: ['c\nd\n'] })
+  const [, ...first] = await millrace('consume work --group crew --count 3')
+  const [, ...rest] = await millrace('consume work --group crew --until-end')
+  expect([...first, ...rest].sort()).toEqual(['a', 'b', 'c', 'd'])
+  expect(await millrace('consume work --group crew --until-end')).toEqual(['exit 0'])
+  expect((await millrace('group describe crew'))[2]).toMatch(/^crew +work +0 +2 +2 +0/)
+})
+
+test('a missing partition, topic or broker, and a record that is too large, are reported', async () => {
+  expect(await millrace('consume numbers:0,7')).toEqual(['exit 1', '! millrace: numbers has no partition 7'])
+  expect((await millrace('produce long', { input: ['x'.repeat(2_000_000)] })).at(-1)).toMatch(
+    /^! millrace: long rejects a record of 2\d{6} bytes: it exceeds max.message.bytes \(MESSAGE_TOO_LARGE\)$/,
+  )
+  expect(await millrace('consume nothing --until-end')).toEqual([
+    ...['exit 1', '! millrace: there is no topic nothing (UNKNOWN_TOPIC_OR_PARTITION)'],
+  ])
+  expect(await run('produce numbers', '127.0.0.1:1')).toEqual([
+    ...['exit 1', '! millrace: cannot connect to 127.0.0.1:1: connection refused'],
+  ])
+})
+
+test('only committed records are read unless read_uncommitted is set, and a group commits past the markers', async () => {
+  await millrace('topic create payments')
+  const client = await Client.connect(broker.port)
+  const begin = async (value: string) => {
+    const producer = await initProducer(client, 'till')
+    await write(client, producer, 'payments', [[0, value]])
+    return producer
+  }
+  for (const value of ['paid', 'aborted', 'paid too']) {
+    await endTransaction(client, await begin(value), value !== 'aborted')
+    await whenComplete(client, 'till')
+  }
+  await begin('open')
+  client.close()
+  const committed = [
+    'exit 0',
+    'paid',
+    'paid too',
+    '! millrace: payments-0: a transaction is open: reading ends before it, at offset 6',
+  ]
+  expect(await millrace('consume payments --until-end')).toEqual(committed)
+  expect(await millrace('consume payments --until-end --group tills')).toEqual(committed)
+  expect((await millrace('group describe tills'))[2]).toMatch(/^tills +payments +0 +6 /)
+  expect(await millrace('consume payments --until-end --isolation-level read_uncommitted')).toEqual([
+    ...['exit 0', 'paid', 'aborted', 'paid too', 'open'],
+  ])
+})
+
+test("with LogAppendTime a record has the broker's time, and headers are text", async () => {
+  await millrace('topic create stamped --config message.timestamp.type=LogAppendTime')
+  const beforeMs = Date.now()
+  await millrace('produce stamped --json -H trace=abc -H tries=7', { input: ['{"value":"a","timestamp":1000}\n'] })
+  const [time, headers] = (await millrace('consume stamped --until-end --show time,headers'))[1]!.split('\t')
+  expect(Date.parse(time!)).toBeGreaterThanOrEqual(beforeMs)
+  expect(headers).toBe('trace=abc,tries=7')
+})
+
+test('an offset past the end is waited for', async () => {
+  await millrace('topic create short --partitions 2')
+  await millrace('produce short --partition 0', { input: ['a\nb\nc\n'] })
+  expect(await millrace('consume short --from 2 --until-end')).toEqual([
+    ...['exit 0', 'c', '! millrace: short-1: it ends at offset 0: there is no offset 2'],
+  ])
+  const consumer = following('consume short --from 2 --count 2', broker.bootstrap)
+  await consumer.sees('c')
+  await millrace('produce short --partition 1', { input: ['d\ne\nf\n'] })
+  expect(await consumer.ended).toEqual([
+    'exit 0',
+    'c',
+    'f',
+    '! millrace: short-1: it ends at offset 0: waiting for offset 2',
+  ])
+})
+
+test.concurrent('a partition that is added is read from its beginning, alone and in a group', async () => {
+  await millrace('produce growing', { input: ['old\nlast\n'] })
+  const consumers = ['', ' --group growers'].map((how) =>
+    following(`consume growing --from -1 --count 3${how}`, broker.bootstrap),
+  )
+  await Promise.all(consumers.map((each) => each.sees('last')))
+  await millrace('topic alter growing --partitions 2')
+  await millrace('produce growing --partition 1', { input: ['a\nb\n'] })
+  for (const { ended } of consumers) expect(await ended).toEqual(['exit 0', 'last', 'a', 'b'])
+})
+
+test.concurrent('a topic is deleted and created again: its consumer fails, and its producer continues', async () => {
+  await millrace('topic create reborn')
+  const producer = feeding('produce reborn', broker.bootstrap)
+  const consumer = following('consume reborn --from beginning', broker.bootstrap)
+  producer.write('old\n')
+  await consumer.sees('old')
+  await millrace('topic delete reborn')
+  await millrace('topic create reborn')
+  expect((await consumer.ended).at(-1)).toBe('! millrace: reborn was deleted and created again')
+  producer.write('new\n')
+  expect(await producer.end()).toContain('reborn: 2 records written')
+  expect(await millrace('consume reborn --until-end')).toEqual(['exit 0', 'new'])
+})
+
+test.concurrent.each(['is closed', 'is full at Ctrl-C'])(
+  'a member whose pipe %s leaves, and commits nothing unwritten',
+  async (how) => {
+    const name = how.replaceAll(' ', '-')
+    await millrace(`produce ${name}`, { input: [`${'x'.repeat(500_000)}\n`] })
+    const program = fileURLToPath(new URL('../../../../dist/cli/millrace.js', import.meta.url))
+    const child = spawn(process.execPath, [program, 'consume', name, '--group', name, '-b', broker.bootstrap])
+    await once(child.stdout, 'readable')
+    if (how === 'is closed') child.stdout.destroy()
+    else child.kill('SIGINT')
+    expect(await once(child, 'exit')).toEqual([0, null])
+    expect((await millrace('group list')).find((line) => line.startsWith(name))).toContain('Empty')
+    expect((await millrace(`consume ${name} --group ${name} --until-end`))[1]).toHaveLength(500_000)
+  },
+)
+
+test('short runs without keys spread over the partitions', async () => {
+  await millrace('topic create jobs --partitions 8')
+  // The chance that all go to one partition is one in eight billion.
+  for (let run = 0; run < 12; run++) await millrace('produce jobs', { input: ['job\n'] })
+  const [, ...records] = await millrace('consume jobs --until-end --show partition')
+  expect(records).toHaveLength(12)
+  expect(new Set(records).size).toBeGreaterThan(1)
+})
+
+test('a copy into fewer partitions is complete, and blank lines count only for line numbers', async () => {
+  const copied = [0, 2, 2].map((partition, offset) =>
+    JSON.stringify({ topic: 'wide', partition, offset, value: { offset } }),
+  )
+  expect(
+    await millrace('produce narrow --json', { input: [`${copied.join('\n\n')}\n{"partition":2,"value":1}`] }),
+  ).toEqual([
+    'exit 1',
+    '! millrace: narrow has no partition 2: copies go to their partition modulo 1',
+    'narrow: 3 records written',
+    '! millrace: line 6: narrow has no partition 2 (UNKNOWN_TOPIC_OR_PARTITION)',
+  ])
+  expect(await millrace('consume narrow --until-end')).toEqual([
+    'exit 0',
+    '{"offset":0}',
+    '{"offset":1}',
+    '{"offset":2}',
+  ])
+})
+
+test('a producer waits a moment for a topic that is reported as unknown, as Apache Kafka does while it creates one', async () => {
+  const strict = await Broker.start({ memory: true, settings: { 'auto.create.topics.enable': false } })
+  const produced = run('produce late', strict.bootstrap, { input: ['a\n'] })
+  expect(await run('consume late', strict.bootstrap)).toContain('exit 1')
+  await run('topic create late', strict.bootstrap)
+  expect(await produced).toEqual(['exit 0', 'late: 1 records written'])
+  await strict.close()
+})

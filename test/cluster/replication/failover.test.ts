@@ -1,0 +1,130 @@
+// How clients and followers see this broker become the leader, and lose the leadership.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { OFFSETS_TOPIC } from '../../../src/base/model/ids.ts'
+import { DURABLE, EARLIEST } from '../../../src/base/model/offset-marks.ts'
+import { batchOf, recordsIn } from '../../kit/batches.ts'
+import { epochEnd, type FetchOptions, fetch, offsetAt, produce } from '../../kit/client.ts'
+import { commit, committed, describeGroups } from '../../kit/group-client.ts'
+import { type TestPartition, TwoShards } from './two-shards.ts'
+
+const LONG_MS = 20_000
+const FOLLOWER = { version: 17, replicaId: 2, replicaEpoch: 12 }
+
+let shards: TwoShards
+beforeAll(async () => {
+  shards = await TwoShards.start()
+})
+afterAll(() => shards.close())
+
+async function follow({ topic, topicId, far }: TestPartition, offset: number, options: FetchOptions = {}) {
+  const fetched = await fetch(far, topic, 0, offset, { topicId, ...FOLLOWER, ...options })
+  return [fetched.errorCode, fetched.highWatermark, recordsIn(fetched.bytes).map(({ value }) => value)]
+}
+
+describe('a request that knows a newer leader epoch', () => {
+  test('waits until this broker knows that it leads, and a follower fetch counts then', async () => {
+    const partition = await shards.partition()
+    const { near, topic } = partition
+    await produce(near, topic, 0, batchOf(['a']), { acks: 1 })
+    while ((await offsetAt(near, topic, 0, DURABLE)).offset < 1);
+    await partition.change({ leader: 2 })
+    const { far, topicId } = partition
+    const [follower, consumer, latest, end] = await Promise.all([0, 0, 1, 1].map((shard) => shards.connect(shard)))
+    const currentLeaderEpoch = 2
+    const waiting = Promise.all([
+      fetch(follower!, topic, 0, 1, { topicId, ...FOLLOWER, currentLeaderEpoch }),
+      fetch(consumer!, topic, 0, 0, { topicId, currentLeaderEpoch }),
+      offsetAt(latest!, topic, 0, EARLIEST, { currentLeaderEpoch }),
+      epochEnd(end!, topic, 0, 0, currentLeaderEpoch),
+    ])
+    // The requests have arrived by the time that other connections have a response.
+    await Promise.all([near, far].map((client) => offsetAt(client, topic, 0, DURABLE)))
+    await partition.change({ leader: 1 })
+    expect((await waiting).map(({ errorCode }) => errorCode)).toEqual(Array(4).fill(ErrorCode.None))
+    expect((await fetch(far, topic, 0, 0, { topicId })).highWatermark).toBe(1)
+  })
+
+  test('is rejected when the metadata does not come', async () => {
+    const partition = await shards.partition()
+    const { near, spare, topic } = partition
+    const rejected = await Promise.all([
+      follow(partition, 0, { currentLeaderEpoch: 1 }).then(([error]) => error),
+      offsetAt(near, topic, 0, EARLIEST, { currentLeaderEpoch: 1 }).then(({ errorCode }) => errorCode),
+      epochEnd(spare, topic, 0, 0, 1).then(({ errorCode }) => errorCode),
+    ])
+    expect(rejected).toEqual(Array(3).fill(ErrorCode.UnknownLeaderEpoch))
+    expect(await follow(partition, 0, { currentLeaderEpoch: 0 })).toEqual([ErrorCode.None, 0, []])
+  })
+})
+
+test('a former leader tells clients that their metadata is stale', async () => {
+  const { near, far, topic, change } = await shards.partition()
+  await change({ leader: 2 })
+  for (const [currentLeaderEpoch, error] of [
+    [0, ErrorCode.FencedLeaderEpoch],
+    [1, ErrorCode.NotLeaderOrFollower],
+    [-1, ErrorCode.NotLeaderOrFollower],
+  ] as const) {
+    const version = 10
+    expect(await fetch(near, topic, 0, 0, { version, currentLeaderEpoch })).toMatchObject({ errorCode: error })
+    expect(await offsetAt(far, topic, 0, EARLIEST, { currentLeaderEpoch })).toMatchObject({ errorCode: error })
+    expect(await epochEnd(far, topic, 0, 0, currentLeaderEpoch)).toMatchObject({ errorCode: error })
+  }
+})
+
+test('a waiting follower fetch ends when this broker leads another partition, so that the next one lists it', async () => {
+  const [one, other] = [await shards.partition(), await shards.partition({ leader: 2 })]
+  const waiting = follow(one, 0, { maxWaitMs: LONG_MS })
+  await offsetAt(one.near, one.topic, 0, DURABLE)
+  const startedAt = performance.now()
+  await other.change({ leader: 1 })
+  expect(await waiting).toEqual([ErrorCode.None, 0, []])
+  expect(performance.now() - startedAt).toBeLessThan(LONG_MS / 2)
+})
+
+test('a batch sent to an in-sync follower waits until this broker knows that it leads', async () => {
+  const { near, spare, topic, change } = await shards.partition({ leader: 2 })
+  // On a busy machine the wait may be over before the metadata is there.
+  let errorCode: number = ErrorCode.NotLeaderOrFollower
+  while (errorCode !== ErrorCode.None) {
+    await change({ leader: 2 })
+    const waiting = produce(near, topic, 0, batchOf(['a']), { acks: 1 })
+    // The batch has arrived by the time that another connection has a response.
+    await offsetAt(spare, topic, 0, DURABLE)
+    await change({ leader: 1, isr: [1, 2] })
+    errorCode = (await waiting).errorCode
+    await change({ leader: 9, isr: [1, 2] })
+  }
+})
+
+test('the group coordinator moves with its partition: a waiting offset commit fails, and may or may not take effect', async () => {
+  const { topic } = await shards.partition()
+  const offsets = await shards.partition({ leader: 2 }, 'durable', OFFSETS_TOPIC)
+  const { far, near } = offsets
+  expect(await commit(far, 'shop', topic, { 0: 1 })).toEqual([ErrorCode.NotCoordinator])
+  await offsets.change({ leader: 1, isr: [1] })
+  expect(await commit(far, 'shop', topic, { 0: 1 })).toEqual([ErrorCode.None])
+  // Broker 2 is in sync again, and slow.
+  await offsets.change({ isr: [1, 2] })
+  const waiting = commit(near, 'shop', topic, { 0: 2 })
+  const { topicId } = offsets
+  const next = await fetch(far, OFFSETS_TOPIC, 0, 1, { topicId, ...FOLLOWER, maxWaitMs: LONG_MS })
+  expect(next.bytes.length).toBeGreaterThan(0)
+  await offsets.change({ leader: 2 })
+  expect(await waiting).toEqual([ErrorCode.NotCoordinator])
+  expect(await committed(far, 'shop', topic, [0])).toMatchObject({ errorCode: ErrorCode.NotCoordinator })
+  // This broker leads again, loads to the log end, and finds the unacknowledged commit. Broker 2 lacks it, so it could still be lost.
+  await offsets.change({ leader: 1 })
+  const { spare } = offsets
+  while ((await describeGroups(near, ['shop']))[0]!.errorCode === ErrorCode.CoordinatorLoadInProgress);
+  let found: object | null = null
+  const finding = committed(near, 'shop', topic, [0]).then((response) => {
+    found = response
+  })
+  for (let i = 0; i < 3; i++) await describeGroups(spare, ['shop'])
+  expect(found).toBe(null)
+  await fetch(far, OFFSETS_TOPIC, 0, 2, { topicId, ...FOLLOWER })
+  await finding
+  expect(found).toMatchObject({ errorCode: ErrorCode.None, offsets: { 0: 2 } })
+})

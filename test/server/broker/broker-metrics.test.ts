@@ -1,0 +1,195 @@
+// The metrics and the health check of a mock broker.
+import { expect, test } from 'vitest'
+import { COUNTER } from '../../../src/base/observe/counters.ts'
+import { counter, render } from '../../../src/base/observe/prometheus.ts'
+import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { brokerRecord, partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
+import { late, shardWith, stage } from './staged-metrics.ts'
+
+const linesOf = (text: string, series: string) => text.split('\n').filter((line) => line.startsWith(series))
+
+test('counters, gauges and histograms, each with its type', async () => {
+  const { metrics, counters, histograms } = stage()
+  counters.set(COUNTER.receivedBytes, 5_000_000_000)
+  histograms.observeRequest(0, 0, 0, 50, 100)
+  histograms.observeRequest(0, 0, 0, 0, 1_000_000)
+  const text = await metrics.text()
+  expect(text).toContain(
+    '# TYPE millrace_received_bytes_total counter\nmillrace_received_bytes_total{shard="0"} 5000000000\n',
+  )
+  expect(linesOf(text, 'millrace_connections{')).toEqual([
+    'millrace_connections{listener="PLAINTEXT",shard="0"} 2',
+    'millrace_connections{listener="INSIDE",shard="0"} 0',
+  ])
+  expect(linesOf(text, 'millrace_requests_in_flight')).toEqual(['millrace_requests_in_flight{shard="0"} 3'])
+  expect(linesOf(text, 'millrace_retention_held')).toEqual(['millrace_retention_held{shard="0"} 1'])
+  expect(linesOf(text, 'millrace_disk_full')).toEqual(['millrace_disk_full{shard="0"} 0'])
+  expect(linesOf(text, 'millrace_open_transaction_seconds')).toEqual([
+    'millrace_open_transaction_seconds{topic="orders",partition="0",start_offset="8",producer_id="9",transactional_id="",state="Hanging"} 31.5',
+  ])
+  expect(linesOf(text, 'millrace_transaction_marker_refused')).toEqual([
+    'millrace_transaction_marker_refused{transactional_id="till",topic="orders",partition="3",error="INVALID_PRODUCER_EPOCH"} 1',
+  ])
+  const buckets = linesOf(text, 'millrace_request_seconds_bucket{api="Produce"')
+  expect(buckets[0]).toBe('millrace_request_seconds_bucket{api="Produce",le="0.000064"} 0')
+  expect(buckets[2]).toBe('millrace_request_seconds_bucket{api="Produce",le="0.000128"} 1')
+  expect(buckets.at(-1)).toBe('millrace_request_seconds_bucket{api="Produce",le="+Inf"} 2')
+  expect(text).toContain('millrace_request_seconds_sum{api="Produce"} 1.0001\n')
+  expect(text).toContain('millrace_request_seconds_count{api="Produce"} 2\n')
+  expect(text).not.toContain('api="Fetch"')
+})
+
+test('every line is valid for Prometheus, and no series appears twice', async () => {
+  const { metrics, histograms } = stage({ listenerNames: ['a"b\\c\nd'] })
+  for (let key = 0; key < 61; key++) histograms.observeRequest(key, 0, 0, 0, 1)
+  const text = await metrics.text()
+  const comment = /^# (HELP|TYPE) (millrace|process)_[a-z_]+ \S.*$/
+  const sample =
+    /^(?:millrace|process)_[a-z_]+(\{[a-z_]+="([^"\\\n]|\\["\\n])*"(,[a-z_]+="([^"\\\n]|\\["\\n])*")*\})? (\d[\d.e+-]*|\+Inf)$/
+  const lines = text.trimEnd().split('\n')
+  expect(lines.filter((line) => !comment.test(line) && !sample.test(line))).toEqual([])
+  const series = lines.filter((line) => sample.test(line)).map((line) => line.slice(0, line.lastIndexOf(' ')))
+  expect(series.length).toBe(new Set(series).size)
+  const words = render([counter('words_total', 'Words.', [{ labels: { word: '"' }, value: 1 }])])
+  expect(words).toContain('millrace_words_total{word="\\""} 1\n')
+})
+
+test("errors are counted by API and by Kafka's error name, on every thread", async () => {
+  const { metrics, errors, controlErrors } = stage()
+  for (const thread of [errors, controlErrors]) thread.add(0, 6)
+  errors.add(32, -1)
+  errors.add(0, 9999)
+  expect(linesOf(await metrics.text(), 'millrace_request_errors_total')).toEqual([
+    'millrace_request_errors_total{api="Produce",error="NOT_LEADER_OR_FOLLOWER"} 2',
+    'millrace_request_errors_total{api="DescribeConfigs",error="UNKNOWN_SERVER_ERROR"} 1',
+  ])
+})
+
+test('the standard process metrics and the build info are exported', async () => {
+  const text = await stage().metrics.text()
+  const value = (name: string) => Number(linesOf(text, `${name} `)[0]?.split(' ')[1])
+  expect(linesOf(text, '# TYPE process_')).toEqual([
+    '# TYPE process_cpu_seconds_total counter',
+    '# TYPE process_resident_memory_bytes gauge',
+    '# TYPE process_virtual_memory_bytes gauge',
+    '# TYPE process_start_time_seconds gauge',
+    '# TYPE process_open_fds gauge',
+    '# TYPE process_max_fds gauge',
+  ])
+  expect(Math.abs(value('process_start_time_seconds') - (Date.now() / 1000 - process.uptime()))).toBeLessThan(5)
+  expect(value('process_virtual_memory_bytes')).toBeGreaterThan(value('process_resident_memory_bytes'))
+  expect(value('process_open_fds')).toBeGreaterThan(2)
+  expect(value('process_open_fds')).toBeLessThan(value('process_max_fds'))
+  expect(linesOf(text, 'millrace_build_info')).toEqual([
+    expect.stringMatching(/^millrace_build_info\{version="\d+\.\d+\.\d+.*",node="v\d+\..*"\} 1$/),
+  ])
+})
+
+test('a broker is healthy while its shards respond and its log directory exists', async () => {
+  expect(await stage().metrics.problems()).toEqual([])
+  expect(await stage({ shards: [late] }).metrics.problems()).toEqual(['shard 0 did not respond in 10 ms'])
+  const logDirectories = [
+    { path: '/nowhere/at/all', failure: null },
+    { path: '/failed', failure: new Error('EIO') },
+  ]
+  expect(await stage({ logDirectories }).metrics.problems()).toEqual([
+    expect.stringMatching(/^\/nowhere\/at\/all cannot be reached: ENOENT/),
+    '/failed has failed: EIO',
+  ])
+  expect(linesOf(await stage({ logDirectories }).metrics.text(), 'millrace_log_directory_offline')).toEqual([
+    'millrace_log_directory_offline{directory="/nowhere/at/all"} 0',
+    'millrace_log_directory_offline{directory="/failed"} 1',
+  ])
+  expect(await stage({ failure: () => new Error('fdatasync: EIO') }).metrics.problems()).toEqual([
+    'the broker has failed: fdatasync: EIO',
+  ])
+})
+
+test('a shard that does not respond is shown as down, and the scrape goes on without it', async () => {
+  const text = await stage({ shards: [late] }).metrics.text()
+  expect(text).toContain('millrace_shard_up{shard="0"} 0\n')
+  expect(text).not.toContain('millrace_connections')
+  expect(text).toContain('millrace_received_bytes_total')
+})
+
+test('consumer lag is shown for a limited number of partitions, with a count of the rest', async () => {
+  const lag = (group: string, partition: number, committedOffset: number, endOffset: number) => {
+    return { group, topic: 'orders', partition, committedOffset, endOffset, secondsToLoss: Number.POSITIVE_INFINITY }
+  }
+  const shard = (lags: ReturnType<typeof lag>[], leftOut: number) =>
+    shardWith({ groupLags: () => Promise.resolve({ lags, leftOut }) })
+  const shards = [
+    shard([lag('a"', 0, 4, 10), lag('a"', 1, 12, 10)], 5),
+    late,
+    shard([lag('b', 0, 0, 0), lag('c', 0, 1, 1)], 0),
+  ]
+  const text = await stage({ shards, groupLagsMax: 3 }).metrics.text()
+  expect(linesOf(text, 'millrace_group_').filter((line) => !line.includes('rebalances'))).toEqual([
+    'millrace_group_lag{group="a\\"",topic="orders",partition="0"} 6',
+    'millrace_group_lag{group="a\\"",topic="orders",partition="1"} 0',
+    'millrace_group_lag{group="b",topic="orders",partition="0"} 0',
+    'millrace_group_committed_offset{group="a\\"",topic="orders",partition="0"} 4',
+    'millrace_group_committed_offset{group="a\\"",topic="orders",partition="1"} 12',
+    'millrace_group_committed_offset{group="b",topic="orders",partition="0"} 0',
+    'millrace_group_lags_left_out 6',
+  ])
+  const withLagging = stage({ shards: [shards[0]!, shards[2]!, shard([lag('d', 0, 0, 1)], 0)], groupLagsMax: 3 })
+  expect(await withLagging.metrics.text()).toContain('millrace_group_lag{group="d",topic="orders",partition="0"} 1')
+})
+
+test('durable offset, high watermark and log end offset are shown for a limited number of partitions', async () => {
+  const offsets = (partition: number, durableOffset: number, highWatermark: number, logEndOffset: number) => {
+    return { topic: 'orders', partition, durableOffset, highWatermark, logEndOffset }
+  }
+  const shard = (all: ReturnType<typeof offsets>[], leftOut: number) =>
+    shardWith({ partitionOffsets: () => Promise.resolve({ offsets: all, lags: [], leftOut }) })
+  const shards = [shard([offsets(0, 4, 9, 10)], 5), late, shard([offsets(1, 7, 7, 7), offsets(2, 1, 1, 1)], 0)]
+  const text = await stage({ shards }).metrics.text()
+  expect(linesOf(text, 'millrace_partition_')).toEqual([
+    'millrace_partition_durable_offset{topic="orders",partition="0"} 4',
+    'millrace_partition_durable_offset{topic="orders",partition="1"} 7',
+    'millrace_partition_high_watermark{topic="orders",partition="0"} 9',
+    'millrace_partition_high_watermark{topic="orders",partition="1"} 7',
+    'millrace_partition_log_end_offset{topic="orders",partition="0"} 10',
+    'millrace_partition_log_end_offset{topic="orders",partition="1"} 7',
+    'millrace_partition_offsets_left_out 6',
+  ])
+})
+
+test('lagging followers are shown, with the time since they were last caught up', async () => {
+  const lag = (replica: number, records: number, ms: number | null) => ({
+    topic: 't',
+    partition: 0,
+    replica,
+    records,
+    ms,
+  })
+  const lags = [lag(2, 70, 1500), lag(3, 100, null)]
+  const shards = [shardWith({ partitionOffsets: () => Promise.resolve({ offsets: [], lags, leftOut: 0 }) })]
+  expect(linesOf(await stage({ shards }).metrics.text(), 'millrace_replica_')).toEqual([
+    'millrace_replica_lag{topic="t",partition="0",replica="2"} 70',
+    'millrace_replica_lag{topic="t",partition="0",replica="3"} 100',
+    'millrace_replica_lag_seconds{topic="t",partition="0",replica="2"} 1.5',
+  ])
+})
+
+test('offline, under-min-ISR and under-replicated partitions are counted', async () => {
+  const image = new MetadataImage()
+  const partitions = [
+    { isr: [1, 2, 3] },
+    { isr: [1, 2] },
+    { isr: [1] },
+    { isr: [3], leader: -1 },
+    // This partition has all of its replicas in the ISR.
+    { isr: [1], replicas: [1] },
+    // A reassignment adds replicas to this partition.
+    { isr: [1], addingReplicas: [2, 3] },
+  ]
+  const records = partitions.map((each, i) => partitionRecord(1, i, { replicas: [1, 2, 3], directories: [], ...each }))
+  image.apply({ offset: 10, epoch: 1, records: [brokerRecord(1), topicRecord('t', 1), ...records] })
+  const text = await stage({ image, minIsrOf: () => 2 }).metrics.text()
+  expect(linesOf(text, 'millrace_offline_partitions ')).toEqual(['millrace_offline_partitions 1'])
+  expect(linesOf(text, 'millrace_under_replicated_partitions ')).toEqual(['millrace_under_replicated_partitions 3'])
+  expect(linesOf(text, 'millrace_moving_partitions ')).toEqual(['millrace_moving_partitions 1'])
+  expect(linesOf(text, 'millrace_under_min_isr_partitions ')).toEqual(['millrace_under_min_isr_partitions 2'])
+})

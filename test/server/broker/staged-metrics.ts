@@ -1,0 +1,95 @@
+// The metrics of a mock broker.
+
+import { tmpdir } from 'node:os'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { NEVER_MIRRORED, type PartitionReport } from '../../../src/base/model/mirror.ts'
+import { Counters, createCountersMemory } from '../../../src/base/observe/counters.ts'
+import { createErrorCountsMemory, ErrorCounts } from '../../../src/base/observe/error-counts.ts'
+import { createHistogramsMemory, Histograms } from '../../../src/base/observe/histograms.ts'
+import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { BrokerMetrics, type BrokerMetricsOptions } from '../../../src/server/broker/http/broker-metrics.ts'
+import { mirrorMetrics } from '../../../src/server/broker/http/mirror-metrics.ts'
+import { totalOf } from '../../../src/services/tier/contract.ts'
+
+const never = new Promise<never>(() => undefined)
+const NO_LAGS = { lags: [], leftOut: 0 }
+const NO_OFFSETS = { offsets: [], lags: [], leftOut: 0 }
+export const STATE = {
+  connections: [2],
+  requestsInFlight: 3,
+  arenaHeldBytes: 1 << 20,
+  groupHeldBytes: 2048,
+  tier: totalOf([]),
+  damage: { replicas: [], repairingCount: 2, lostCount: 1 },
+  queueNotices: [],
+  cleaning: { dirtyBytes: 700, dirtyRatioMax: 0.25, idleMs: 1500, logsSetAside: 1 },
+  isRetentionHeld: true,
+  heldForGroups: { bytes: 900, usedShareMax: 0.75 },
+  isDiskFull: false,
+  heldPartitions: [
+    {
+      ...{ topic: 'orders', partition: 0, startOffset: 8, producerId: 9 },
+      ...{ transactionalId: null, state: 'Hanging', ms: 31_500 },
+    },
+  ],
+  rejectedMarkers: [
+    { transactionalId: 'till', at: { topic: 'orders', partition: 3 }, error: ErrorCode.InvalidProducerEpoch },
+  ],
+}
+
+type Shard = BrokerMetricsOptions['shards'][number]
+
+export function shardWith(reports: Partial<Shard>): Shard {
+  return {
+    state: () => Promise.resolve(STATE),
+    groupLags: () => Promise.resolve(NO_LAGS),
+    partitionOffsets: () => Promise.resolve(NO_OFFSETS),
+    clientMetrics: () => Promise.resolve({ series: [], dropped: 0 }),
+    ...reports,
+  }
+}
+
+export const late: Shard = {
+  state: () => never,
+  groupLags: () => never,
+  partitionOffsets: () => never,
+  clientMetrics: () => never,
+}
+
+export function stage(options: Partial<BrokerMetricsOptions> = {}) {
+  const counters = new Counters(createCountersMemory(1), 0)
+  const histograms = new Histograms(createHistogramsMemory(1), 0)
+  const errorsMemory = createErrorCountsMemory(2)
+  const [errors, controlErrors] = [new ErrorCounts(errorsMemory, 0), new ErrorCounts(errorsMemory, 1)]
+  const metrics = new BrokerMetrics({
+    image: new MetadataImage(),
+    shards: [shardWith({})],
+    groupLagsMax: 3,
+    partitionOffsetsMax: 2,
+    counters: [counters],
+    histograms: [histograms],
+    errors: [errors, controlErrors],
+    arenaBytes: 16 << 20,
+    listenerNames: ['PLAINTEXT', 'INSIDE'],
+    logDirectories: [{ path: tmpdir(), failure: null }],
+    minIsrOf: () => 1,
+    stateTimeoutMs: 10,
+    failure: () => null,
+    ...options,
+  })
+  return { metrics, counters, histograms, errors, controlErrors }
+}
+
+/** The metrics of one mirror partition, which has caught up unless the arguments say otherwise. */
+export function stagedMirror(report: Partial<PartitionReport> = {}, problems: string[] = [], gaps: string[] = []) {
+  const lastKnown = gaps.map((text) => ({ kind: 'gap' as const, topics: null, text }))
+  const healthy = { topicId: 'id', partition: 0, lagRecords: 0, lagMs: 400, findings: [], problem: null }
+  return async () =>
+    mirrorMetrics({
+      sources: ['east'],
+      topics: [{ name: 'orders', topicId: 'id', partitionCount: 1, state: { ...NEVER_MIRRORED, source: 'east' } }],
+      partitions: [{ ...healthy, ...report } as PartitionReport],
+      passes: [{ source: 'east', linkVersion: 1, problems, notices: [], lastKnown }],
+      fetchedBytes: [new Map([['east', 0]])],
+    })
+}

@@ -1,0 +1,96 @@
+// Stray partitions, which the metadata does not have, are set aside, logged, and removed after a day.
+import { expect, test } from 'vitest'
+import type { Log } from '../../../src/base/observe/log.ts'
+import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import type { DataDirectories } from '../../../src/server/broker/directories/data-directories.ts'
+import { Strays } from '../../../src/server/broker/directories/strays.ts'
+import { LogDirectories } from '../../../src/storage/shard-storage/disk/log-directories.ts'
+import { brokerRecord, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
+import { FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
+import { imageOf } from '../api/harness.ts'
+
+const HOUR_MS = 3_600_000
+const KAFKAS = 'theirs-0.0123456789ab4cdef0123456789abcde-stray'
+const [UNKNOWN, DELETED, THEIRS] = [uuid(1), uuid(2), uuid(3)]
+
+async function diskWith(directories: Record<string, string>): Promise<FakeDisk> {
+  const disk = new FakeDisk()
+  for (const [name, topicId] of Object.entries(directories)) {
+    await new LogDirectories(disk, 'data').ensure({ topic: '', topicId, partition: 0, directory: `data/${name}` })
+    const segment = await disk.open(`data/${name}/00000000000000000000.log`, 'write')
+    await segment.write(new Uint8Array(100), 0)
+  }
+  return disk
+}
+
+function straysOn(disk: FakeDisk, image: MetadataImage, sleep = async (_ms: number) => {}) {
+  const lines: Record<string, unknown>[] = []
+  const note = (fields: Record<string, unknown>) => void lines.push(fields)
+  const directories: Partial<DataDirectories> = {
+    ids: [uuid(50)],
+    metadata: { path: 'data', clusterId: '', nodeId: 1, directoryId: uuid(50) },
+    each: (action) => action({ path: 'data' } as never, 0),
+  }
+  const clock = { nowMs: () => 0, wallMs: () => wallMs, sleep }
+  const strays = new Strays({
+    env: { ...fakeEnv(disk, 1), clock },
+    directories: directories as DataDirectories,
+    image,
+    deletedTopics: new Set([DELETED]),
+    log: { info: note, warn: note } as unknown as Log,
+  })
+  return { strays, lines }
+}
+
+let wallMs = Date.UTC(2026, 0, 1)
+
+test("a stray is logged, and kept for a day after the start that found it; Apache Kafka's own strays stay", async () => {
+  const disk = await diskWith({ 't-0': UNKNOWN, 'gone-0': DELETED, [KAFKAS]: THEIRS })
+  let hours = 0
+  const { strays, lines } = straysOn(disk, imageOf(brokerRecord(1)), async (ms) => {
+    wallMs += ms
+    hours += ms / HOUR_MS
+  })
+  await strays.settle()
+  expect(await disk.list('data')).toEqual(['t-0.', 'theirs-0.'].map((name) => expect.stringContaining(name)))
+  await strays.keep()
+  expect(lines).toEqual([
+    { directories: 1 },
+    {
+      ...{ directory: 'data', partitions: 1, bytes: 100, until: '2026-01-02T00:00:00.000Z' },
+      names: [expect.stringMatching(/^t-0\.[0-9a-f]{12}7[0-9a-f]{19}-stray$/)],
+    },
+  ])
+  while ((await disk.list('data')).length > 1) await new Promise((resolve) => setImmediate(resolve))
+  expect([await disk.list('data'), hours]).toEqual([[KAFKAS], 24])
+})
+
+test('a clock that was behind at the start does not shorten the day', async () => {
+  const disk = await diskWith({ 't-0': UNKNOWN })
+  let hours = 0
+  const { strays } = straysOn(disk, imageOf(brokerRecord(1)), async (ms) => {
+    wallMs += hours === 0 ? 1000 * HOUR_MS : ms
+    hours += ms / HOUR_MS
+  })
+  await strays.settle()
+  await strays.keep()
+  while ((await disk.list('data')).length > 0) await new Promise((resolve) => setImmediate(resolve))
+  expect(hours).toBe(24)
+})
+
+test('metadata that does not know this broker sets nothing aside', async () => {
+  const disk = await diskWith({ 't-0': UNKNOWN })
+  const { strays } = straysOn(disk, new MetadataImage())
+  await expect(strays.settle()).rejects.toThrow(
+    'data/t-0 is of a topic that is not in the metadata, and neither is this broker',
+  )
+  expect(await disk.list('data')).toEqual(['t-0'])
+})
+
+test('a partition that only other brokers have is set aside', async () => {
+  const disk = await diskWith({ 't-0': UNKNOWN, 't-1': UNKNOWN })
+  const partitions = [partitionRecord(1, 0, { replicas: [2, 1] }), partitionRecord(1, 1, { replicas: [2, 3] })]
+  const { strays } = straysOn(disk, imageOf(brokerRecord(1), topicRecord('t', 1), ...partitions))
+  await strays.settle()
+  expect(await disk.list('data')).toEqual(['t-0', expect.stringMatching(/^t-1\..*-stray$/)])
+})

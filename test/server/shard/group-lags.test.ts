@@ -1,0 +1,119 @@
+// The consumer lag of a shard's groups, with mock coordinators and partitions.
+import { expect, test } from 'vitest'
+import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { LATEST } from '../../../src/base/model/offset-marks.ts'
+import type { ListOffsetsRequest } from '../../../src/base/wire/generated/02-list-offsets.ts'
+import type { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { type GroupLag, type GroupLagsOptions, groupLags } from '../../../src/server/shard/reports/group-lags.ts'
+
+type Committed = readonly [group: string, topic: string, partition: number, offset: number]
+
+const [SELF, OTHER, SILENT, FENCED] = [1, 2, 3, 4]
+
+/** `ends` and `leaders` describe `orders`, by partition. For an end that is null, the leader responds with an error. */
+function stage(committed: readonly Committed[], ends: readonly (number | null)[], leaders: readonly number[] = []) {
+  const requested: number[] = []
+  const endOf = ({ partitionIndex, timestamp }: { partitionIndex: number; timestamp: number }) => {
+    if (timestamp !== LATEST) return { partitionIndex, errorCode: ErrorCode.None, offset: 0 }
+    requested.push(partitionIndex)
+    const errorCode = ends[partitionIndex] === null ? ErrorCode.NotLeaderOrFollower : ErrorCode.None
+    return { partitionIndex, errorCode, offset: ends[partitionIndex] ?? -1 }
+  }
+  const orders = { partitions: ends.map((_, partition) => ({ leader: leaders[partition] ?? SELF })) }
+  const options: GroupLagsOptions = {
+    image: {
+      topics: { byName: (name: string) => (name === 'orders' ? orders : undefined) },
+      brokers: { isAlive: (id: number) => id > 0 && id !== FENCED },
+    } as unknown as MetadataImage,
+    coordinators: {
+      forEachCommitted: (_, visit) => {
+        for (const each of committed) visit(...each, 0)
+      },
+    },
+    shareCoordinators: { forEachStarted: () => undefined },
+    clock: { nowMs: () => 0, wallMs: () => 0 },
+    wake: () => undefined,
+    settingsOf: () => ({ cleanupPolicy: { delete: false } }) as TopicSettings,
+    brokerRequests: {
+      send: async <Response>(broker: number, _codec: unknown, request: unknown, waitMsMax?: number) => {
+        if (broker !== SELF && broker !== OTHER) return waitMsMax === undefined ? new Promise<never>(() => {}) : null
+        const { partitions } = (request as ListOffsetsRequest).topics[0]!
+        return { topics: [{ name: 'orders', partitions: partitions.map(endOf) }] } as Response
+      },
+    },
+  }
+  return { requested, lags: (countMax: number) => groupLags(options, countMax) }
+}
+
+const shown = ({ group, partition, committedOffset, endOffset }: GroupLag) =>
+  `${group} ${partition}: ${committedOffset} of ${typeof endOffset === 'number' ? endOffset : endOffset.unknown}`
+
+test('every committed offset gets the end offset of its partition, which is requested once', async () => {
+  const committed: Committed[] = [
+    ['a', 'orders', 0, 5],
+    ['a', 'orders', 1, 7],
+    ['b', 'orders', 0, 9],
+  ]
+  const { requested, lags } = stage(committed, [10, 7])
+  const found = await lags(10)
+  expect(found.lags.map(shown)).toEqual(['a 0: 5 of 10', 'a 1: 7 of 7', 'b 0: 9 of 10'])
+  expect(found.leftOut).toBe(0)
+  expect(requested).toEqual([0, 1])
+})
+
+test('beyond the limit, offsets without lag are left out first, and counted', async () => {
+  const committed = Array.from({ length: 6 }, (_, partition): Committed => ['a', 'orders', partition, 1])
+  const found = await stage(committed, [1, 1, 1, null, 1, 6]).lags(3)
+  expect(found.lags.map(shown)).toEqual(['a 5: 1 of 6', 'a 3: 1 of NOT_LEADER_OR_FOLLOWER', 'a 0: 1 of 1'])
+  expect(found.leftOut).toBe(3)
+})
+
+test('a group that lags in every partition hides no other group', async () => {
+  const ends = Array.from({ length: 100 }, (_, partition) => 1000 + partition)
+  const wide = ends.map((_, partition): Committed => ['wide', 'orders', partition, 0])
+  const found = await stage([['first', 'orders', 0, 999], ...wide, ['last', 'orders', 0, 998]], ends).lags(4)
+  expect(found.lags.map(shown)).toEqual([
+    'wide 99: 0 of 1099',
+    'last 0: 998 of 1000',
+    'first 0: 999 of 1000',
+    'wide 98: 0 of 1098',
+  ])
+})
+
+test('an id that is too long for a label is left out', async () => {
+  const { lags } = stage(
+    [
+      ['x'.repeat(256), 'orders', 0, 1],
+      ['y'.repeat(255), 'orders', 0, 1],
+    ],
+    [3],
+  )
+  const found = await lags(10)
+  expect(found.lags.map(({ group }) => group)).toEqual(['y'.repeat(255)])
+  expect(found.leftOut).toBe(1)
+})
+
+test('a deleted partition has no lag', async () => {
+  const committed: Committed[] = [
+    ['a', 'lost', 0, 1],
+    ['a', 'orders', 7, 1],
+    ['a', 'orders', 1, 1],
+  ]
+  const { lags } = stage(committed, [0, 4])
+  expect((await lags(10)).lags.map(shown)).toEqual(['a 1: 1 of 4'])
+})
+
+test('end offsets are requested from the leaders on other brokers, and an unknown one has its cause', async () => {
+  const leaders = [SELF, OTHER, SILENT, FENCED, -1, SELF]
+  const committed = leaders.map((_, partition): Committed => ['a', 'orders', partition, 1])
+  const { lags } = stage(committed, [5, 6, 7, 8, 9, null], leaders)
+  expect((await lags(10)).lags.map(shown)).toEqual([
+    'a 0: 1 of 5',
+    'a 1: 1 of 6',
+    'a 2: 1 of broker 3 does not answer',
+    'a 3: 1 of offline',
+    'a 4: 1 of offline',
+    'a 5: 1 of NOT_LEADER_OR_FOLLOWER',
+  ])
+})

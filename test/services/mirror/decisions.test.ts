@@ -1,0 +1,153 @@
+// The pure decisions of a pass: which ACLs and holds follow, which groups are probed, and what a failover is told.
+import { expect, test } from 'vitest'
+import {
+  type Acl,
+  ALL_OPERATIONS,
+  Operation,
+  PatternType,
+  Permission,
+  ResourceType,
+} from '../../../src/base/model/acl.ts'
+import type { Remark } from '../../../src/base/model/mirror.ts'
+import { type AclFacts, digestOf, planAcls } from '../../../src/services/mirror/acl-plan.ts'
+import { probesFor } from '../../../src/services/mirror/groups/visibility.ts'
+import { missingHolds } from '../../../src/services/mirror/holds.ts'
+import { LastKnown, Remarks } from '../../../src/services/mirror/remarks.ts'
+
+/** Reads `Allow alice Write Topic orders`. A name that ends with a dot is a prefix. */
+function acl(text: string): Acl {
+  const [permission, user, operation, type, resourceName] = text.split(' ') as [string, string, string, string, string]
+  return {
+    permissionType: Permission[permission as keyof typeof Permission],
+    principal: `User:${user}`,
+    host: '*',
+    operation: Operation[operation as keyof typeof Operation] ?? ALL_OPERATIONS,
+    resourceType: ResourceType[type as keyof typeof ResourceType],
+    resourceName,
+    patternType: resourceName.endsWith('.') ? PatternType.Prefixed : PatternType.Literal,
+  }
+}
+
+/** Returns this cluster's ACLs after two passes, if it had copied `before` and the source has `after` now. */
+function follow(before: string[], after: string[], more: Partial<AclFacts> = {}): Set<Acl> {
+  let ours = before.map(acl)
+  let noted: readonly string[] = ours.map(digestOf)
+  const topics = { mirrored: ['shop.orders'], upcoming: [], promoted: [], activeGroups: [] }
+  for (let pass = 0; pass < 2; pass++) {
+    const plan = planAcls({ theirs: after.map(acl), ours, noted, ...topics, ...more })
+    ours = [...ours.filter((each) => !plan.dropped.includes(each)), ...plan.missing]
+    noted = plan.noted
+  }
+  return new Set(ours)
+}
+
+const READ = 'Allow alice Read Topic shop.'
+const WRITE = 'Allow alice Write Topic shop.'
+const ALL = 'Allow alice All Topic shop.'
+const GROUP = 'Allow alice Read Group readers'
+const TRANSACTIONS = 'Allow alice Write TransactionalId checkout'
+const NO_WRITE = 'Deny alice Write Topic shop.orders'
+const NO_READ = 'Deny alice Read Topic shop.orders'
+const NO_CARTS = 'Deny alice Read Topic shop.carts'
+const EVERYBODY = 'Allow * All Topic shop.orders'
+const OPEN = { allowsIfNoAcl: true }
+
+test.each<[string, string[], string[], string[], Partial<AclFacts>?]>([
+  ['a revoked Read follows', [READ, GROUP], [], []],
+  ['a revoked Write stays', [READ, WRITE, TRANSACTIONS], [], [WRITE, TRANSACTIONS]],
+  ['a revoked All becomes Write', [ALL], [], [WRITE]],
+  ['a Deny that was there first is copied', [], [WRITE, NO_WRITE], [WRITE, NO_WRITE]],
+  ['a later Deny of writing is not', [WRITE], [WRITE, NO_WRITE], [WRITE]],
+  ['unless it takes nothing away', [READ], [READ, NO_WRITE], [READ, NO_WRITE]],
+  ['a later Deny of All becomes one of Read', [ALL], [ALL, 'Deny alice All Topic shop.orders'], [ALL, NO_READ]],
+  [
+    'and stays one after a move',
+    [ALL, NO_READ],
+    [ALL, 'Deny alice All Topic shop.orders'],
+    [ALL, NO_READ],
+    { promoted: ['shop.carts'] },
+  ],
+  ['the first Deny of writing does not close an open topic', [], [NO_WRITE], [], OPEN],
+  ['also if an Allow for the others comes with it', [], [NO_WRITE, EVERYBODY], [EVERYBODY], OPEN],
+  [
+    'nor an open group that has members here',
+    [],
+    ['Deny alice All Group readers'],
+    [],
+    { ...OPEN, activeGroups: ['readers'] },
+  ],
+  ['but one of reading is copied', [], [NO_READ], [NO_READ], OPEN],
+  [
+    'a new Allow brings its Deny on a promoted topic',
+    [],
+    [READ, NO_CARTS],
+    [READ, NO_CARTS],
+    { promoted: ['shop.carts'] },
+  ],
+  ['a later Deny on a promoted topic does not follow', [READ], [READ, NO_CARTS], [READ], { promoted: ['shop.carts'] }],
+  ['a Deny stays with the Allow that it narrows', [READ, NO_READ], [], [READ, NO_READ], { promoted: ['shop.carts'] }],
+  ['but not with one for another operation', [READ, WRITE, NO_READ], [READ], [READ, WRITE]],
+  ['a Deny that is lifted goes', [ALL, NO_READ], [ALL], [ALL]],
+  ['a promoted topic keeps its readers', [READ, GROUP], [], [READ, GROUP], { promoted: ['shop.carts'] }],
+  ['so does a group with members here', [READ, GROUP], [NO_READ], [READ, GROUP], { activeGroups: ['readers'] }],
+  ["another's move protects nobody else", [READ, GROUP], [], [], { promoted: ['logs'], activeGroups: ['other'] }],
+  [
+    'a Deny that comes with its topic is copied',
+    [WRITE],
+    [WRITE, 'Deny alice Write Topic shop.payroll'],
+    [WRITE, 'Deny alice Write Topic shop.payroll'],
+    { upcoming: ['shop.payroll'], promoted: ['shop.carts'] },
+  ],
+])('%s', (_, before, after, expected, more) => {
+  expect(follow(before, after, more)).toEqual(new Set(expected.map(acl)))
+})
+
+test('an application that has moved keeps a right that it was granted here', () => {
+  const copied = acl(READ)
+  const deny = acl('Deny alice All Group *')
+  const topics = { mirrored: ['logs'], upcoming: [], promoted: ['shop.carts'], activeGroups: [] }
+  const plan = planAcls({ theirs: [copied, deny], ours: [copied, acl(GROUP)], noted: [digestOf(copied)], ...topics })
+  expect(plan).toMatchObject({ missing: [], withheld: [deny] })
+})
+
+test('a new topic waits while a Deny on reading it is withheld', () => {
+  const ours = [acl(READ)]
+  const topics = { mirrored: [], upcoming: ['shop.payroll', 'logs'], promoted: ['shop.carts'], activeGroups: [] }
+  const theirs = [...ours, acl('Deny alice Read Topic shop.')]
+  expect(planAcls({ theirs, ours, noted: ours.map(digestOf), ...topics }).exposed).toEqual(['shop.payroll'])
+})
+
+test("a lower limit of the source's hold follows only while this cluster holds nothing", () => {
+  const hold = (groups: string, bytes: number) => [
+    { name: 'millrace.retention.hold.groups', value: groups, isOwn: groups !== '' },
+    { name: 'millrace.retention.hold.bytes', value: `${bytes}`, isOwn: false },
+  ]
+  const values = (theirs: number, groups: string) =>
+    missingHolds(hold('a', theirs), hold(groups, 50)).map(({ value }) => value)
+  expect([values(10, ''), values(10, 'b'), values(90, 'a')]).toEqual([['a', '10'], ['b,a'], ['90']])
+})
+
+test.each([
+  ['.*', ['…']],
+  ['billing|shop\\..*', ['billing', 'shop.…']],
+  ['workers?', ['worker…']],
+  ['a(b|c)', ['…']],
+])('the groups %s are probed as %j', (pattern, probes) => {
+  expect(probesFor(pattern)).toEqual(probes.map((each) => each.replace('…', 'millrace-mirror-probe')))
+})
+
+test('a gap is remembered through an outage and a pause, and ends with a pass that does not find it', () => {
+  const known = new LastKnown()
+  const pass = (examined: string[], ...all: Remark[]) => {
+    const remarks = new Remarks()
+    remarks.all.push(...all)
+    known.update(remarks, examined, ['a', 'b'])
+    return known.remarks.map(({ topics }) => topics)
+  }
+  const outage = { kind: 'failure', topics: null, text: 'no response' } as const
+
+  expect([pass(['a', 'b'], outage), known.isChecked('a')]).toEqual([[], false])
+  expect(pass(['a', 'b'], { kind: 'gap', topics: null, text: 'hidden' })).toEqual([['a', 'b']])
+  expect([pass(['a', 'b'], outage), known.isChecked('a')]).toEqual([[['a', 'b']], true])
+  expect(pass(['a'])).toEqual([['b']])
+})

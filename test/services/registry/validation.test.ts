@@ -1,0 +1,71 @@
+// Topics with schema validation, on a broker with two shards.
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
+import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
+import { batchOf, produceBatch, produceRecords, type RecordToProduce } from '../../../src/client/records.ts'
+import { connect, createTopics, withClient } from '../../kit/admin.ts'
+import { millracePackage, numbered, Rest } from './rest.ts'
+
+const { Broker } = millracePackage
+const configs = { 'confluent.value.schema.validation': 'TRUE' }
+const broker = await Broker.start({ memory: true, shards: 2, schemaRegistry: true })
+const [rest, client] = [new Rest(broker.schemaRegistryUrl), await connect(broker)]
+await createTopics(client, [
+  { name: 'orders', partitions: 40, configs },
+  { name: 'keyed', configs: { 'confluent.key.schema.validation': 'true', 'compression.type': 'gzip' } },
+])
+const [own, foreign] = [await rest.register('orders-value', numbered(1)), await rest.register('keyed-key', numbered(2))]
+const framed = (id: number) => withSchemaId(id, Buffer.from('not parsed'))
+const REFUSAL = /no schema id that is registered.*INVALID_RECORD/
+afterAll(() => broker.close())
+
+test.each([0, 1, 2, 3, 4])('with codec %i, one bad record refuses its batch', async (codec) => {
+  const produce = (...records: RecordToProduce[]) =>
+    produceBatch(client, 'orders', codec, compressedBatch(batchOf(records), codec, crc32c))
+  const headed = ({ guid }: { guid: string }) => [
+    { key: '__value_schema_id', value: Buffer.from(`01${guid.replaceAll('-', '')}`, 'hex') },
+  ]
+  const good = [{ key: 'free', value: framed(own.id) }, { value: null }, { value: 'bare', headers: headed(own) }]
+  for (const bad of [
+    { value: 'text' },
+    { value: '' },
+    { value: framed(foreign.id) },
+    { value: framed(own.id), headers: headed(foreign) },
+  ])
+    await expect(produce(...good, bad)).rejects.toThrow(REFUSAL)
+  expect(await produce(...good)).toBe(0)
+})
+
+test('keys have their own config and subject', async () => {
+  await expect(produceRecords(client, 'keyed', 0, [{ key: framed(own.id), value: 'free' }])).rejects.toThrow(REFUSAL)
+  expect(await produceRecords(client, 'keyed', 0, [{ key: framed(foreign.id), value: 'free' }])).toBe(0)
+})
+
+test('an id passes as soon as it is registered, and no longer after its deletion', async () => {
+  const produce = () =>
+    produceRecords(client, 'orders', 5, [{ value: framed(foreign.id + 1) }]).catch(({ message }) => message)
+  expect(await produce()).toMatch(REFUSAL)
+  await rest.register('orders-value', numbered(3))
+  expect(await produce()).toBe(0)
+  await rest.call('DELETE /subjects/orders-value/versions/2')
+  await expect.poll(async () => `${await produce()}`).toMatch(REFUSAL)
+})
+
+test('pipelined batches of many partitions keep their order', async () => {
+  const offsets = await Promise.all(
+    Array.from({ length: 600 }, (_, i) => produceRecords(client, 'orders', 10 + (i % 30), [{ value: framed(own.id) }])),
+  )
+  expect(offsets).toEqual(offsets.map((_, i) => Math.floor(i / 30)))
+})
+
+test('a broker without a registry refuses, and does not ignore the config', async () => {
+  const plain = await Broker.start({ memory: true })
+  onTestFinished(() => plain.close())
+  await withClient(plain, async (client) => {
+    await createTopics(client, [{ name: 'orders', configs }])
+    await expect(produceRecords(client, 'orders', 0, [{ value: framed(1) }])).rejects.toThrow(
+      'no millrace.schema.registry.listener',
+    )
+  })
+})

@@ -1,0 +1,106 @@
+// Replicas of a tiered partition: new ones, and leaders that lack what the tier has.
+
+import { existsSync, renameSync } from 'node:fs'
+import { expect, onTestFinished, test } from 'vitest'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { listOffsetsApi } from '../../../src/base/wire/generated/02-list-offsets.ts'
+import { createTopics, reassign } from '../../kit/admin.ts'
+import { batchOf } from '../../kit/batches.ts'
+import { alterTopic, Client, deleteRecords, epochEnd, produce } from '../../kit/client.ts'
+import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { SmallCluster } from '../../kit/small-cluster.ts'
+import { until } from '../../kit/until.ts'
+import { FIRST_MS, fill, numbers, OFTEN, offsetOf, read, TIERED, untilEvicted } from './history.ts'
+
+async function start(replicas: number[], settings = {}, configs = {}) {
+  const directory = temporaryDirectory('tier')
+  const cluster = await SmallCluster.start({ ...OFTEN, 'millrace.tier.url': `file://${directory}`, ...settings })
+  onTestFinished(() => cluster.close().then(() => removeDirectory(directory)))
+  await createTopics(cluster.anyClient, [
+    { name: 'events', assignments: [replicas], configs: { ...TIERED, 'min.insync.replicas': '1', ...configs } },
+  ])
+  return { cluster, directory, at: (id: number) => Client.connect(cluster.portOf(id)) }
+}
+
+test("a new replica begins at the tier's end, and has its start, epochs and producers after a kill", async () => {
+  const { cluster, at } = await start([1], { 'millrace.tier.roll.ms': 500 }, { 'local.retention.bytes': '0' })
+  await fill(await at(1), 0, 200)
+  await cluster.stop(1)
+  await cluster.start(1)
+  await fill(await at(1), 200, 450)
+  await untilEvicted(await at(1), 450)
+  await deleteRecords(await at(1), 'events', [[0, 15]])
+  await reassign(cluster.anyClient, 'events', [2])
+  await cluster.untilReplicas('events', [2])
+  expect(cluster.processOf(2).log).toContain("truncating the log fully, to start at the tier's end")
+  await cluster.kill(2)
+  await cluster.start(2)
+  await until(() => !existsSync(`${cluster.dataOf(1)}/events-0`))
+  const client = await at(2)
+  expect(await fill(client, 440, 450)).toBe(440)
+  expect([await offsetOf(client, -2), (await epochEnd(client, 'events', 0, 0)).endOffset]).toEqual([15, 200])
+  const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: FIRST_MS + 20 }]
+  const { topics } = await client.call(listOffsetsApi, {
+    replicaId: -1,
+    isolationLevel: 0,
+    topics: [{ name: 'events', partitions }],
+    timeoutMs: 0,
+  })
+  expect(topics[0]!.partitions[0]).toMatchObject({ offset: 20, leaderEpoch: 0 })
+  await fill(client, 450, 600)
+  await untilEvicted(client, 600)
+  expect(await read(client, 15)).toEqual(numbers(15, 600))
+})
+
+test("an unclean leader waits for the store, begins at the tier's end, and the old leader follows it", async () => {
+  const { cluster, directory, at } = await start([1, 2], {}, { 'unclean.leader.election.enable': 'true' })
+  await fill(await at(1), 0, 50)
+  await cluster.stop(2)
+  await fill(await at(1), 50, 450)
+  await untilEvicted(await at(1), 400)
+  await cluster.kill(1)
+  renameSync(directory, `${directory}.away`)
+  await cluster.start(2)
+  await until(
+    async () =>
+      (await cluster.stateOf('events')).leader === 2 && cluster.processOf(2).log.includes('tiered storage fails'),
+  )
+  expect((await produce(await at(2), 'events', 0, batchOf(['early']))).errorCode).toBe(ErrorCode.NotLeaderOrFollower)
+  renameSync(`${directory}.away`, directory)
+  expect(await fill(await at(2), 1000, 1150, 8)).toBe(540)
+  await cluster.start(1)
+  await cluster.untilReplicas('events', [1, 2])
+  await cluster.stop(2)
+  await fill(await at(1), 1150, 1250, 8)
+  await untilEvicted(await at(1), 600)
+  expect(await read(await at(1))).toEqual([...numbers(0, 400), ...numbers(1000, 1250)])
+})
+
+test('a tier with other leader epochs is truncated only by consent, and a follower truncates below its local start', async () => {
+  const { cluster, at } = await start([1, 2], {}, { 'unclean.leader.election.enable': 'true' })
+  const allowUnclean = (value: string) => alterTopic(third, 'events', { 'unclean.leader.election.enable': value })
+  const third = await at(3)
+  await fill(await at(1), 0, 50)
+  await cluster.stop(2)
+  await fill(await at(1), 50, 450)
+  await untilEvicted(await at(1), 400)
+  await cluster.kill(1)
+  // A leader without the store's URL cannot see that the tier goes further.
+  const { settingsOf } = cluster
+  cluster.settingsOf = (id) => ({ ...settingsOf.call(cluster, id), 'millrace.tier.url': '' })
+  await cluster.start(2)
+  cluster.settingsOf = settingsOf
+  await fill(await at(2), 1000, 1200, 8)
+  await allowUnclean('false')
+  await cluster.stop(2)
+  await cluster.start(2)
+  await until(() => cluster.processOf(2).log.includes('other leader epochs than this log from offset 50 on'))
+  await allowUnclean('true')
+  await untilEvicted(await at(2), 200)
+  await cluster.start(1)
+  await cluster.untilReplicas('events', [1, 2])
+  await cluster.stop(2)
+  await fill(await at(1), 1200, 1400, 8)
+  await untilEvicted(await at(1), 350)
+  expect(await read(await at(1))).toEqual([...numbers(0, 50), ...numbers(1000, 1400)])
+})

@@ -1,0 +1,150 @@
+// What becomes of runs that no manifest lists: in a leader's sweep, and in a repair.
+import { expect, test } from 'vitest'
+import { realRandom } from '../../../src/base/lib/real-env.ts'
+import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { emptyBatchAt } from '../../../src/base/wire/record-batch-builder.ts'
+import { emptyManifest, extended } from '../../../src/services/tier/format/manifest.ts'
+import { ManifestObject } from '../../../src/services/tier/partition/manifest-object.ts'
+import { RunChecker } from '../../../src/services/tier/partition/run-checker.ts'
+import { RunWriter, UNPACED } from '../../../src/services/tier/partition/run-writer.ts'
+import { TierWriter } from '../../../src/services/tier/partition/tier-writer.ts'
+import { planned } from '../../../src/services/tier/repair/rebuild.ts'
+import { surveyPartition } from '../../../src/services/tier/repair/survey.ts'
+import { MemoryStore } from '../../../src/services/tier/stores/memory-store.ts'
+import { numbers } from './history.ts'
+
+const topic = { name: 't', partitions: 1, replicationFactor: 1, configs: {} }
+const empty = emptyManifest('id', topic)
+const leader = (endOffset: number) => ({
+  topicId: 'id',
+  topic,
+  leaderEpoch: 5,
+  startOffset: 0,
+  localStartOffset: 0,
+  endOffset,
+  epochs: [[0, 0] as const],
+})
+
+function partition() {
+  const object = new ManifestObject(new MemoryStore(), 't', 0, realRandom)
+  const writer = new TierWriter(object, new RunChecker(object, crc32c))
+  async function upload(
+    baseOffset: number,
+    endOffset: number,
+    uploader = 0,
+    epoch = 0,
+    name = object.newName(baseOffset, uploader),
+  ) {
+    const run = new RunWriter(object, name, { crc32c, pace: UNPACED }, 200)
+    for (const offset of numbers(baseOffset, endOffset)) await run.add(emptyBatchAt(offset, epoch, crc32c))
+    return run.finish({ baseOffset, endOffset, writtenMs: 1 }, { aborted: [], producers: [] })
+  }
+  return {
+    ...{ object, writer, upload },
+    list: async (...runs: Awaited<ReturnType<typeof upload>>[]) => object.write(null, extended(empty, runs, [[0, 0]])),
+    append: (baseOffset: number, endOffset: number) =>
+      writer.append(leader(100), [{ baseOffset, endOffset }], (_, name) => upload(baseOffset, endOffset, 5, 0, name)),
+    has: async ({ name }: { name: string }) => (await object.list()).some((each) => each.name === name),
+    survey: (isInUse = false) =>
+      surveyPartition({ object, crc32c, empty, isInUse, hasGaps: false, depth: 'full', expected: null }),
+  }
+}
+
+test("a predecessor's upload goes once the manifest has all its offsets", async () => {
+  const { upload, list, append, has } = partition()
+  await list(await upload(0, 10))
+  const left = await upload(10, 30)
+  await append(10, 20)
+  expect(await has(left)).toBe(true)
+  await append(20, 30)
+  expect(await has(left)).toBe(false)
+})
+
+test.each(['claim', 'shorter log'])('it stays after a %s, although new records get its offsets', async (how) => {
+  const { writer, upload, list, append, has } = partition()
+  await list(await upload(0, 10))
+  const left = await upload(10, 30)
+  await (how === 'claim' ? writer.claim(leader(100), false) : writer.align(leader(15), null))
+  await append(10, 40)
+  await writer.align({ ...leader(100), startOffset: 40, localStartOffset: 40 }, null)
+  expect(await has(left)).toBe(true)
+})
+
+test('a manifest from before a compaction costs no compacted run, and a repair lists that', async () => {
+  const { object, upload, list, append, has, survey } = partition()
+  await list(await upload(0, 10), await upload(10, 20))
+  await object.remove((await object.list()).slice(1))
+  const compacted = await upload(0, 20)
+  await append(20, 30)
+  expect(await has(compacted)).toBe(true)
+  expect(planned(await survey()).runs).toMatchObject([{ name: compacted.name }, { baseOffset: 20 }])
+})
+
+// A run is its first offset, its end, its uploader's epoch and the epoch of its records.
+test.each<[string, [number, number, number, number][], string[], number[][]]>([
+  [
+    'replicas that rolled elsewhere',
+    [
+      [0, 20, 0, 0],
+      [0, 15, 1, 0],
+      [15, 30, 1, 0],
+    ],
+    ['0-15 by 1', '15-30 by 1'],
+    [],
+  ],
+  [
+    'a truncated tier',
+    [
+      [0, 20, 0, 0],
+      [20, 30, 0, 0],
+      [10, 30, 2, 2],
+    ],
+    ['0-10 by 0', '10-30 by 2'],
+    [],
+  ],
+  [
+    'a longer run of a lost log',
+    [
+      [0, 10, 0, 0],
+      [10, 30, 0, 0],
+      [10, 20, 9, 9],
+    ],
+    ['0-10 by 0', '10-20 by 9'],
+    [],
+  ],
+  [
+    'a gap',
+    [
+      [5, 10, 0, 0],
+      [20, 30, 0, 0],
+    ],
+    ['5-10 by 0', '10-20 by undefined', '20-30 by 0'],
+    [[10, 20]],
+  ],
+])('a manifest is rebuilt from %s', async (_, runs, expected, losses) => {
+  const { upload, survey } = partition()
+  for (const run of runs) await upload(...run)
+  const { pieces, findings } = await survey()
+  expect(pieces.map(({ baseOffset, endOffset, scan }) => `${baseOffset}-${endOffset} by ${scan?.leaderEpoch}`)).toEqual(
+    expected,
+  )
+  expect(findings.filter(({ kind }) => kind === 'loss').map(({ offsets }) => offsets)).toEqual(losses)
+})
+
+test('uploads in flight are no gap while their leader runs', async () => {
+  const { upload, list, survey } = partition()
+  await list(await upload(0, 10))
+  await upload(20, 30)
+  expect((await survey(true)).findings).toEqual([])
+  expect((await survey(false)).findings).toContainEqual(expect.objectContaining({ kind: 'loss', offsets: [10, 20] }))
+})
+
+test('a run of several objects loses only the one that is missing, also without its index', async () => {
+  const { object, upload, list, survey } = partition()
+  const run = await upload(0, 12)
+  await list(run)
+  for (const extension of ['1.log', 'index']) {
+    await object.store.remove(object.keyOf(run.name, extension))
+    expect((await survey()).findings.flatMap(({ offsets = [] }) => offsets)).toEqual([3, 6])
+  }
+})

@@ -1,0 +1,85 @@
+// Compaction passes that do not succeed: the log is deleted meanwhile, or the pass fails.
+import { setImmediate } from 'node:timers/promises'
+import { expect, test, vi } from 'vitest'
+import { Cleaning, type CleaningOptions } from '../../../src/storage/upkeep/cleaning.ts'
+import { logOf } from '../log/segmented-log.ts'
+
+function dirtyLog() {
+  return logOf(
+    {
+      cleanupPolicy: { compact: true, delete: false },
+      minCompactionLagMs: 0,
+      minCleanableDirtyRatio: 0,
+      maxCompactionLagMs: Number.POSITIVE_INFINITY,
+    },
+    [
+      [1000, 1],
+      [1000, 1],
+    ],
+  )
+}
+
+test.each([
+  ['while its pass waits for a checkpoint', false],
+  ['while its pass drains it', true],
+])('a log that is deleted %s does not wait for that checkpoint', async (_moment, isDraining) => {
+  const log = dirtyLog()
+  let checkpoints = 0
+  let drained = () => {}
+  const draining = new Promise<void>((resolve) => {
+    drained = resolve
+  })
+  const options = {
+    logs: () => new Set([log]),
+    guard: { now: () => 1 },
+    isEnabled: true,
+    backoffMs: 0,
+    drainer: { drainTo: () => (isDraining ? draining : Promise.resolve()) },
+    // The checkpoint waits for the directory of the next topic of that name, which waits for this log to leave.
+    checkpoint: () => new Promise<void>(() => checkpoints++),
+    retentionHolds: { refreshOffsets: async () => undefined },
+    onFailure: (error: Error) => expect.unreachable(error.message),
+    wake: () => undefined,
+  }
+  const cleaning = new Cleaning(options as unknown as CleaningOptions)
+  cleaning.open(0)
+  cleaning.run(1, 1)
+  await Promise.resolve()
+  expect(checkpoints).toBe(isDraining ? 0 : 1)
+  const left = cleaning.leave(log)
+  drained()
+  await left
+})
+
+test('a log whose passes fail is checked for damage once, and marked uncleanable after some retries', async () => {
+  const log = dirtyLog()
+  log.checkpoint.onRowTaken(1, log.endOffset, false)
+  log.checkpoint.onRowDurable(false)
+  const [done, nothing] = [async () => undefined, () => undefined]
+  const clean = vi.fn(() => Promise.reject(new Error('out of memory')))
+  const suspect = vi.fn()
+  const options = {
+    ...{ logs: () => new Set([log]), guard: { now: () => 1 }, isEnabled: true, backoffMs: 0 },
+    ...{ drainer: { drainTo: done }, checkpoint: done, retentionHolds: { refreshOffsets: done } },
+    ...{ clean, suspect, areAllInSync: () => true, log: { error: nothing }, wake: nothing },
+    onFailure: (error: Error) => expect.unreachable(error.message),
+  }
+  const cleaning = new Cleaning(options as unknown as CleaningOptions)
+  cleaning.open(0)
+  const history: number[][] = []
+  for (const nowMs of [1, 2, 30_001, 90_001, 210_001, 3_000_000]) {
+    cleaning.run(nowMs, 1)
+    await setImmediate()
+    cleaning.run(nowMs, 1)
+    history.push([clean.mock.calls.length, cleaning.state.logsSetAside])
+  }
+  expect(history).toEqual([
+    [1, 0],
+    [1, 0],
+    [2, 0],
+    [3, 0],
+    [4, 1],
+    [4, 1],
+  ])
+  expect(suspect.mock.calls).toEqual([[log]])
+})
