@@ -215,7 +215,9 @@ async function measure(row: Row, variant: string, sides: Sides, shapes: Shapes, 
   }
   const earlier = before.map((each) => each?.pairs ?? [])
   const all = await takePairs({
-    ...{ pairs, pace: row.pace, ours: sampler(ours) },
+    pairs,
+    pace: row.pace,
+    ours: sampler(ours),
     peers: theirs.map((side, index) => ({
       run: (earlier[index]!.at(-1)?.run ?? 0) + 1,
       best: paces.get(side),
@@ -227,7 +229,10 @@ async function measure(row: Row, variant: string, sides: Sides, shapes: Shapes, 
   })
   if (all.some((taken) => validOf(taken.pairs).length < pairs)) process.exitCode = 1
   return theirs.map((side, index) => ({
-    ...{ variant, measures, best: all[index]!.best, pairs: [...earlier[index]!, ...all[index]!.pairs] },
+    variant,
+    measures,
+    best: all[index]!.best,
+    pairs: [...earlier[index]!, ...all[index]!.pairs],
     shapes: { ours: shapes.get(ours), theirs: shapes.get(side) },
     targets: (side.peer.name === 'kafka' && row.targets) || {},
   }))

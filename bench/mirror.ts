@@ -33,7 +33,9 @@ const { values: given } = parseArgs({
     keep: { type: 'boolean' },
   },
 })
-const [TOPIC, PARTITIONS, PER_BATCH] = ['orders', [0, 1, 2, 3, 4, 5], 16]
+const TOPIC = 'orders'
+const PARTITIONS = [0, 1, 2, 3, 4, 5]
+const PER_BATCH = 16
 const [pairs, batches] = given.small ? [1, 5000] : [Number(given.pairs), 31_250]
 const records = batches * PER_BATCH * PARTITIONS.length
 const directory = temporaryDirectory('mirror-bench')
@@ -115,7 +117,8 @@ async function sample(start: (data: string) => Promise<{ port: number; nodes: No
     }
     throw new Error(`the copy has stalled: see ${data}`)
   }
-  const [from, to] = [await markAt(records / 3), await markAt(records)]
+  const from = await markAt(records / 3)
+  const to = await markAt(records)
   client.close()
   await Promise.all(nodes.map((node) => node.kill()))
   await removeDirectory(data)
@@ -143,12 +146,13 @@ async function startMirrorMaker(data: string, tuning: NodeSettings) {
     'config.storage.',
   ]
   const settings = {
-    ...{
-      clusters: 'from,to',
-      'from.bootstrap.servers': `127.0.0.1:${source.port}`,
-      'to.bootstrap.servers': `127.0.0.1:${node.port}`,
-    },
-    ...{ 'from->to.enabled': true, 'from->to.topics': TOPIC, 'tasks.max': 2, 'emit.heartbeats.enabled': false },
+    clusters: 'from,to',
+    'from.bootstrap.servers': `127.0.0.1:${source.port}`,
+    'to.bootstrap.servers': `127.0.0.1:${node.port}`,
+    'from->to.enabled': true,
+    'from->to.topics': TOPIC,
+    'tasks.max': 2,
+    'emit.heartbeats.enabled': false,
     'replication.policy.class': 'org.apache.kafka.connect.mirror.IdentityReplicationPolicy',
     ...Object.fromEntries(internal.map((prefix) => [`${prefix}replication.factor`, 1])),
     ...tuning,

@@ -96,7 +96,8 @@ interface Sample {
 async function sample({ node }: Side, load: Load): Promise<Sample> {
   const marks: { received: number; ms: number }[] = []
   let endCharge: ReturnType<typeof charge> | undefined
-  let [cpuSeconds, firstRecordMs] = [Number.NaN, Number.NaN]
+  let cpuSeconds = Number.NaN
+  let firstRecordMs = Number.NaN
   await runWorkers(node.port, load, (line) => {
     if (line.firstRecordMs !== undefined) firstRecordMs = line.firstRecordMs
     else if (marks.push({ received: line.received!, ms: performance.now() }) === 1)

@@ -25,8 +25,10 @@ import { jvmOf, settings as kafkaSettings } from './peers/kafka.ts'
 const { values: given } = parseArgs({
   options: { pairs: { type: 'string', default: '3' }, small: { type: 'boolean' }, keep: { type: 'boolean' } },
 })
-const [TOPIC, PARTITIONS] = ['history', [0, 1, 2, 3]]
-const [RECORDS_COLUMN, FETCH_MS_COLUMN] = [4, 7]
+const TOPIC = 'history'
+const PARTITIONS = [0, 1, 2, 3]
+const RECORDS_COLUMN = 4
+const FETCH_MS_COLUMN = 7
 const [pairs, batches] = given.small ? [1, 2000] : [Number(given.pairs), 62_500]
 const records = batches * 16 * PARTITIONS.length
 const directory = temporaryDirectory('tiering-bench')
@@ -46,7 +48,8 @@ await removeDirectory(directory)
 if (given.keep) keepPage('tiering')
 
 async function start(kind: 'kafka' | 'millrace' | 'untiered') {
-  const [data, isTiered] = [join(directory, kind), kind !== 'untiered']
+  const data = join(directory, kind)
+  const isTiered = kind !== 'untiered'
   const often = { 'remote.log.manager.task.interval.ms': 1000 }
   mkdirSync(`${data}-tier`)
   const node = await (kind === 'kafka'

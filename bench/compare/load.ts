@@ -26,7 +26,11 @@ export async function runLoad(server: Server, mode: string, options: Load): Prom
   const { requests, records, bytes, latency } = (result.fetched ?? result.produced)!
   const { p50Ns, p99Ns, p999Ns, maxNs, histogram } = result.endToEnd ?? latency
   return {
-    ...{ seconds: result.seconds, requests, records, bytes, buckets: histogram },
+    seconds: result.seconds,
+    requests,
+    records,
+    bytes,
+    buckets: histogram,
     cpuSeconds: result.cpu.userSeconds + result.cpu.systemSeconds,
     latencyMs: { p50: p50Ns / 1e6, p99: p99Ns / 1e6, p999: p999Ns / 1e6, max: maxNs / 1e6 },
     checksum: (result.verify?.read ?? result.verify?.written)?.checksum,

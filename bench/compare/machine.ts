@@ -79,7 +79,8 @@ export function charge(pids: readonly number[], directory: string, secondsOf = c
     syncFileSystem(directory)
     const after = read()
     const seconds = (performance.now() - startedAt) / 1000
-    const [server, kernel] = [after.server - before.server, after.kernel - before.kernel]
+    const server = after.server - before.server
+    const kernel = after.kernel - before.kernel
     return { charged: server + kernel, process: server, kernel, others: after.others - before.others, seconds }
   }
 }

@@ -82,7 +82,8 @@ export function compare(measures: Measures, pairs: Pair[]) {
     const valueIn = ({ values }: Sample) => values[key] ?? Number.NaN
     const spread = (which: Which) => spreadOf(valid.map((pair) => valueIn(pair[which])))
     const ratioOf = (pair: Pair) => {
-      const [ours, theirs] = [valueIn(pair.ours), valueIn(pair.theirs)]
+      const ours = valueIn(pair.ours)
+      const theirs = valueIn(pair.theirs)
       return ours === theirs ? 1 : better === 'more' ? ours / theirs : theirs / ours
     }
     return {

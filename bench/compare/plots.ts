@@ -58,7 +58,9 @@ function axisPanel(result: Result, key: string): Panel {
     xAxis: { type: 'value', name: result.row.axis, nameLocation: 'middle', nameGap: 26 },
     yAxis: { type: 'log' },
     series: SIDES.map((side, index) => ({
-      ...{ type: 'line', name: result[side].title, color: COLOURS[index] },
+      type: 'line',
+      name: result[side].title,
+      color: COLOURS[index],
       data: points.map((point) => [point.at, point[side].median]),
     })),
   }

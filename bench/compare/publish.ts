@@ -43,7 +43,10 @@ async function main(peer: string, { port, topic, connections, inflight, recordBy
   const { user, system } = process.cpuUsage(cpuBefore)
   const ms = (fraction: number) => quantile(latencies, fraction)
   const result: LoadSummary = {
-    ...{ seconds: took, requests: latencies.length, records: latencies.length, bytes: latencies.length * recordBytes },
+    seconds: took,
+    requests: latencies.length,
+    records: latencies.length,
+    bytes: latencies.length * recordBytes,
     cpuSeconds: (user + system) / 1e6,
     latencyMs: { p50: ms(0.5), p99: ms(0.99), p999: ms(0.999), max: ms(1) },
   }

@@ -200,7 +200,9 @@ export class Run {
     try {
       const { values, load, cpu } = await row.sample(this)
       return {
-        ...{ values, syncUs, stolen: stolenShare() },
+        values,
+        syncUs,
+        stolen: stolenShare(),
         ...(load && { buckets: load.buckets, checksum: load.checksum, generatorCpuSeconds: load.cpuSeconds }),
         ...(cpu && { cpu, isNoisy: cpu.others / cpu.seconds > OTHERS_CORES_MAX }),
       }

@@ -1,11 +1,13 @@
 // One sample of one release's engine, in a process of its own. It prints the figures of engine-releases.ts as JSON.
 import { timed } from '../timed.mjs'
 
-const [BURST, IN_FLIGHT] = [100_000, 64]
+const BURST = 100_000
+const IN_FLIGHT = 64
 const [release, dir, seconds] = process.argv.slice(2)
 const { Engine } = await import(`${release}/dist/esm/index.js`)
 const engine = await Engine.open({ dir })
-const [log, durable] = [await engine.topic('os', { durability: 'os' }), await engine.topic('durable')]
+const log = await engine.topic('os', { durability: 'os' })
+const durable = await engine.topic('durable')
 const value = Buffer.alloc(100, 'x')
 
 const tail = log.tail(0, { from: 0 })

@@ -86,7 +86,12 @@ function summarize(name: string, result: LoadResult, brokerSeconds: number, sync
   const cost = (cpu: number) =>
     `${digits((cpu * 1e9) / bytes)} CPU-s/GB, ${digits((cpu * 1e6) / records)} s per million records, ${digits((cpu * 1e6) / requests)} µs per request`
   return {
-    ...{ name, recordsPerSecond, requestsPerSecond, bytesPerSecond, p50Ns, p99Ns },
+    name,
+    recordsPerSecond,
+    requestsPerSecond,
+    bytesPerSecond,
+    p50Ns,
+    p99Ns,
     diskBytesPerSecond: syncedSeconds && bytes / syncedSeconds,
     generator: cost(result.cpu.userSeconds + result.cpu.systemSeconds),
     nullBroker: cost(brokerSeconds),

@@ -122,7 +122,8 @@ function serve() {
   parentPort.on('message', (message) => {
     if (message === 'measure') {
       const { frames, frameBytes, counters } = shard
-      const [ticks, receives] = [counters[COUNTER_TICKS], counters[COUNTER_RECEIVE_CALLS]]
+      const ticks = counters[COUNTER_TICKS]
+      const receives = counters[COUNTER_RECEIVE_CALLS]
       parentPort.postMessage({ cpu: threadCpuSeconds(), frames, frameBytes, ticks, receives })
     } else if (message === 'close') {
       shard.reactor.close()

@@ -24,7 +24,8 @@ class Link {
   #worker
 
   constructor(sleeps) {
-    const [requests, results] = [createRingMemory(SLOTS), createRingMemory(SLOTS)]
+    const requests = createRingMemory(SLOTS)
+    const results = createRingMemory(SLOTS)
     const sleep = createSleepMemory(1)
     const bell = new SharedArrayBuffer(4)
     this.#writer = new RingWriter(requests)

@@ -29,7 +29,8 @@ export default {
   keepsServer: true,
   async sample(run) {
     const topic = await run.topic({ partitions: PARTITIONS })
-    const [warmUpSeconds, seconds] = [run.size(8, 1), run.size(10, 1)]
+    const warmUpSeconds = run.size(8, 1)
+    const seconds = run.size(10, 1)
     const numbers = [RECORDS_PER_SECOND, RECORD_BYTES, warmUpSeconds, seconds]
     const endCharge = run.charge()
     const { p50Ns, p99Ns } = await runJava<Record<'p50Ns' | 'p99Ns', number>>(program, warmUpSeconds + seconds, [

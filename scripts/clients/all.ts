@@ -85,7 +85,8 @@ await verify('clients', options, async (flags, { directory, check, say }) => {
     // Each assignment strategy and each way to commit is used at least once.
     for (let i = 0; i < Math.max(strategies.length, commits.length); i++) {
       if (flags.strategy !== undefined && strategies[i] !== flags.strategy) continue
-      const [strategy, commit] = [strategies[i % strategies.length]!, commits[i % commits.length]!]
+      const strategy = strategies[i % strategies.length]!
+      const commit = commits[i % commits.length]!
       const topic = `group-${runId}-${key}-${strategy}-${commit}`
       const found = await checkGroup(client, installation, {
         broker,

@@ -22,8 +22,10 @@ const fileOf = (page: string) => new URL(`../../${page}`, import.meta.url)
 export async function regenerate(page: string): Promise<string> {
   let text = readFileSync(fileOf(page), 'utf8')
   for (const [name, table] of Object.entries(await GENERATED[page]!())) {
-    const [begin, end] = [`<!-- ${name}: written by npm run docs:pages -->`, `<!-- end of ${name} -->`]
-    const [from, to] = [text.indexOf(begin), text.indexOf(end)]
+    const begin = `<!-- ${name}: written by npm run docs:pages -->`
+    const end = `<!-- end of ${name} -->`
+    const from = text.indexOf(begin)
+    const to = text.indexOf(end)
     if (from < 0 || to < from) throw new Error(`${page} lacks the comments ${begin} and ${end}`)
     text = `${text.slice(0, from + begin.length)}\n\n${table}\n\n${text.slice(to)}`
   }

@@ -57,7 +57,8 @@ export function requestPieces(
   writeRequestHeader(writer, requestHeaderVersion(apiKey, apiVersion), header)
   writeBody(writer)
   const pieces: Uint8Array[] = []
-  let [from, length] = [0, writer.mark - SIZE_BYTES]
+  let from = 0
+  let length = writer.mark - SIZE_BYTES
   for (const { mark, bytes } of writer.lent) {
     pieces.push(writer.bytes.subarray(from, mark), bytes)
     from = mark

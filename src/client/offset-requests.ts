@@ -30,7 +30,8 @@ export async function fetchOffsets(coordinator: Client, groupIds: readonly strin
   const groups = groupIds.map((groupId) => ({ groupId, memberId: null, memberEpoch: -1, topics: null }))
   const response = await coordinator.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: false })
   return response.groups.map(({ groupId, errorCode, topics }) => ({
-    ...{ groupId, errorCode },
+    groupId,
+    errorCode,
     offsets: topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(
         ({ partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: epoch, metadata, errorCode }) => {

@@ -29,7 +29,9 @@ export async function callRegistry(
   // That name is the brokers'.
   const { servername: _, ...forRegistry } = tls?.forNode ?? {}
   const sent = request(url, {
-    ...{ method, path: url.pathname.replace(/\/$/, '') + path, signal: AbortSignal.timeout(TIMEOUT_MS) },
+    method,
+    path: url.pathname.replace(/\/$/, '') + path,
+    signal: AbortSignal.timeout(TIMEOUT_MS),
     headers: { 'content-type': 'application/vnd.schemaregistry.v1+json', ...(await authorizationOf(url, login)) },
     ...(tls && contextOptionsOf(tls)),
     ...(tls?.checksHostName === false && { checkServerIdentity: () => undefined }),

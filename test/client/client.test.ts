@@ -91,7 +91,8 @@ test('requests in flight reject when the connection ends, and so do later ones',
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
   }
-  const [one, two] = [client.request(metadata, request), client.request(metadata, request)]
+  const one = client.request(metadata, request)
+  const two = client.request(metadata, request)
   await expect(one).rejects.toThrow('not a valid frame length')
   await expect(two).rejects.toThrow('not a valid frame length')
   await expect(client.request(metadata, request)).rejects.toThrow('not a valid frame length')

@@ -20,7 +20,11 @@ function statusOf({
   return judge({
     controllers: { quorum: { leader: 1, voters, observers }, reassignments: [] },
     brokers: [{ node: 1, isFenced, facts: { ...FACTS, ...facts } }],
-    ...{ topics: [], hiddenTopics: 0, lacking: [], transactions: [], ...survey },
+    topics: [],
+    hiddenTopics: 0,
+    lacking: [],
+    transactions: [],
+    ...survey,
   } as never)
 }
 

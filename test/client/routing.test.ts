@@ -60,10 +60,12 @@ test('an error response is reported before lost connections, and a final error a
 test('topics of one router abandon only their own requests, and a closed router sends none', async () => {
   const router = new Router([(await startBroker()).address], { clientId: 'test', notify() {}, closedMessage: 'over' })
   onTestFinished(() => router.close())
-  const [one, other] = [new TopicLeaders(router, 'one', 'producer'), new TopicLeaders(router, 'other', 'producer')]
+  const one = new TopicLeaders(router, 'one', 'producer')
+  const other = new TopicLeaders(router, 'other', 'producer')
   for (const each of [one, other]) await each.open(() => undefined)
   const leaderOf = (topic: TopicLeaders) => topic.retryAtLeader(0, router.closed, itself)
-  const [abandoned, kept] = [await leaderOf(one), await leaderOf(other)]
+  const abandoned = await leaderOf(one)
+  const kept = await leaderOf(other)
   one.abandon(one.leadershipOf(0).leaderId)
   await abandoned.ended
   expect(await leaderOf(other)).toBe(kept)
@@ -82,7 +84,8 @@ test('a link closes when its identity changes', async () => {
 })
 
 test('states are saved over one connection, which is replaced when it is lost', async () => {
-  const [route, states] = [await startBroker(), new SavedStates(new MemoryStore())]
+  const route = await startBroker()
+  const states = new SavedStates(new MemoryStore())
   const connect = vi.spyOn(Client, 'connect')
   onTestFinished(() => connect.mockRestore())
   for (let i = 0; i < 3; i++) await states.save('node', structuredClone(route))

@@ -46,7 +46,8 @@ afterAll(async () => {
 const examples = new Set(parseBlocks(PAGE).flatMap(({ heading }) => (heading === 'TLS' ? [] : [heading])))
 
 test.each([...examples])('with the example of %s, the client is User:alice', async (heading) => {
-  const [port, openPort] = [await freePort(), await freePort()]
+  const port = await freePort()
+  const openPort = await freePort()
   const [ofBroker, ofClient] = [0, 1].map((nth) =>
     [...page.lines('TLS', nth), ...page.lines(heading, nth)]
       .join('\n')

@@ -89,10 +89,12 @@ export type BucketResponse = readonly [status: number, body?: string | Buffer, h
 
 /** A test replaces `bucket.respond`, which may call `serve` for S3's own response. Null resets the connection. */
 export async function startBucket() {
-  const [memory, [port]] = [new MemoryStore(), await freePorts(1)]
+  const memory = new MemoryStore()
+  const [port] = await freePorts(1)
   async function serve({ method, url, headers }: IncomingMessage, body: Buffer): Promise<BucketResponse> {
     const { pathname, searchParams } = new URL(url!, 'http://127.0.0.1')
-    const [key, prefix] = [pathname.slice('/history/'.length), searchParams.get('prefix') ?? '']
+    const key = pathname.slice('/history/'.length)
+    const prefix = searchParams.get('prefix') ?? ''
     if (method === 'DELETE') return memory.remove(key).then(() => [204])
     if (method === 'PUT') {
       const etag = await memory.put(key, body, headers['if-none-match'] ? null : headers['if-match']?.slice(1, -1))
@@ -103,10 +105,8 @@ export async function startBucket() {
         200,
         `${(await memory.list(prefix)).map((name) => `<Key>${prefix}${name}</Key>`).join('')}</ListBucketResult>`,
       ]
-    const [found, [from = 0, to = Number.POSITIVE_INFINITY]] = [
-      await memory.get(key),
-      headers.range?.match(/\d+/g)?.map(Number) ?? [],
-    ]
+    const found = await memory.get(key)
+    const [from = 0, to = Number.POSITIVE_INFINITY] = headers.range?.match(/\d+/g)?.map(Number) ?? []
     if (found === null) return [404, '<Code>NoSuchKey</Code>']
     return from >= found.bytes.length ? [416] : [200, found.bytes.subarray(from, to + 1), { etag: `"${found.etag}"` }]
   }

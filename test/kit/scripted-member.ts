@@ -19,8 +19,16 @@ const RETRIABLE: readonly number[] = [
 const RETRY_MS = 100
 
 export const UNCHANGED: ConsumerGroupHeartbeatRequest = {
-  ...{ groupId: '', memberId: '', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: -1 },
-  ...{ subscribedTopicNames: null, subscribedTopicRegex: null, serverAssignor: null, topicPartitions: null },
+  groupId: '',
+  memberId: '',
+  memberEpoch: 0,
+  instanceId: null,
+  rackId: null,
+  rebalanceTimeoutMs: -1,
+  subscribedTopicNames: null,
+  subscribedTopicRegex: null,
+  serverAssignor: null,
+  topicPartitions: null,
 }
 
 /** In a streams group `topicId` is the id of a subtopology. */
@@ -45,7 +53,10 @@ function heartbeatOf(identity: Identity): Heartbeat {
   return async (client, memberEpoch, _, owned) => {
     const activeTasks = owned?.map(({ topicId, partitions }) => ({ subtopologyId: topicId, partitions }))
     const response = await client.call(streamsGroupHeartbeatApi, {
-      ...{ ...STREAMS_UNCHANGED, groupId, memberId, memberEpoch },
+      ...STREAMS_UNCHANGED,
+      groupId,
+      memberId,
+      memberEpoch,
       ...(activeTasks && { activeTasks, standbyTasks: [], warmupTasks: [] }),
       ...(memberEpoch === 0 && joining(topology, memberId)),
     })
@@ -86,13 +97,19 @@ export class ScriptedMember {
     const { signal } = this.#ending
     const heartbeat = heartbeatOf(identity)
     let client = await connect()
-    for (let [isFull, hasNews] = [true, false]; !signal.aborted; ) {
-      const response = await heartbeat(client, this.epoch, isFull, isFull || hasNews ? this.owned : null).catch(
-        (error) => {
-          if (error instanceof ConnectionEnded) return null
-          throw error
-        },
-      )
+    let isFull = true
+    let hasNews = false
+    while (!signal.aborted) {
+      const owned: typeof this.owned | null = isFull || hasNews ? this.owned : null
+      const response: Awaited<ReturnType<typeof heartbeat>> | null = await heartbeat(
+        client,
+        this.epoch,
+        isFull,
+        owned,
+      ).catch((error) => {
+        if (error instanceof ConnectionEnded) return null
+        throw error
+      })
       isFull = response?.errorCode !== ErrorCode.None
       if (response === null || RETRIABLE.includes(response.errorCode)) {
         client.close()

@@ -43,12 +43,11 @@ export async function createAcls(client: Client, acls: readonly Acl[]): Promise<
 export async function deleteAcls(client: Client, acls: readonly Acl[]): Promise<void> {
   const filters = acls.map((acl) => ({
     ...acl,
-    ...{
-      resourceTypeFilter: acl.resourceType,
-      resourceNameFilter: acl.resourceName,
-      patternTypeFilter: acl.patternType,
-    },
-    ...{ principalFilter: acl.principal, hostFilter: acl.host },
+    resourceTypeFilter: acl.resourceType,
+    resourceNameFilter: acl.resourceName,
+    patternTypeFilter: acl.patternType,
+    principalFilter: acl.principal,
+    hostFilter: acl.host,
   }))
   requireSuccess((await client.call(deleteAclsApi, { filters })).filterResults)
 }

@@ -71,7 +71,8 @@ export function allOf({ partitions }: ShareResult<ShareFetched>, type: number): 
   return partitions
     .filter(({ acquired }) => acquired.length > 0)
     .map(({ topicId, partition, acquired }) => ({
-      ...{ topicId, partition },
+      topicId,
+      partition,
       acknowledgements: acquired.map(({ firstOffset, lastOffset }) => ({
         firstOffset,
         lastOffset,

@@ -3,16 +3,20 @@ import type { Subtopology, TopicInfo, Topology } from '../../src/base/wire/gener
 
 /** A heartbeat that changes nothing, without the member's group, id and epoch. */
 export const STREAMS_UNCHANGED = {
-  ...{ endpointInformationEpoch: -1, instanceId: null, rackId: null, rebalanceTimeoutMs: -1, topology: null },
-  ...{
-    activeTasks: null,
-    standbyTasks: null,
-    warmupTasks: null,
-    processId: null,
-    userEndpoint: null,
-    clientTags: null,
-  },
-  ...{ taskOffsets: null, taskEndOffsets: null, shutdownApplication: false },
+  endpointInformationEpoch: -1,
+  instanceId: null,
+  rackId: null,
+  rebalanceTimeoutMs: -1,
+  topology: null,
+  activeTasks: null,
+  standbyTasks: null,
+  warmupTasks: null,
+  processId: null,
+  userEndpoint: null,
+  clientTags: null,
+  taskOffsets: null,
+  taskEndOffsets: null,
+  shutdownApplication: false,
 }
 
 export function joining(topology: Topology, processId: string) {

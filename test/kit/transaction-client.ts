@@ -61,8 +61,12 @@ export async function initProducer(client: Client, transactionalId: string, know
   )
   const { producerId = -1, producerEpoch = -1 } = known ?? {}
   const request = {
-    ...{ transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch },
-    ...{ enable2Pc: false, keepPreparedTxn: false },
+    transactionalId,
+    transactionTimeoutMs: timeoutMs,
+    producerId,
+    producerEpoch,
+    enable2Pc: false,
+    keepPreparedTxn: false,
   }
   const response = await retrying(
     () => client.call(initProducerIdApi, request),
@@ -173,6 +177,9 @@ export async function whenComplete(client: Client, transactionalId: string): Pro
 export async function listTransactions(client: Client, filters: { stateFilters?: string[]; pattern?: string } = {}) {
   const { stateFilters = [], pattern = null } = filters
   return client.call(listTransactionsApi, {
-    ...{ stateFilters, producerIdFilters: [], durationFilter: -1, transactionalIdPattern: pattern },
+    stateFilters,
+    producerIdFilters: [],
+    durationFilter: -1,
+    transactionalIdPattern: pattern,
   })
 }

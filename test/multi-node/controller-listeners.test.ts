@@ -16,7 +16,8 @@ afterAll(async () => {
 })
 
 test('a broker on each listener finds the active controller', async () => {
-  const [plain, secure] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
+  const plain = `127.0.0.1:${await freePort()}`
+  const secure = `127.0.0.1:${await freePort()}`
   const start = async (id: number, own: NodeSettings, formatting: string[] = []) => {
     const directory = join(authority.directory, `node-${id}`)
     const settings = {

@@ -187,7 +187,8 @@ test('a leader that has lost its journal copies its records back', async () => {
 
 test('the last replica in sync leads without its journal only if that takes nothing from the others', async () => {
   const alone = { ...DURABLE, 'min.insync.replicas': 1 }
-  const [shared, own] = [await create(alone, [1, 2]), await create(alone, [1, 2])]
+  const shared = await create(alone, [1, 2])
+  const own = await create(alone, [1, 2])
   await write(shared, 0, 10)
   await cluster.stop(2)
   await write(own, 0, 10)

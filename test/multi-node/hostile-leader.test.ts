@@ -50,7 +50,10 @@ async function startLeader(quorum: TestQuorum, replies: Reply[]) {
       features: () => ({ supportedFeatures: [], finalizedFeaturesEpoch: -1, finalizedFeatures: [] }),
       handle: () => Promise.reject(new Error('there are no other APIs here')),
       onProblem: () => undefined,
-      ...{ requestBytesMax: 1 << 20, connectionsMax: 10, bytesInFlightMax: 1 << 20, idleMsMax: 60_000 },
+      requestBytesMax: 1 << 20,
+      connectionsMax: 10,
+      bytesInFlightMax: 1 << 20,
+      idleMsMax: 60_000,
     },
   )
   leaderEndpoints.push({ name: 'CONTROLLER', host: '127.0.0.1', port: port.port })

@@ -87,7 +87,8 @@ test(
   'topics take millrace.* from the settings of the broker, since Kafka rejects it as a topic config',
   options,
   async () => {
-    const [name, value] = ['millrace.durability', 'os']
+    const name = 'millrace.durability'
+    const value = 'os'
     const topic = { name: 'quick', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [{ name, value }] }
     const created = await client.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
     const resource = { resourceType: RESOURCE_TOPIC, resourceName: 'orders' }

@@ -92,7 +92,8 @@ test('a partition is reassigned from Kafka to millrace, and back', options, asyn
   const topic = 'moving'
   const wanted = { name: topic, numPartitions: -1, replicationFactor: -1, configs: [] }
   const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA] }]
-  const [there, here] = [await clientOf(kafka), await clientOf(millrace)]
+  const there = await clientOf(kafka)
+  const here = await clientOf(millrace)
   await there.request(createTopics, { topics: [{ ...wanted, assignments }], timeoutMs: 20_000, validateOnly: false })
   await until(() => valuesIn(there, topic, 0).then(Boolean, () => false))
   for (const value of ['a', 'b', 'c']) await produceRecords(there, topic, 0, [{ value }])

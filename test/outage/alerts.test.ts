@@ -20,7 +20,12 @@ const NOW_MS = 1_000_000
 
 function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
   const description = {
-    ...{ leaderId: 1, isLeaderHeard: true, isVoter: true, epoch: 1, highWatermark: 10, observers: [] },
+    leaderId: 1,
+    isLeaderHeard: true,
+    isVoter: true,
+    epoch: 1,
+    highWatermark: 10,
+    observers: [],
     voters: [{ id: 1, endOffset: 10, fetchedAtMs: NOW_MS }],
     ...described,
   }
@@ -70,7 +75,9 @@ function faultyNode(): Promise<string> {
   image.apply({ offset: 10, epoch: 1, records: [...brokers, topicRecord('orders', 1), offline] })
   const [hanging] = STATE.heldPartitions
   const state = {
-    ...{ ...STATE, isDiskFull: true, heldForGroups: { bytes: 900, usedShareMax: 0.9 } },
+    ...STATE,
+    isDiskFull: true,
+    heldForGroups: { bytes: 900, usedShareMax: 0.9 },
     heldPartitions: [hanging!, { ...hanging!, partition: 1, state: 'Ongoing', ms: 960_000 }],
     queueNotices: (['dead_letters', 'lost'] as const).map((cause) => ({
       group: 'workers',
@@ -94,7 +101,10 @@ function faultyNode(): Promise<string> {
     partitionOffsets: async () => ({ offsets: [], lags: [{ ...at, replica: 2, records: 7, ms: 11_000 }], leftOut: 0 }),
   })
   const { metrics, counters } = stage({
-    ...{ image, shards: [shard, late], minIsrOf: () => 2, quorum: quorumOf(image, { isVoter: false }, 1) },
+    image,
+    shards: [shard, late],
+    minIsrOf: () => 2,
+    quorum: quorumOf(image, { isVoter: false }, 1),
     logDirectories: [{ path: '/second', failure: new Error('EIO') }],
     security: securityOf(13, ['PLAINTEXT']),
     tier: tierOf({ pendingMs: 2_000_000, failures: 1 }),

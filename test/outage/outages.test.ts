@@ -56,14 +56,20 @@ const controllerOf = (id: number) => `127.0.0.1:${ports.get(id)!.controller}`
 function settingsOf(id: number): NodeSettings {
   const { client, http } = ports.get(id)!
   const roles = ROLES[id as keyof typeof ROLES]
-  const [forClients, forControllers] = [`PLAINTEXT://127.0.0.1:${client}`, `CONTROLLER://${controllerOf(id)}`]
+  const forClients = `PLAINTEXT://127.0.0.1:${client}`
+  const forControllers = `CONTROLLER://${controllerOf(id)}`
   const common = {
-    ...{ 'node.id': id, 'millrace.http.listener': `127.0.0.1:${http}`, 'millrace.journal.bytes': 16 << 20 },
-    ...{ 'transaction.state.log.num.partitions': 1, 'group.initial.rebalance.delay.ms': 0 },
+    'node.id': id,
+    'millrace.http.listener': `127.0.0.1:${http}`,
+    'millrace.journal.bytes': 16 << 20,
+    'transaction.state.log.num.partitions': 1,
+    'group.initial.rebalance.delay.ms': 0,
   }
   if (id === LONE) return { ...common, listeners: forClients, 'log.dirs': `${base}/first,${base}/second` }
   return {
-    ...{ ...common, 'process.roles': roles, 'log.dirs': join(base, `node-${id}`) },
+    ...common,
+    'process.roles': roles,
+    'log.dirs': join(base, `node-${id}`),
     listeners: roles.replace('broker', forClients).replace('controller', forControllers),
     'controller.listener.names': 'CONTROLLER',
     'controller.quorum.bootstrap.servers': VOTERS.map(controllerOf).join(),

@@ -18,7 +18,8 @@ export type Scrapes = Readonly<Record<string, string | null>>
 
 /** Resolves to `name: summary` of each alert that fires if `before` is scraped once, and then `after` for some minutes. */
 export async function firingAlerts(before: Scrapes, after: Scrapes): Promise<string[]> {
-  const [first, later] = [samplesOf(before), samplesOf(after)]
+  const first = samplesOf(before)
+  const later = samplesOf(after)
   const input = Array.from(new Set([...first.keys(), ...later.keys()]), (series) => {
     const value = later.get(series)
     const rest = value === undefined ? ['stale'] : Array.from({ length: MINUTES }, () => value)

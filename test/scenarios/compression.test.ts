@@ -64,7 +64,8 @@ inEveryWorld({}, (broker) => {
           'millrace.records.check': 'header',
           'max.decompressed.message.bytes': `${limit}`,
         })
-        const [short, long] = ['a'.repeat(limit - 20), 'a'.repeat(limit)]
+        const short = 'a'.repeat(limit - 20)
+        const long = 'a'.repeat(limit)
         for (const codec of CODECS) {
           const batches = [
             [short, short],

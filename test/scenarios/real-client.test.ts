@@ -30,7 +30,8 @@ const recordsOf = (name: string) => ({ topic, messages: valuesOf(name).map((valu
 
 /** The group reads exactly the records of these names, and commits. */
 async function expectInGroup(kafka: Kafka, ...names: string[]): Promise<void> {
-  const [expected, values] = [names.flatMap(valuesOf), [] as string[]]
+  const expected = names.flatMap(valuesOf)
+  const values = [] as string[]
   const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 50 })
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })

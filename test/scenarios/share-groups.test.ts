@@ -18,8 +18,10 @@ let client: Client
 
 beforeAll(async () => {
   broker = await TestBroker.start({
-    ...{ 'millrace.shards': 2, 'millrace.shards.gather.ms': -1 },
-    ...{ 'offsets.topic.num.partitions': 2, 'share.coordinator.state.topic.num.partitions': 4 },
+    'millrace.shards': 2,
+    'millrace.shards.gather.ms': -1,
+    'offsets.topic.num.partitions': 2,
+    'share.coordinator.state.topic.num.partitions': 4,
   })
   client = await broker.connect()
   await createTopic(client, 'jobs', 2)

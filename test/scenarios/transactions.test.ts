@@ -97,7 +97,11 @@ async function offsetAt(partition: number, timestamp: number, isolationLevel: nu
 async function endTransaction(partition: number, producerId: number, coordinatorEpoch: number) {
   const version = 2
   const request = {
-    ...{ producerId, producerEpoch: 0, transactionResult: false, coordinatorEpoch, transactionVersion: 0 },
+    producerId,
+    producerEpoch: 0,
+    transactionResult: false,
+    coordinatorEpoch,
+    transactionVersion: 0,
     topics: [{ name: 'left', partitionIndexes: [partition] }],
   }
   const reader = await client.request(writeTxnMarkersApi.key, version, (writer) =>
@@ -116,7 +120,9 @@ async function producersOf(partition: number) {
 
 test.each(PARTITIONS)('partition %i: read_committed consumers stop at the open transaction', async (partition) => {
   expect(await fetchFrom(partition, 0, 1)).toEqual({
-    ...{ errorCode: 0, highWatermark: END, lastStableOffset: 8 },
+    errorCode: 0,
+    highWatermark: END,
+    lastStableOffset: 8,
     offsets: [0, 1, 2, 3, 4],
     aborted: [
       [1, 1],

@@ -28,7 +28,8 @@ process.once('exit', pressCtrlC)
 
 await verify('clone', {}, async ({ small }, { directory, check, say }) => {
   await runToEnd(['git', 'clone', '--quiet', ROOT, join(directory, 'millrace')])
-  const [clone, project] = [new Terminal(join(directory, 'millrace')), new Terminal(join(directory, 'project'))]
+  const clone = new Terminal(join(directory, 'millrace'))
+  const project = new Terminal(join(directory, 'project'))
   project.write('package.json', '{ "name": "project", "private": true }\n')
 
   await play(clone, readme.lines('millrace').slice(0, small ? 1 : undefined))

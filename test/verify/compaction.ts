@@ -94,7 +94,8 @@ function differenceOf(job: Job, millrace: Cleaned, kafka: Cleaned): string | nul
     ...segmentsOf(log).flatMap(({ name, batches }) => [name, ...batches.map((batch) => JSON.stringify(batch))]),
     `offsets ${offsets}`,
   ]
-  const [ours, theirs] = [linesOf(job.ours, millrace), linesOf(job.theirs, kafka)]
+  const ours = linesOf(job.ours, millrace)
+  const theirs = linesOf(job.theirs, kafka)
   const at = ours.findIndex((line, i) => line !== theirs[i])
   return at < 0 ? null : `${JSON.stringify(job)}\n    millrace:     ${ours[at]}\n    Apache Kafka: ${theirs[at]}`
 }

@@ -123,7 +123,8 @@ await verify('connect', options, async (flags, { directory, check }) => {
   }
 
   async function untilCommitted(lines: number) {
-    let [before, grownMs] = [0, performance.now()]
+    let before = 0
+    let grownMs = performance.now()
     for (;;) {
       const there = (await committedLines()).length
       if (there >= lines) return

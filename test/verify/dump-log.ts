@@ -46,7 +46,9 @@ await verify('dump-log', {}, async ({ small }, { directory, check, say }) => {
   }
 
   const all = (kind: RegExp) => CODECS.flatMap((codec) => filesOf(data, codec, kind))
-  const [indexes, timeIndexes, snapshots] = [all(/\.index$/), all(/\.timeindex$/), all(/\.snapshot$/)]
+  const indexes = all(/\.index$/)
+  const timeIndexes = all(/\.timeindex$/)
+  const snapshots = all(/\.snapshot$/)
   const bothIndexes = [...indexes, ...timeIndexes]
   const rolled = all(/\.log$/).length - CODECS.length * PARTITIONS
   check(indexes.length >= rolled && indexes.length > 0, `${indexes.length} indexes, ${timeIndexes.length} time indexes`)

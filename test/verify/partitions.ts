@@ -85,8 +85,17 @@ async function writeBesideLoad(broker: BrokerProcess, topics: string[], seconds:
   let descriptors = 0
   const watching = setInterval(() => (descriptors = Math.max(descriptors, fileDescriptors(broker.pid))), 100)
   const load = runLoad({
-    ...{ mode: 'produce', port: broker.port, topic: 'busy', partitions: BUSY_PARTITIONS, connections: SHARDS },
-    ...{ inflight: 64, records: 16, recordBytes: 1000, rate: BUSY_BYTES_PER_SECOND / 1000, acks: -1, seconds },
+    mode: 'produce',
+    port: broker.port,
+    topic: 'busy',
+    partitions: BUSY_PARTITIONS,
+    connections: SHARDS,
+    inflight: 64,
+    records: 16,
+    recordBytes: 1000,
+    rate: BUSY_BYTES_PER_SECOND / 1000,
+    acks: -1,
+    seconds,
   })
   const batches = PARTITIONS.map((partition) => [partition, recordBatch(['one'])] as const)
   const startedMs = performance.now()

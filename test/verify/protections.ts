@@ -31,7 +31,8 @@ const AUTHORIZER = {
 const tool = (name: string, words: string) => runKafka(`org.apache.kafka.tools.${name}`, ...words.split(' '))
 
 await verify('protections', {}, async ({ small }, { directory, check }) => {
-  const [port, controllerPort] = [await freePort(), await freePort()]
+  const port = await freePort()
+  const controllerPort = await freePort()
   const quorum = {
     'controller.listener.names': 'CONTROLLER',
     'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
@@ -55,7 +56,8 @@ await verify('protections', {}, async ({ small }, { directory, check }) => {
   }
 
   async function takeOverAndReturn() {
-    const [data, metadata] = [join(directory, 'data'), join(directory, 'metadata')]
+    const data = join(directory, 'data')
+    const metadata = join(directory, 'metadata')
     const settings = {
       ...quorum,
       'node.id': 1,

@@ -32,7 +32,8 @@ await verify('quotas', {}, async ({ small }, { directory, check }) => {
     await logIn(client, { mechanism: 'PLAIN', username, password: PASSWORDS[username] })
     return client
   }
-  const [admin, bob] = [await as('admin'), await as('bob')]
+  const admin = await as('admin')
+  const bob = await as('bob')
   await createTopic(admin, 'orders', SHARDS)
   await createTopic(admin, 'steady', 1)
   await setQuotas(admin, { user: 'alice' }, { producer_byte_rate: QUOTA, consumer_byte_rate: QUOTA })

@@ -162,7 +162,8 @@ async function checkTests(subject: string, cwd: string, names: string[], env: En
 }
 
 function compare(subject: string, expectedText: string, foundText: string, { check, say }: Report): void {
-  const [expected, found] = [expectedText.trim().split('\n'), foundText.trim().split('\n')]
+  const expected = expectedText.trim().split('\n')
+  const found = foundText.trim().split('\n')
   const missing = expected.filter((line) => !found.includes(line))
   check(missing.length === 0 && found.length === expected.length, `${subject}: ${expected.length} lines are the same`)
   for (const line of missing.slice(0, 10)) say(`  missing: ${line}`)

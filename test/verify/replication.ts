@@ -59,7 +59,9 @@ await verify('replication', { times: { type: 'string', default: '10' } }, async 
   async function probe(id: number) {
     const send = await connectToLeader(id)
     const responses: Promise<void>[] = []
-    let [stallMs, latencyMs, acknowledgedMs] = [0, 0, 0]
+    let stallMs = 0
+    let latencyMs = 0
+    let acknowledgedMs = 0
     const sendOne = async () => {
       const sentMs = performance.now()
       await send(recordBatch(['probe']), -1)

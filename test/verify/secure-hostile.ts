@@ -26,12 +26,16 @@ const RESIDENT_GROWTH_MAX = 64 << 20
 const LINES_PER_SECOND_MAX = 600
 
 await verify('secure-hostile', {}, async ({ small }, { directory, check, say }) => {
-  const [authority, other] = [new TestAuthority(), new TestAuthority('another authority')]
+  const authority = new TestAuthority()
+  const other = new TestAuthority('another authority')
   const ca = authority.issuer.cert
-  const [sasl, mutual] = [await freePort(), await freePort()]
+  const sasl = await freePort()
+  const mutual = await freePort()
   const settings = {
     listeners: `SASL_SSL://127.0.0.1:${sasl},SSL://127.0.0.1:${mutual}`,
-    ...{ ...authority.storeSettings('node'), ...saslSettings('SASL_SSL'), ...AUTHORIZER_SETTINGS },
+    ...authority.storeSettings('node'),
+    ...saslSettings('SASL_SSL'),
+    ...AUTHORIZER_SETTINGS,
     'ssl.client.auth': 'required',
     ...(small && { 'millrace.tls.handshake.timeout.ms': 2000 }),
   }
@@ -111,12 +115,17 @@ await verify('secure-hostile', {}, async ({ small }, { directory, check, say }) 
 
   async function flood(what: string, kind: Order['kind'], count: number, turns: number, pattern: RegExp) {
     const before = { resident: residentBytes(broker.pid), descriptors: fileDescriptors(broker.pid) }
-    const [good, bad, lines]: [number[], number[], string[]] = [[], [], []]
-    let [closed, seconds, resident] = [0, 0, 0]
+    const good: number[] = []
+    const bad: number[] = []
+    const lines: string[] = []
+    let closed = 0
+    let seconds = 0
+    let resident = 0
     const watching = setInterval(() => (resident = Math.max(resident, residentBytes(broker.pid))), 100)
     for (let turn = 0; turn < turns; turn++) {
       good.push(...(await steadyLatencies(healthy, 'healthy', order('logins', Math.min(count, 2000) / turns))))
-      const [from, startedMs] = [broker.log.length, performance.now()]
+      const from = broker.log.length
+      const startedMs = performance.now()
       const flooding = order(kind, count / turns).then((ended) => (closed += ended))
       bad.push(...(await steadyLatencies(healthy, 'healthy', flooding)))
       seconds += Math.ceil((performance.now() - startedMs) / 1000)
@@ -134,7 +143,8 @@ await verify('secure-hostile', {}, async ({ small }, { directory, check, say }) 
       resident - before.resident <= RESIDENT_GROWTH_MAX,
       `resident: ${megabytes(before.resident)}, then at most ${megabytes(resident)}`,
     )
-    const [expected, found] = [percentile(good, 0.99), percentile(bad, 0.99)]
+    const expected = percentile(good, 0.99)
+    const found = percentile(bad, 0.99)
     const claim = `healthy p99: ${expected.toFixed(2)} ms beside good logins, ${found.toFixed(2)} ms beside them`
     if (small) say(claim)
     else check(found <= P99_RATIO_MAX * expected, claim)

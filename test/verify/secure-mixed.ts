@@ -21,7 +21,9 @@ import { runParts } from './lib/parts.ts'
 import { recordBatch } from './lib/records.ts'
 import { type Report, verify } from './lib/verify.ts'
 
-const [CONTROLLER, KAFKA, MILLRACE] = [1, 2, 3]
+const CONTROLLER = 1
+const KAFKA = 2
+const MILLRACE = 3
 const TOPIC = 'orders'
 const mechanism = 'SCRAM-SHA-256'
 const loginOf = (username: string): PasswordLogin => ({ mechanism, username, password: `${username}-secret` })
@@ -45,7 +47,9 @@ async function under(controller: 'kafka' | 'millrace', { directory, check }: Rep
     formatting: ['--add-scram', `${mechanism}=[name=admin,password=admin-secret]`],
     client: { tls, sasl: loginOf('admin') },
     settings: {
-      ...{ ...AUTHORIZER_SETTINGS, ...authority.storeSettings('node'), ...saslSettings('CONTROLLER') },
+      ...AUTHORIZER_SETTINGS,
+      ...authority.storeSettings('node'),
+      ...saslSettings('CONTROLLER'),
       'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL',
       'inter.broker.listener.name': 'PLAINTEXT',
       'sasl.enabled.mechanisms': mechanism,

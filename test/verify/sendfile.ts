@@ -51,7 +51,8 @@ async function checkZeroCopy(corpus: Buffer, shards: number, { directory, check 
   await kcat(broker.port, ['-C', '-t', 'sent', '-o', 'beginning', '-e', '-q'], { onOutput })
   await broker.stop()
   check(consumed === corpus.length, `${shards} shards: ${megabytes(consumed)} of text consumed after a restart`)
-  const [sendfileBytes, sentBytes] = [counterSum(broker, 'sendfileBytes'), counterSum(broker, 'sentBytes')]
+  const sendfileBytes = counterSum(broker, 'sendfileBytes')
+  const sentBytes = counterSum(broker, 'sentBytes')
   const share = sendfileBytes / sentBytes
   check(share >= SENDFILE_SHARE_MIN, `${shards} shards: ${(share * 100).toFixed(2)} % of the bytes left by sendfile`)
 

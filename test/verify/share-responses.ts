@@ -35,7 +35,9 @@ await verify('share-responses', options, async ({ only, seed, count, small }, { 
     const random = new Random(Number(seed))
     const errors = new Set<number>()
     const reasons = new Map<string, number>()
-    let [sent, equal, differing] = [0, 0, 0]
+    let sent = 0
+    let equal = 0
+    let differing = 0
     while (sent < total) {
       const groups = await Promise.all(both.map((side) => begin(side, `${name}-${sent}`)))
       const earlier: string[] = []

@@ -21,7 +21,8 @@ import { type Report, verify } from './lib/verify.ts'
 import { listRecords } from './transactions/reads.ts'
 
 const APPLICATION = 'counter'
-const [INPUT, OUTPUT] = ['words', 'counts']
+const INPUT = 'words'
+const OUTPUT = 'counts'
 const PARTITIONS = 4
 const WORDS = 1000
 /** This is longer than the session timeout of a killed instance. */
@@ -34,8 +35,10 @@ const options = {
   protocol: { type: 'string' },
 } as const
 const SHORT_SESSIONS = {
-  ...{ 'group.streams.session.timeout.ms': 6000, 'group.streams.min.session.timeout.ms': 6000 },
-  ...{ 'group.streams.heartbeat.interval.ms': 500, 'group.streams.min.heartbeat.interval.ms': 500 },
+  'group.streams.session.timeout.ms': 6000,
+  'group.streams.min.session.timeout.ms': 6000,
+  'group.streams.heartbeat.interval.ms': 500,
+  'group.streams.min.heartbeat.interval.ms': 500,
 }
 
 interface Flags {
@@ -120,7 +123,8 @@ async function countWords(protocol: string, flags: Flags, { directory, check, sa
 
   async function readCounts() {
     const last = new Map<string, number>()
-    let [total, misplaced] = [0, 0]
+    let total = 0
+    let misplaced = 0
     for (const text of (await listRecords(address, OUTPUT, 'read_committed')).flat()) {
       const [, word = '', counted] = text.split(' ')
       if (Number(counted) !== (last.get(word) ?? 0) + 1) misplaced++

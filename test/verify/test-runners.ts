@@ -87,7 +87,8 @@ await verify('test-runners', {}, async ({ small }, { directory, say, check }) =>
       timeoutSeconds: 300,
     }),
   )
-  const [median, slowest] = [startsMs.sort((a: number, b: number) => a - b)[count / 2], startsMs.at(-1)]
+  const median = startsMs.sort((a: number, b: number) => a - b)[count / 2]
+  const slowest = startsMs.at(-1)
   check(
     median < READY_MS_MAX,
     `${count} clusters of three are ready in ${median} ms (median), and ${slowest} ms at most`,

@@ -49,7 +49,8 @@ await verify(
   { ids: { type: 'string', default: '1000000' } },
   async (flags, { directory, check }) => {
     const count = flags.small ? 50_000 : Number(flags.ids)
-    const [data, watch] = [join(directory, 'data'), join(directory, 'watch')]
+    const data = join(directory, 'data')
+    const watch = join(directory, 'watch')
     let broker!: BrokerProcess
     let client!: Client
     const restart = async (settings: NodeSettings = {}) => {

@@ -140,7 +140,8 @@ await verify('transactions', { seed: { type: 'string', default: '1' } }, async (
     for (const [partition, cleanOffset] of cleanOffsets.entries()) {
       const committed = accounts.read_committed[partition]!
       const known = new Set(committed)
-      const [found, all] = [left.read_committed[partition]!, left.read_uncommitted[partition]!]
+      const found = left.read_committed[partition]!
+      const all = left.read_uncommitted[partition]!
       const isNewest = JSON.stringify(newestOf(found)) === JSON.stringify(newestOf(committed))
       const aborted = all.filter((text) => offsetOf(text) < cleanOffset && !known.has(text))
       const isRight = isNewest && aborted.length === 0 && found.every((text) => known.has(text))

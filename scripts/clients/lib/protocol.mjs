@@ -6,7 +6,8 @@
 //   done { count }   left                    the producer has delivered its lines; the consumer has closed cleanly
 import { readFileSync, writeSync } from 'node:fs'
 
-export const [verb, parameters] = [process.argv[2], JSON.parse(process.argv[3])]
+export const verb = process.argv[2]
+export const parameters = JSON.parse(process.argv[3])
 
 /** Returns the options of `tls.connect`, or undefined for plaintext. security.ts describes `security`. */
 export function tlsOptions() {

@@ -68,7 +68,8 @@ export async function startSecuredBroker(isKafka: boolean, directory: string) {
     anonymous: () => way('TLS'),
     withCertificate: (name: string) =>
       way('MUTUAL', {
-        ...{ cert: stores.path(`${name}.pem`), key: stores.path(`${name}.key`) },
+        cert: stores.path(`${name}.pem`),
+        key: stores.path(`${name}.key`),
         stores: { ...stores.settings('keystore', name, 'PKCS12'), ...stores.settings('truststore', 'ca', 'PKCS12') },
       }),
     withLogin: (

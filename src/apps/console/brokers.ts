@@ -48,7 +48,10 @@ async function disksOf(broker: Client): Promise<DiskRow[]> {
     const known = (value: number) => (hasFailed || value < 0 ? null : value)
     const sizes = topics.flatMap(({ partitions }) => partitions.map(({ partitionSize }) => partitionSize))
     return {
-      ...{ path, hasFailed, totalBytes: known(totalBytes), usableBytes: known(usableBytes) },
+      path,
+      hasFailed,
+      totalBytes: known(totalBytes),
+      usableBytes: known(usableBytes),
       replicas: known(sizes.length),
       bytes: known(sizes.reduce((sum, bytes) => sum + bytes, 0)),
     }

@@ -19,7 +19,8 @@ export const CHANGES: Readonly<Record<string, Change>> = {
   replay,
   'retry-job': retryJob,
   'create-topic': ({ client }, body) => {
-    const [partitions, replicationFactor] = [body.count('partitions'), body.count('replicas')]
+    const partitions = body.count('partitions')
+    const replicationFactor = body.count('replicas')
     return createTopic(client, body.text('topic'), {
       ...(partitions !== null && { partitions }),
       ...(replicationFactor !== null && { replicationFactor }),
@@ -27,7 +28,9 @@ export const CHANGES: Readonly<Record<string, Change>> = {
   },
   'delete-topic': ({ client }, body) => deleteTopicsNamed(client, [body.text('topic')]),
   'alter-config': ({ client }, body) => {
-    const [topic, name, value] = [body.text('topic'), body.text('name'), body.textOrNull('value')]
+    const topic = body.text('topic')
+    const name = body.text('name')
+    const value = body.textOrNull('value')
     return value === null ? deleteConfigs(client, { topic }, [name]) : setConfigs(client, { topic }, [{ name, value }])
   },
   'add-user': addUser,
@@ -38,7 +41,8 @@ export const CHANGES: Readonly<Record<string, Change>> = {
     const partition = body.count('partition')
     const choice = { topic: body.text('topic'), partitions: partition === null ? null : [partition] }
     const isDryRun = body.textOrNull('dryRun') === 'yes'
-    const [group, to] = [body.text('group'), newOffset(body)]
+    const group = body.text('group')
+    const to = newOffset(body)
     await describeTopic(client, choice.topic)
     return resetOffsets(cluster, group, [choice], to, isDryRun)
   },

@@ -133,7 +133,11 @@ async function withLags(
     const isLagUnknown = offsets === undefined || offsets.some((each) => lagOf(each) === null)
     const lags = isLagUnknown ? [] : offsets.map((each) => lagOf(each)!)
     return {
-      ...{ group, state, type, members, isLagUnknown },
+      group,
+      state,
+      type,
+      members,
+      isLagUnknown,
       topics: offsets === undefined ? null : new Set(offsets.map(({ topic }) => topic)).size,
       lag: lags.length === 0 ? null : lags.reduce((sum, lag) => sum + lag, 0),
     }
@@ -147,7 +151,8 @@ async function committedAt(
   problems: string[],
 ): Promise<Map<string, Committed[]>> {
   const idsOf = (isShare: boolean) => listed.flatMap(({ group, type }) => ((type === 'share') === isShare ? group : []))
-  const [shared, others] = [idsOf(true), idsOf(false)]
+  const shared = idsOf(true)
+  const others = idsOf(false)
   const committed = new Map<string, Committed[]>()
   const add = (groupId: string, errorCode: number, offsets: Committed[]) => {
     if (errorCode === ErrorCode.None) committed.set(groupId, offsets)
@@ -177,21 +182,32 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupRes
   // A partition without a committed offset has no lag, and would look as if it had just been consumed.
   const read = offsets.filter(({ currentOffset, logEndOffset }) => currentOffset !== null && logEndOffset !== null)
   return {
-    ...{ group, state, protocol, isShareGroup, atMs },
+    group,
+    state,
+    protocol,
+    isShareGroup,
+    atMs,
     problems: unknownLines(unknown),
     dataLoss: dataLossLines([{ group, offsets }]),
     lag: sumOf(read.map(({ lag }) => Math.max(0, lag ?? 0))),
     committed: sumOf(read.map(progressOf)),
     written: sumOf(read.map(({ logEndOffset }) => logEndOffset)),
     members: members.slice(0, MEMBERS_MAX).map(({ memberId, instanceId, host, clientId, assignment }) => ({
-      ...{ memberId, instanceId, host, clientId },
+      memberId,
+      instanceId,
+      host,
+      clientId,
       partitions: assignment?.reduce((sum, { partitions }) => sum + partitions.length, 0) ?? null,
     })),
     memberCount: members.length,
     rebalances: history?.map(pastRebalance).reverse() ?? null,
     offsets: offsets
       .map(({ topic, partition, currentOffset, logEndOffset, lag, member, records }) => ({
-        ...{ topic, partition, currentOffset, logEndOffset, ...(records && { records }) },
+        topic,
+        partition,
+        currentOffset,
+        logEndOffset,
+        ...(records && { records }),
         lag: lag === null ? null : Math.max(0, lag),
         clientId: member?.clientId ?? null,
       }))

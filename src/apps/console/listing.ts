@@ -15,7 +15,8 @@ export function pageOf<Row>(
   const found = wanted === '' ? [...rows] : rows.filter((row) => nameOf(row).toLowerCase().includes(wanted))
   const sign = isDescending ? -1 : 1
   found.sort((a, b) => {
-    const [one, other] = [sortedBy(a), sortedBy(b)]
+    const one = sortedBy(a)
+    const other = sortedBy(b)
     if (one === other) return nameOf(a) < nameOf(b) ? -1 : 1
     if (one === null || other === null) return one === null ? 1 : -1
     return one < other ? -sign : sign

@@ -34,7 +34,8 @@ export async function subjectsOf(link: Link, query: Query): Promise<Page<Subject
 }
 
 export async function subjectOf(link: Link, query: Query): Promise<SubjectVersion> {
-  const [registry, name] = [registryOf(link), encodeURIComponent(query.required('name'))]
+  const registry = registryOf(link)
+  const name = encodeURIComponent(query.required('name'))
   const versionOf = (wanted: number) => registry.get<Version>(`/subjects/${name}/versions/${wanted}`)
   const versions = await registry.get<number[]>(`/subjects/${name}/versions`)
   const shown = await versionOf(query.count('version') ?? versions.at(-1)!)
@@ -45,8 +46,16 @@ export async function subjectOf(link: Link, query: Query): Promise<SubjectVersio
   )
   const lines = difference(linesOf(await versionOf(against)), linesOf(shown))
   return {
-    ...{ subject, version, id, schemaType, references, versions, against, compatibilityLevel },
-    ...{ lines: lines.slice(0, LINES_MAX), lineCount: lines.length },
+    subject,
+    version,
+    id,
+    schemaType,
+    references,
+    versions,
+    against,
+    compatibilityLevel,
+    lines: lines.slice(0, LINES_MAX),
+    lineCount: lines.length,
   }
 }
 

@@ -59,7 +59,8 @@ function listed<Sort extends string, Row extends Record<Sort, string>>(
 }
 
 export async function addUser({ client }: Link, body: Body): Promise<Outcome<object>> {
-  const [name, password] = [nameIn(body, 'user'), body.text('password')]
+  const name = nameIn(body, 'user')
+  const password = body.text('password')
   const flaw = flawOfUserName(name)
   if (flaw !== null) throw new BadRequest(flaw)
   const earlier = await mechanismsOf(client, name)

@@ -56,7 +56,11 @@ export class Appends {
     const { caller, arenaBytes, batchBytes, lingerMs } = options
     const roomBytes = Math.max(arenaBytes / 8, batchBytes * 8)
     this.accumulator = new Accumulator({
-      ...{ roomBytes, batchBytes, lingerMs, bytesMax: roomBytes + arenaBytes, inFlightMax: IN_FLIGHT_MAX },
+      roomBytes,
+      batchBytes,
+      lingerMs,
+      bytesMax: roomBytes + arenaBytes,
+      inFlightMax: IN_FLIGHT_MAX,
       // Callers that were acknowledged together have appended again by then.
       soon: nextTick,
       publish: () => this.#failure === null && caller.publish(),

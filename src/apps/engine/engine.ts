@@ -415,7 +415,8 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   }
 
   async #shutDown(): Promise<void> {
-    const [appends, reads] = [this.#appends, this.#reads]
+    const appends = this.#appends
+    const reads = this.#reads
     const closing = new EngineClosedError()
     this.#failure ??= closing
     appends.accumulator.refuse(closing)

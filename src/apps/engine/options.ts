@@ -86,7 +86,12 @@ export function setupOf(options: EngineOptions) {
   checkWholeNumber('batchBytes', batchBytes, BATCH_BYTES_MIN, LIMITS.arenaBlockBytes)
   checkWholeNumber('lingerMs', lingerMs, 0, 2 ** 31 - 1)
   return {
-    ...{ memory, shards, batchBytes, lingerMs, onNotice, registry: listIn('registry', registry) },
+    memory,
+    shards,
+    batchBytes,
+    lingerMs,
+    onNotice,
+    registry: listIn('registry', registry),
     arenaBytes: memoryBytes - (memoryBytes % LIMITS.arenaBlockBytes),
     hasListeners: options.listeners !== undefined,
   }

@@ -172,7 +172,8 @@ export class Reads {
     let position = 0
     for (let i = 0, row = tableOffset >> 2; i < rows; i++, row += SLICE_ROW_WORDS) {
       if (words[row] === SLICE_MEMORY) {
-        const [offset, length] = [words[row + 2]!, words[row + 3]!]
+        const offset = words[row + 2]!
+        const length = words[row + 3]!
         into.set(arenas[words[row + 1]!]!.bytes.subarray(offset, offset + length), position)
         position += length
       } else {

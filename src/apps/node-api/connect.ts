@@ -34,8 +34,15 @@ export interface ConnectOptions {
 }
 
 const OPTIONS: Record<keyof ConnectOptions, readonly OptionKind[] | null> = {
-  ...{ bootstrap: null, clientId: ['string'], tls: ['boolean', 'object'], sasl: ['object'], compression: null },
-  ...{ registry: null, memoryBytes: null, sendTimeoutMs: null, onNotice: ['function'] },
+  bootstrap: null,
+  clientId: ['string'],
+  tls: ['boolean', 'object'],
+  sasl: ['object'],
+  compression: null,
+  registry: null,
+  memoryBytes: null,
+  sendTimeoutMs: null,
+  onNotice: ['function'],
 }
 
 /** @internal */

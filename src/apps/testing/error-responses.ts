@@ -131,7 +131,10 @@ export const ERROR_RESPONSES: Readonly<Record<FailingApi, ErrorResponse>> = {
     topics: partitionsWith(topics, { errorCode, timestamp: -1, offset: -1, leaderEpoch: -1 }),
   })),
   Metadata: of(metadataCodec, (errorCode, { topics }) => ({
-    ...{ errorCode: topics?.length ? 0 : errorCode, brokers: [], clusterId: null, controllerId: -1 },
+    errorCode: topics?.length ? 0 : errorCode,
+    brokers: [],
+    clusterId: null,
+    controllerId: -1,
     clusterAuthorizedOperations: OPERATIONS_OMITTED,
     topics: (topics ?? []).map(({ name, topicId }) => withoutPartitions(errorCode, name ?? '', topicId)),
   })),
@@ -142,12 +145,19 @@ export const ERROR_RESPONSES: Readonly<Record<FailingApi, ErrorResponse>> = {
     groups: groups.map(({ groupId }) => ({ groupId, topics: [], errorCode })),
   })),
   FindCoordinator: of(findCoordinatorCodec, (errorCode, { coordinatorKeys }) => ({
-    ...{ errorCode, ...NO_BROKER },
+    errorCode,
+    ...NO_BROKER,
     coordinators: coordinatorKeys.map((key) => ({ key, errorCode, ...NO_BROKER })),
   })),
   JoinGroup: of(joinGroupCodec, (errorCode, { memberId }) => ({
-    ...{ errorCode, generationId: -1, protocolType: null, protocolName: '', leader: '' },
-    ...{ skipAssignment: false, memberId, members: [] },
+    errorCode,
+    generationId: -1,
+    protocolType: null,
+    protocolName: '',
+    leader: '',
+    skipAssignment: false,
+    memberId,
+    members: [],
   })),
   Heartbeat: of(heartbeatCodec, (errorCode) => ({ errorCode })),
   LeaveGroup: of(leaveGroupCodec, (errorCode) => ({ errorCode, members: [] })),
@@ -159,8 +169,14 @@ export const ERROR_RESPONSES: Readonly<Record<FailingApi, ErrorResponse>> = {
   })),
   CreateTopics: of(createTopicsCodec, (errorCode, { topics }) => ({
     topics: topics.map(({ name }) => ({
-      ...{ name, topicId: ZERO_UUID, errorCode, errorMessage: null },
-      ...{ topicConfigErrorCode: 0, numPartitions: -1, replicationFactor: -1, configs: [] },
+      name,
+      topicId: ZERO_UUID,
+      errorCode,
+      errorMessage: null,
+      topicConfigErrorCode: 0,
+      numPartitions: -1,
+      replicationFactor: -1,
+      configs: [],
     })),
   })),
   DeleteTopics: of(deleteTopicsCodec, (errorCode, { topics, topicNames }) => ({
@@ -171,10 +187,14 @@ export const ERROR_RESPONSES: Readonly<Record<FailingApi, ErrorResponse>> = {
     })),
   })),
   InitProducerId: of(initProducerIdCodec, (errorCode) => ({
-    ...{ errorCode, ...NO_PRODUCER, ongoingTxnProducerId: -1, ongoingTxnProducerEpoch: -1 },
+    errorCode,
+    ...NO_PRODUCER,
+    ongoingTxnProducerId: -1,
+    ongoingTxnProducerEpoch: -1,
   })),
   AddPartitionsToTxn: of(addPartitionsToTxnCodec, (errorCode, { v3AndBelowTopics }) => ({
-    ...{ errorCode, resultsByTransaction: [] },
+    errorCode,
+    resultsByTransaction: [],
     resultsByTopicV3AndBelow: v3AndBelowTopics.map(({ name, partitions }) => ({
       name,
       resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode: errorCode })),

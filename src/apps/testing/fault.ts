@@ -3,10 +3,28 @@ import { checkOptions } from '../../base/config/options.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 
 const FAILING_APIS = [
-  ...['Produce', 'Fetch', 'ListOffsets', 'Metadata', 'CreateTopics', 'DeleteTopics'],
-  ...['FindCoordinator', 'OffsetCommit', 'OffsetFetch', 'JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup'],
-  ...['ConsumerGroupHeartbeat', 'InitProducerId', 'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn'],
-  ...['ShareGroupHeartbeat', 'ShareFetch', 'ShareAcknowledge'],
+  'Produce',
+  'Fetch',
+  'ListOffsets',
+  'Metadata',
+  'CreateTopics',
+  'DeleteTopics',
+  'FindCoordinator',
+  'OffsetCommit',
+  'OffsetFetch',
+  'JoinGroup',
+  'SyncGroup',
+  'Heartbeat',
+  'LeaveGroup',
+  'ConsumerGroupHeartbeat',
+  'InitProducerId',
+  'AddPartitionsToTxn',
+  'AddOffsetsToTxn',
+  'TxnOffsetCommit',
+  'EndTxn',
+  'ShareGroupHeartbeat',
+  'ShareFetch',
+  'ShareAcknowledge',
 ] as const
 
 /** The APIs whose requests `Cluster.failNext` can fail. */
@@ -31,7 +49,8 @@ export interface Fault {
 }
 
 /** The words of `FaultOrder.counts`. */
-export const [LEFT, HITS] = [0, 1]
+export const LEFT = 0
+export const HITS = 1
 const TIMES_MAX = 2 ** 31 - 1
 
 /** @internal */

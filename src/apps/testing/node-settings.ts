@@ -12,13 +12,23 @@ const CONTROLLER = 'CONTROLLER'
 const NODE_USER = 'millrace-node'
 export const HOST = '127.0.0.1'
 /** A stopped node gets its ports back, so they lie below the ephemeral ones, which any connection could take meanwhile. */
-const [PORT_MIN, PORT_MAX] = [10_000, 32_000]
+const PORT_MIN = 10_000
+const PORT_MAX = 32_000
 const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 /** The cluster gives each node its own value of these settings. */
 const OWN = [
-  ...['node.id', 'broker.id', 'process.roles', 'log.dir', 'log.dirs', 'metadata.log.dir', 'advertised.listeners'],
-  ...['controller.quorum.voters', 'controller.quorum.bootstrap.servers', 'controller.listener.names'],
-  ...['inter.broker.listener.name', 'security.inter.broker.protocol'],
+  'node.id',
+  'broker.id',
+  'process.roles',
+  'log.dir',
+  'log.dirs',
+  'metadata.log.dir',
+  'advertised.listeners',
+  'controller.quorum.voters',
+  'controller.quorum.bootstrap.servers',
+  'controller.listener.names',
+  'inter.broker.listener.name',
+  'security.inter.broker.protocol',
 ]
 /** A dead or paused node is noticed within about two seconds, and a leader stays where the test has put it. */
 const QUICK = {
@@ -129,7 +139,9 @@ function securitySettings(given: GivenSettings, login: PasswordLogin | undefined
     [`listener.name.${name.toLowerCase()}.plain.sasl.jaas.config`]: jaas,
   })
   return {
-    ...{ ...map, ...ofListener(NODES_LISTENER), ...ofListener(CONTROLLER) },
+    ...map,
+    ...ofListener(NODES_LISTENER),
+    ...ofListener(CONTROLLER),
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     'sasl.mechanism.controller.protocol': 'PLAIN',
     'super.users': [`User:${username}`, given['super.users']].filter(Boolean).join(';'),

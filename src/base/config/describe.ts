@@ -49,14 +49,12 @@ export const OPEN_LISTENERS = 'millrace.open.listeners'
 export function describeSettings(settings: Settings): DescribedSetting[] {
   const { openListeners } = settings.security
   const open: DescribedSetting = {
-    ...{
-      name: OPEN_LISTENERS,
-      value: openListeners.join(),
-      type: 'LIST',
-      isDefault: true,
-      isReadOnly: true,
-      isSensitive: false,
-    },
+    name: OPEN_LISTENERS,
+    value: openListeners.join(),
+    type: 'LIST',
+    isDefault: true,
+    isReadOnly: true,
+    isSensitive: false,
     documentation: 'The listeners beyond loopback on which a stranger may do everything.',
   }
   return [...describeDefined(settings), ...(openListeners.length > 0 ? [open] : [])]

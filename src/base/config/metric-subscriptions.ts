@@ -14,11 +14,16 @@ export const SUBSCRIPTION_CONFIGS = {
 } as const
 
 const ALL = '*'
-const [INTERVAL_MS_MIN, INTERVAL_MS_MAX] = [100, 3_600_000]
+const INTERVAL_MS_MIN = 100
+const INTERVAL_MS_MAX = 3_600_000
 const DEFAULT_INTERVAL_MS = Number(SUBSCRIPTION_CONFIGS['interval.ms'].default)
 const TRAITS = [
-  ...['client_instance_id', 'client_id', 'client_software_name', 'client_software_version'],
-  ...['client_source_address', 'client_source_port'],
+  'client_instance_id',
+  'client_id',
+  'client_software_name',
+  'client_software_version',
+  'client_source_address',
+  'client_source_port',
 ] as const
 
 /** A subscription selects clients by these traits. */

@@ -98,7 +98,10 @@ export function editDistance(from: string, to: string, most: number): number {
     // A swap continues from the row before the last.
     if (leastOfRow > most && leastOfLast >= most) return most + 1
     leastOfLast = leastOfRow
-    ;[beforeLast, last, current] = [last, current, beforeLast]
+    const spare = beforeLast
+    beforeLast = last
+    last = current
+    current = spare
   }
   return Math.min(last[to.length]!, most + 1)
 }

@@ -83,7 +83,8 @@ function compile(text: string): LinearPattern | null {
 
 function replaceAll(pattern: Compiled, text: string, replace: Parameters<LinearPattern['replaceAll']>[1]): string {
   const matcher = pattern.matcher(text)
-  let [result, end] = ['', 0]
+  let result = ''
+  let end = 0
   while (matcher.find()) {
     result += text.slice(end, matcher.start()) + replace((which) => matcher.group(which) ?? '')
     end = matcher.end()

@@ -238,14 +238,36 @@ export const QUERY_TYPES: readonly (keyof MirrorResults)[] = [
 ]
 
 export const NEW_LINK: MirrorLink = {
-  ...{ name: '', version: 0, clusterId: '', topics: '', groups: '.*', hasAcls: false, fromMs: -1, bytesPerSecond: -1 },
-  ...{ replicationFactor: -1, skipsDeleted: false, isFollowing: true, acls: [] },
+  name: '',
+  version: 0,
+  clusterId: '',
+  topics: '',
+  groups: '.*',
+  hasAcls: false,
+  fromMs: -1,
+  bytesPerSecond: -1,
+  replicationFactor: -1,
+  skipsDeleted: false,
+  isFollowing: true,
+  acls: [],
 }
 
 /** The state of a topic that was never a mirror. */
 export const NEVER_MIRRORED: MirrorState = {
-  ...{ version: 0, phase: 'writable', source: '', sourceClusterId: '', sourceTopicId: '', generation: 0, attempt: 0 },
-  ...{ fromMs: -1, targets: [], keptStarts: [], copiedEnds: [], aborted: [], localStarts: [], findings: [] },
+  version: 0,
+  phase: 'writable',
+  source: '',
+  sourceClusterId: '',
+  sourceTopicId: '',
+  generation: 0,
+  attempt: 0,
+  fromMs: -1,
+  targets: [],
+  keptStarts: [],
+  copiedEnds: [],
+  aborted: [],
+  localStarts: [],
+  findings: [],
 }
 
 export const NO_QUERY: MirrorQuery = { type: 'stored', source: '', names: [], topics: '', groups: '' }

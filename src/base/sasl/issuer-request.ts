@@ -26,7 +26,9 @@ export async function askIssuer(
   const { request } = isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')
   const signal = AbortSignal.timeout(timeoutMs)
   const headers = {
-    ...{ accept: 'application/json', 'user-agent': 'millrace', connection: 'close' },
+    accept: 'application/json',
+    'user-agent': 'millrace',
+    connection: 'close',
     ...(form && { authorization: form.authorization, 'content-type': 'application/x-www-form-urlencoded' }),
   }
   try {

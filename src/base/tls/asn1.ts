@@ -23,7 +23,8 @@ export const Tag = {
   BmpString: 30,
 } as const
 
-const [UNIVERSAL, CONTEXT] = [0, 0x80]
+const UNIVERSAL = 0
+const CONTEXT = 0x80
 
 let library: typeof Forge.asn1 | undefined
 

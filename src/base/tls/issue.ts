@@ -24,7 +24,8 @@ export interface CertificateRequest {
 
 const HOUR_MS = 3_600_000
 const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
-const [SERVER_USE, CLIENT_USE] = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']
+const SERVER_USE = '1.3.6.1.5.5.7.3.1'
+const CLIENT_USE = '1.3.6.1.5.5.7.3.2'
 const Extension = { KeyId: 14, KeyUsage: 15, Hosts: 17, Constraints: 19, AuthorityKeyId: 35, Uses: 37 } as const
 
 export function createAuthority(name: string, days: number): Issued {

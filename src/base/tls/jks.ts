@@ -15,7 +15,8 @@ import {
 } from './store-contents.ts'
 
 export const JKS_MAGIC = 'feedfeed'
-const [KEY_ENTRY, CERTIFICATE_ENTRY] = [1, 2]
+const KEY_ENTRY = 1
+const CERTIFICATE_ENTRY = 2
 const DIGEST_BYTES = 20
 
 export function readJks(file: Buffer, passwords: Passwords): StoreContents {

@@ -61,10 +61,8 @@ function textOf(value: Asn1): string | null {
 function escaped(text: string): string {
   const isBlank = (character: string) => character === ' ' || character === '\r'
   const characters = [...text]
-  const [first, last] = [
-    characters.findIndex((each) => !isBlank(each)),
-    characters.findLastIndex((each) => !isBlank(each)),
-  ]
+  const first = characters.findIndex((each) => !isBlank(each))
+  const last = characters.findLastIndex((each) => !isBlank(each))
   return characters
     .map((each, at) =>
       each === '\0' ? '\\00' : at < first || at > last || ',=+<>#;"\\'.includes(each) ? `\\${each}` : each,

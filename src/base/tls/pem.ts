@@ -34,7 +34,8 @@ function* blocksOf(text: string): Generator<{ label: string; body: string }> {
   const parts = text.split(BEGIN)
   if (parts[0]!.includes('-----END')) throw new StoreError('has a PEM block without its BEGIN line')
   for (let at = 1; at < parts.length; at += 2) {
-    const [label, rest] = [parts[at]!, parts[at + 1]!]
+    const label = parts[at]!
+    const rest = parts[at + 1]!
     const end = rest.indexOf(`-----END ${label}-----`)
     if (end < 0)
       throw new StoreError(

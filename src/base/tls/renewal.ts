@@ -22,7 +22,8 @@ export function validateDates(chain: string, wallMs: number): string | null {
 
 /** A node's rights depend on its subject, and its clients check its host names. So as in Kafka, both must stay. */
 export function validateRenewal(before: string, after: string, wallMs: number, rules: RenewalRules): string | null {
-  const [old, renewed] = [new X509Certificate(before), new X509Certificate(after)]
+  const old = new X509Certificate(before)
+  const renewed = new X509Certificate(after)
   const [oldSubject, subject] = [old, renewed].map(({ raw }) => formatName(subjectOf(raw)))
   if (subject !== oldSubject && !rules['ssl.allow.dn.changes']) {
     return `has the subject ${subject} instead of ${oldSubject}, which needs ssl.allow.dn.changes=true or a restart`

@@ -8,7 +8,8 @@ export type SchemaId = number | string
 export type RecordPart = 'key' | 'value'
 
 export const SCHEMA_ID_HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const
-const [ID_BYTES, GUID_BYTES] = [5, 17]
+const ID_BYTES = 5
+const GUID_BYTES = 17
 
 /** Returns null if the bytes do not begin with one. */
 export function schemaIdAt(bytes: Buffer, at: number, length: number): SchemaId | null {

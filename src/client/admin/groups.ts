@@ -169,9 +169,13 @@ async function describeShareGroup(
     const records = { ...(counts.get(nameOf(end)) ?? UNKNOWN_COUNTS), ...(overtaken > 0 && { overtaken }) }
     const problem = causeOf(end)
     return {
-      ...{ topic, partition, currentOffset: offset < 0 ? null : offset },
+      topic,
+      partition,
+      currentOffset: offset < 0 ? null : offset,
       ...(problem === null ? { logEndOffset: end.offset, lag } : { logEndOffset: null, lag: null, problem }),
-      ...{ isWaitedFor: held.has(topic), member: null, records },
+      isWaitedFor: held.has(topic),
+      member: null,
+      records,
       ...forecastOf(lag, forecasts.get(nameOf(end))),
     }
   }
@@ -219,7 +223,9 @@ export async function describeAt(coordinator: Client, groupIds: string[]): Promi
     groupIds: groups
       .filter(({ groupId, groupState }) => groupState === DEAD && !found.has(groupId))
       .map(({ groupId }) => groupId),
-    ...{ includeAuthorizedOperations: false, onlyHistory: false, onlyForecasts: false },
+    includeAuthorizedOperations: false,
+    onlyHistory: false,
+    onlyForecasts: false,
     includeTopologyDescription: false,
   })
   const add = (described: DescribedMembers) => {
@@ -285,9 +291,16 @@ function ofConsumerGroup({
   members,
 }: DescribedConsumerGroup): DescribedMembers {
   return {
-    ...{ errorCode, group: groupId, state: groupState, protocolType: CONSUMER, protocol: assignorName },
+    errorCode,
+    group: groupId,
+    state: groupState,
+    protocolType: CONSUMER,
+    protocol: assignorName,
     members: members.map(({ memberId, instanceId, clientHost, clientId, assignment }) => ({
-      ...{ memberId, instanceId, host: clientHost, clientId },
+      memberId,
+      instanceId,
+      host: clientHost,
+      clientId,
       assignment: assignment.topicPartitions.map(assignedTopic),
     })),
   }
@@ -301,16 +314,17 @@ function ofShareGroup({
   members,
 }: DescribedShareGroup): DescribedMembers {
   return {
-    ...{
-      errorCode,
-      group: groupId,
-      state: groupState,
-      protocolType: 'share',
-      protocol: assignorName,
-      isShareGroup: true,
-    },
+    errorCode,
+    group: groupId,
+    state: groupState,
+    protocolType: 'share',
+    protocol: assignorName,
+    isShareGroup: true,
     members: members.map(({ memberId, clientHost, clientId, assignment }) => ({
-      ...{ memberId, instanceId: null, host: clientHost, clientId },
+      memberId,
+      instanceId: null,
+      host: clientHost,
+      clientId,
       assignment: assignment.topicPartitions.map(assignedTopic),
     })),
   }
@@ -335,9 +349,16 @@ function ofStreamsGroup({
     ]),
   )
   return {
-    ...{ errorCode, group: groupId, state: groupState, protocolType: 'streams', protocol: 'sticky' },
+    errorCode,
+    group: groupId,
+    state: groupState,
+    protocolType: 'streams',
+    protocol: 'sticky',
     members: members.map(({ memberId, instanceId, clientHost, clientId, assignment }) => ({
-      ...{ memberId, instanceId, host: clientHost, clientId },
+      memberId,
+      instanceId,
+      host: clientHost,
+      clientId,
       assignment: assignment.activeTasks.flatMap(({ subtopologyId, partitions }) =>
         (sources.get(subtopologyId) ?? []).map((topic) => ({ topic, partitions })),
       ),

@@ -54,8 +54,11 @@ function openIn(found: readonly FoundProducers[]): UnownedTransaction[] {
       .filter(({ currentTxnStartOffset }) => currentTxnStartOffset >= 0)
       .sort((a, b) => a.currentTxnStartOffset - b.currentTxnStartOffset)
       .map((producer) => ({
-        ...{ topic, partition, producer },
-        ...{ startOffset: producer.currentTxnStartOffset, lastRecordMs: producer.lastTimestamp },
+        topic,
+        partition,
+        producer,
+        startOffset: producer.currentTxnStartOffset,
+        lastRecordMs: producer.lastTimestamp,
       })),
   )
 }
@@ -100,8 +103,10 @@ export async function listedTransactions(
   const lists: CoordinatedTransaction[][] = []
   const gaps = await cluster.eachCoordinator(TRANSACTIONS_TOPIC, async (coordinator, coordinatorId) => {
     const { errorCode, transactionStates } = await coordinator.request(listTransactionsApi, {
-      ...{ stateFilters: [...states], producerIdFilters: [...producerIds] },
-      ...{ durationFilter: -1, transactionalIdPattern: null },
+      stateFilters: [...states],
+      producerIdFilters: [...producerIds],
+      durationFilter: -1,
+      transactionalIdPattern: null,
     })
     throwIfError(errorCode)
     lists.push(transactionStates.map((state) => ({ ...state, coordinatorId })))

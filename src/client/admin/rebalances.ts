@@ -34,20 +34,16 @@ export function pastRebalance({
 }: Rebalance): PastRebalance {
   const known = (value: number) => (value < 0 ? null : value)
   return {
-    ...{
-      startedAt: new Date(startTimestamp).toISOString(),
-      epoch: known(rest.epoch),
-      cause,
-      reason,
-      member: named(rest.member),
-      laterCauses,
-      durationMs,
-    },
-    ...{
-      movedPartitions: known(rest.movedPartitions),
-      longestUnownedMs: known(rest.longestUnownedMs),
-      slowestMember: named(rest.slowestMember),
-    },
+    startedAt: new Date(startTimestamp).toISOString(),
+    epoch: known(rest.epoch),
+    cause,
+    reason,
+    member: named(rest.member),
+    laterCauses,
+    durationMs,
+    movedPartitions: known(rest.movedPartitions),
+    longestUnownedMs: known(rest.longestUnownedMs),
+    slowestMember: named(rest.slowestMember),
   }
 }
 

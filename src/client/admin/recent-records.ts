@@ -28,7 +28,8 @@ export async function recentRecords(
   const arrivals = await cluster.offsets(all, mark)
   const inexact = all.filter((_, i) => arrivals[i]!.timestamp !== mark)
   const timed = await cluster.offsets(inexact, Math.max(0, wallMs - minutes * 60_000))
-  const [starts, ends] = [await cluster.offsets(all, EARLIEST), await cluster.offsets(all, LATEST)]
+  const starts = await cluster.offsets(all, EARLIEST)
+  const ends = await cluster.offsets(all, LATEST)
   const failed = [...timed, ...starts, ...ends].filter(({ errorCode }) => errorCode !== ErrorCode.None)
   const unknown = new Set(failed.map(({ partition }) => partition))
   const byTimestamp = new Map(timed.map(({ partition, offset }) => [partition, offset]))

@@ -94,10 +94,14 @@ export async function shareCountsOf(
       const partitions = wanted.map(({ topic, partition }) => ({ topicId: topicIds.get(topic)!, partition }))
       const request = { groupId, memberId: ZERO_UUID, epoch: OPENING_EPOCH, partitions, onlyCounts: true }
       return (await leader.request(shareAcknowledge, request)).partitions.map((row) => ({
-        ...{ topic: topics.get(row.topicId) ?? '', partition: row.partition, errorCode: row.errorCode },
+        topic: topics.get(row.topicId) ?? '',
+        partition: row.partition,
+        errorCode: row.errorCode,
         counts: {
-          ...{ inFlight: known(row.inFlightCount), waiting: known(row.waitingCount) },
-          ...{ redeliveries: known(row.redeliveryCount), deadLetters: known(row.deadLetterCount) },
+          inFlight: known(row.inFlightCount),
+          waiting: known(row.waitingCount),
+          redeliveries: known(row.redeliveryCount),
+          deadLetters: known(row.deadLetterCount),
           ...(row.lostCount > 0 && { lost: row.lostCount }),
           ...(row.notices !== null && { notices: row.notices.split('\n') }),
         },

@@ -16,10 +16,16 @@ const LEAVING = -1
 /** A static member leaves with this epoch, and the group keeps its partitions until its session would end. */
 const LEAVING_FOR_NOW = -2
 /** A new member waits for the others to give up partitions, so its first heartbeats come sooner. */
-const [EARLY_COUNT, EARLY_MS] = [30, 250]
+const EARLY_COUNT = 30
+const EARLY_MS = 250
 const UNCHANGED = {
-  ...{ instanceId: null, rackId: null, rebalanceTimeoutMs: -1, serverAssignor: null },
-  ...{ subscribedTopicNames: null, subscribedTopicRegex: null, topicPartitions: null },
+  instanceId: null,
+  rackId: null,
+  rebalanceTimeoutMs: -1,
+  serverAssignor: null,
+  subscribedTopicNames: null,
+  subscribedTopicRegex: null,
+  topicPartitions: null,
 }
 
 export class ConsumerMember implements Member {

@@ -131,7 +131,10 @@ export class PartitionWork<Each extends Item> {
 
   #decodeRun(): void {
     const records: Each[] = []
-    let [epoch, next, bytes, inflatedBytes] = [-1, 0, 0, 0]
+    let epoch = -1
+    let next = 0
+    let bytes = 0
+    let inflatedBytes = 0
     do {
       const chunk = this.#chunks.peek()!
       const batch = chunk.batches[this.#batchIndex]!

@@ -57,9 +57,11 @@ export async function boundsOf(
   const ends = isolation === 'read_uncommitted' ? highWatermarks : await list(LATEST)
   const timedAt = (place: Start) =>
     typeof place === 'object' && 'timestampMs' in place ? list(place.timestampMs) : ends
-  const [timed, timedUntil] = [await timedAt(start), await timedAt(until)]
+  const timed = await timedAt(start)
+  const timedUntil = await timedAt(until)
   return partitions.map((_, i) => {
-    const [logStart, end] = [logStarts[i]!.offset, ends[i]!.offset]
+    const logStart = logStarts[i]!.offset
+    const end = ends[i]!.offset
     return {
       errorCode:
         [logStarts, highWatermarks, ends, timed, timedUntil].map((all) => all[i]!.errorCode).find(Boolean) ??

@@ -17,7 +17,8 @@ const RECORDS_PER_CLOCK_READ = 16
 const BATCH_OVERHEAD_BYTES = 1024
 const PROMISE_BYTES = 400
 /** Callers stop above the first share of a limit and go on below the second, so that they make full batches. */
-const [FULL_SHARE, RESUMING_SHARE] = [0.75, 0.5]
+const FULL_SHARE = 0.75
+const RESUMING_SHARE = 0.5
 
 export interface AccumulatorOptions {
   /** `room` keeps the memory below this. */

@@ -130,7 +130,8 @@ export class Sender implements LinkOwner {
     const unready = this.#active.filter((each) => each.queue.oldest !== undefined && !this.#identity.isReady(each))
     if (unready.length > 0) this.#preparing ??= this.#prepare(unready)
     for (const nowMs = realClock.nowMs(); ; ) {
-      const [sent, others]: [PartitionWriter[], PartitionWriter[]] = [[], []]
+      const sent: PartitionWriter[] = []
+      const others: PartitionWriter[] = []
       for (const writer of this.#active) (this.#offer(writer, nowMs) ? sent : others).push(writer)
       if (sent.length === 0) return
       this.#active = others.concat(sent)

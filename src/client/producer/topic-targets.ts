@@ -75,7 +75,9 @@ export class TopicTargets implements AppendLog {
   #add(given: number): AppendTarget {
     this.accumulator.check()
     const { sinks } = this
-    const [name, count, partition] = [`${sinks.name}-${given}`, sinks.partitionCount(), Number(given)]
+    const name = `${sinks.name}-${given}`
+    const count = sinks.partitionCount()
+    const partition = Number(given)
     if (!/^(0|[1-9]\d*)$/.test(`${given}`) || partition >= count)
       throw new TopicNotFoundError(`there is no ${name}: ${sinks.name} has ${count} partitions, from 0 on`)
     const sink = sinks.sinkOf(partition)

@@ -119,7 +119,8 @@ export function firstToRespond<Response>(
   isFinal: (error: unknown) => boolean = () => false,
 ): Promise<Response> {
   const failures: Error[] = []
-  let [next, failedCount] = [0, 0]
+  let next = 0
+  let failedCount = 0
   let timer: NodeJS.Timeout | undefined
   return new Promise<Response>((resolve, reject) => {
     const tryNext = () => {

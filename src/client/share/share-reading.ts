@@ -18,7 +18,9 @@ import { type Acquired, ShareSession } from './share-session.ts'
 const RECORDS_MAX = 500
 const RESPONSE_BYTES = 1 << 20
 /** A fetch waits this long when nothing else is to do, when acknowledgements may queue behind it, and when leaders take turns. */
-const [WAIT_MS, HOLDING_WAIT_MS, TURN_MS] = [500, 200, 50]
+const WAIT_MS = 500
+const HOLDING_WAIT_MS = 200
+const TURN_MS = 50
 
 export interface ShareTaker {
   /** Returns how many more records it takes now. */
@@ -91,7 +93,8 @@ export class ShareReading {
   }
 
   async run(): Promise<void> {
-    const [stopped, ended] = [this.#stopping.signal, this.#ending.signal]
+    const stopped = this.#stopping.signal
+    const ended = this.#ending.signal
     const ofGroup = `group ${this.member.groupId}`
     const loops = [this.#repeat(ofGroup, async () => pause(await this.member.heartbeat(), ended))]
     if (this.#untilEnd) loops.push(this.#repeat(ofGroup, () => this.#stopWithoutLag()))

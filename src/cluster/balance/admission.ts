@@ -8,7 +8,8 @@ import type { Move, Plan } from './plan.ts'
 
 const LEADERS_PER_ROUND = 2000
 /** A broker sends or receives this many copies at once, and small ones up to the second number. */
-const [LARGE_COPIES_MAX, COPIES_MAX] = [2, 100]
+const LARGE_COPIES_MAX = 2
+const COPIES_MAX = 100
 /** Copies are small while together they take less than this. */
 const SMALL_SECONDS = 5
 

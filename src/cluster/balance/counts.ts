@@ -72,7 +72,8 @@ function* evenTopic<Each extends Partition>(
   isAcross: boolean,
 ): Steps<boolean> {
   yield* countTopic(layout, partitions, counted)
-  const [topicMean, mean] = [meanOf(layout, 'topicCount'), meanOf(layout, counted)]
+  const topicMean = meanOf(layout, 'topicCount')
+  const mean = meanOf(layout, counted)
   const improves = (from: Broker, to: Broker) => {
     if (from.topicCount - to.topicCount > 1)
       return !isAcross || (from.topicCount > topicMean && to.topicCount < topicMean)

@@ -6,7 +6,9 @@ import { type Broker, type Disk, percentOf, type Steps, UNFIT } from './layout.t
 import type { Plan } from './plan.ts'
 
 /** These shares of a disk count down from `millrace.balance.disk.percent`: for a relief's target, for its end, and for all evening out. */
-export const [TARGET_MARGIN, RELIEVED_MARGIN, LOAD_MOVE_MARGIN] = [0.05, 0.1, 0.15]
+export const TARGET_MARGIN = 0.05
+export const RELIEVED_MARGIN = 0.1
+export const LOAD_MOVE_MARGIN = 0.15
 /** Smaller replicas stay, so that other files on the disk do not empty its broker. */
 const REPLICA_SHARE_MIN = 1e-5
 

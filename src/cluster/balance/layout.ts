@@ -183,7 +183,8 @@ export class Layout<Each extends Partition = Partition> {
   /** Picks the broker for a replica, in the rack with the fewest of the others. `rankOf` decides there, and is Infinity for an unfit one. */
   targetFor(partition: Each, from: Broker | null, rankOf: (broker: Broker) => number): Broker | null {
     let best: Broker | null = null
-    let [bestSharing, bestRank] = [Number.POSITIVE_INFINITY, 0]
+    let bestSharing = Number.POSITIVE_INFINITY
+    let bestRank = 0
     for (const broker of this.open) {
       if (!broker.takesReplicas || partition.replicas.includes(broker)) continue
       const rank = rankOf(broker)

@@ -9,13 +9,16 @@ import type { Broker, Steps } from './layout.ts'
 import type { Plan, TrackedPartition } from './plan.ts'
 
 /** Moves begin when a broker is the first share away from the mean load, and end at the second. */
-const [STRAYED_SHARE, BAND_SHARE] = [0.2, 0.1]
+const STRAYED_SHARE = 0.2
+const BAND_SHARE = 0.1
 /** A move must narrow the gap between its brokers by more than the noise of its own load, and of theirs. */
-const [OWN_NOISE, MEAN_NOISE] = [0.4, 0.1]
+const OWN_NOISE = 0.4
+const MEAN_NOISE = 0.1
 /** This is the hysteresis: a changed layout must meet this share of each threshold, so it never rests where noise crosses one. */
 const NEW_LAYOUT_SHARE = 0.6
 /** Traffic constrains the moves for counts once a broker has the first rate, and causes moves once one has the second. */
-const [BUSY_BYTES_PER_SECOND, MOVING_BYTES_PER_SECOND] = [250e3, 1e6]
+const BUSY_BYTES_PER_SECOND = 250e3
+const MOVING_BYTES_PER_SECOND = 1e6
 /** A partition stays for this many times `millrace.balance.imbalance.ms`. */
 const REST_FACTOR = 6
 /** A cluster that was busy this recently keeps the layout for its traffic, as over a weekend. */
@@ -101,7 +104,9 @@ export class LoadGoals {
 
   *#evenTraffic(strayed: ReadonlySet<Broker>, moved: Counted): Steps {
     if (strayed.size === 0) return
-    const [plan, mean, isCopy] = [this.#plan, this.#mean, moved === 'replicaCount']
+    const plan = this.#plan
+    const mean = this.#mean
+    const isCopy = moved === 'replicaCount'
     const restedMs = plan.nowMs - REST_FACTOR * plan.settings.imbalanceMs
     const isAbove = (broker: Broker) => strayed.has(broker) && broker.load > (1 + BAND_SHARE) * mean
     const isBelow = (broker: Broker) => strayed.has(broker) && broker.load < (1 - BAND_SHARE) * mean
@@ -135,7 +140,8 @@ export class LoadGoals {
   }
 
   *#evenCounts(counted: Counted): Steps {
-    const [plan, isCopy] = [this.#plan, counted === 'replicaCount']
+    const plan = this.#plan
+    const isCopy = counted === 'replicaCount'
     const restedMs = plan.nowMs - REST_FACTOR * plan.settings.imbalanceMs
     yield* evenCounts(plan, counted, {
       allows: (partition, from, to) =>

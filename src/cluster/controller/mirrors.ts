@@ -103,8 +103,10 @@ function create(state: ControllerState, change: TopicChange & { readonly newId: 
 }
 
 function alterTopic(state: ControllerState, change: TopicChange): Decided {
-  const [{ image }, { name, topicId, leaderEpochs, partitionCount }] = [state, change]
-  const [topic, before] = [image.topics.byName(name), mirrorStateOf(image, name) ?? NEVER_MIRRORED]
+  const { image } = state
+  const { name, topicId, leaderEpochs, partitionCount } = change
+  const topic = image.topics.byName(name)
+  const before = mirrorStateOf(image, name) ?? NEVER_MIRRORED
   if (topic?.topicId !== topicId || change.state.version !== before.version + 1 || isInternalTopic(name)) return STALE
   if (partitionCount < topic.partitions.length) return STALE
   if (leaderEpochs.length > 0 && topic.partitions.some(({ leaderEpoch }, i) => leaderEpoch !== leaderEpochs[i]))

@@ -95,7 +95,8 @@ export function mirrorStateRecords(image: MetadataImage, topicId: string, state:
 }
 
 function piecesOf(image: MetadataImage, name: string): string[] {
-  const [configs, pieces] = [hiddenConfigs(image), [] as string[]]
+  const configs = hiddenConfigs(image)
+  const pieces = [] as string[]
   while (configs.has(`${name}.${pieces.length}`)) pieces.push(configs.get(`${name}.${pieces.length}`)!)
   return pieces
 }

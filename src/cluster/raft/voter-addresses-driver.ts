@@ -7,7 +7,8 @@ import { type Voter, WRONG_ADDRESS } from './machine/replicas.ts'
 
 const WAIT_MS = 250
 /** A result holds this long, and so does a refusal that its voter does not ask about again. */
-const [RESULT_MS, REFUSAL_MS] = [1000, 6000]
+const RESULT_MS = 1000
+const REFUSAL_MS = 6000
 
 interface Probe {
   readonly where: string
@@ -59,7 +60,8 @@ export class VoterAddresses {
   }
 
   async #failureOf(kind: 'new' | 'logged', voter: Voter): Promise<Probe['failure']> {
-    const [key, where] = [`${kind} ${voter.id}`, JSON.stringify(voter.endpoints)]
+    const key = `${kind} ${voter.id}`
+    const where = JSON.stringify(voter.endpoints)
     if (this.#probes.get(key)?.where !== where)
       this.#probes.set(key, { where, running: null, endedMs: Number.NEGATIVE_INFINITY, failure: undefined })
     const probe = this.#probes.get(key)!

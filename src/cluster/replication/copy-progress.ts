@@ -3,7 +3,8 @@
 // Only the backlog is throttled, so the copy of a partition ends however busy that is.
 
 /** A copy that yields pauses this many times as long as its response was delayed, up to a limit. */
-const [PAUSE_FACTOR, PAUSE_MS_MAX] = [30, 100]
+const PAUSE_FACTOR = 30
+const PAUSE_MS_MAX = 100
 
 export class CopyProgress {
   requestedMs = 0

@@ -115,7 +115,9 @@ export class StandardAuthorizer implements Authorizer {
   }
 
   #allowedBy(acls: Iterable<Acl>, caller: Caller): number {
-    let [allowed, denied, hasAcl] = [0, 0, false]
+    let allowed = 0
+    let denied = 0
+    let hasAcl = false
     for (const acl of acls) {
       hasAcl = true
       if (!isAbout(acl, caller)) continue

@@ -92,7 +92,8 @@ export class Acquisition {
       const share =
         deliveryCount < 2 ? Number.POSITIVE_INFINITY : shareAfter(deliveryCount, settings.deliveryCountLimit, batch)
       if (share !== Number.POSITIVE_INFINITY && (!isThrottled || share === 1)) {
-        ;[isCut, isThrottled] = [true, true]
+        isCut = true
+        isThrottled = true
         this.#leftCount = this.count > 0 ? 0 : Math.min(this.#leftCount, share)
         if (this.#leftCount === 0) break
       }

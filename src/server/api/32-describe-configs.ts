@@ -121,15 +121,14 @@ function describeSubscription(subscription: string, { image }: ControlContext): 
     const value = stored?.get(name) ?? fallback
     const source = stored?.has(name) ? ConfigSource.subscription : ConfigSource.default
     return {
-      ...{
-        name,
-        value,
-        readOnly: false,
-        configSource: source,
-        isSensitive: false,
-        synonyms: [{ name, value, source }],
-      },
-      ...{ configType: typeNumbers[type], documentation },
+      name,
+      value,
+      readOnly: false,
+      configSource: source,
+      isSensitive: false,
+      synonyms: [{ name, value, source }],
+      configType: typeNumbers[type],
+      documentation,
     }
   })
 }
@@ -152,8 +151,14 @@ function describeGroup(
     const source = inherited === undefined || inherited.isDefault ? ConfigSource.default : sourceOf(inherited)
     const synonyms = [...own, { name: inherited?.name ?? name, value: inherited?.value ?? config.default, source }]
     return {
-      ...{ name, value, readOnly: false, configSource: synonyms[0]!.source, isSensitive: false, synonyms },
-      ...{ configType: typeNumbers[config.type], documentation: config.documentation ?? inherited!.documentation },
+      name,
+      value,
+      readOnly: false,
+      configSource: synonyms[0]!.source,
+      isSensitive: false,
+      synonyms,
+      configType: typeNumbers[config.type],
+      documentation: config.documentation ?? inherited!.documentation,
     }
   })
   return [...configs, ...setters]

@@ -34,7 +34,8 @@ export const describeLogDirs = defineControlApi(
     }))
     // `millrace status` names no topic, and other callers should not pay for a pass over all configs.
     const notices = request.topics?.length === 0 ? metadataNotices(context.image) : []
-    const [tier, tierAdvice = []] = [await context.tier(), context.store?.advice()]
+    const tier = await context.tier()
+    const tierAdvice = context.store?.advice() ?? []
     return {
       errorCode: ErrorCode.None,
       results,

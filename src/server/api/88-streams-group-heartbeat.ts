@@ -44,7 +44,10 @@ export const streamsGroupHeartbeat = defineShardApi(streamsGroupHeartbeatCodec, 
 /** Resolves to a sentence about the first topic that could not be created, or to nothing. The next heartbeat tries again. */
 async function create(missing: readonly TopicInfo[], context: ShardContext): Promise<string> {
   const topics = missing.map(({ name, partitions, replicationFactor, topicConfigs }) => ({
-    ...{ name, numPartitions: partitions, replicationFactor: replicationFactor || -1, assignments: [] },
+    name,
+    numPartitions: partitions,
+    replicationFactor: replicationFactor || -1,
+    assignments: [],
     configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
   }))
   const response = await context.sendAsCaller(createTopicsCodec, {

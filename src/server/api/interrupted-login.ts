@@ -24,7 +24,11 @@ export function interruptedLoginResponse(
   if (apiKey !== metadataCodec.key) return null
   const { topics } = metadataCodec.readRequest(reader, apiVersion)
   const response = {
-    ...{ errorCode, brokers: [], clusterId: null, controllerId: -1, clusterAuthorizedOperations: OPERATIONS_OMITTED },
+    errorCode,
+    brokers: [],
+    clusterId: null,
+    controllerId: -1,
+    clusterAuthorizedOperations: OPERATIONS_OMITTED,
     topics: (topics ?? []).map(({ name, topicId }) => withoutPartitions(errorCode, name ?? '', topicId)),
   }
   return (writer) => metadataCodec.writeResponse(writer, apiVersion, response)

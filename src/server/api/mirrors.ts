@@ -20,7 +20,10 @@ import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 const STATE: MirrorState = {
   ...NEVER_MIRRORED,
-  ...{ targets: [0], keptStarts: [0], copiedEnds: [0], localStarts: [0] },
+  targets: [0],
+  keptStarts: [0],
+  copiedEnds: [0],
+  localStarts: [0],
   aborted: [{ partition: 0, producerId: 0, firstOffset: 0 }],
   findings: [{ partition: 0, isStop: false, text: '' }],
 }

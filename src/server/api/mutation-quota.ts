@@ -32,7 +32,8 @@ export async function withinMutationQuota<Topic extends { readonly name: string 
 ): Promise<readonly (Done | (Topic & { error: ApiError }))[]> {
   if (!quotas.isActive || validateOnly) return submit(topics)
   const charge = (partitions: number) => quotas.charge(caller, QuotaKey.Mutation, partitions)
-  const [admitted, rejected]: [Topic[], Topic[]] = [[], []]
+  const admitted: Topic[] = []
+  const rejected: Topic[] = []
   const charged = new Map<string | null, number>()
   for (const topic of topics) {
     const isAdmitted = apiVersion < strictFrom || charge(0) === 0

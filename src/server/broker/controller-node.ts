@@ -99,7 +99,8 @@ class ControllerNode implements RunningNode {
     const linesMax = settings['millrace.log.client.lines.max']
     const log = new LimitedLog(this.#log, linesMax, () => this.#env.clock.nowMs())
     const onProblem = (what: string) => log.writeSeldom('quorum', 'warn', () => ({ component: 'quorum' }), what)
-    const [env, counters] = [this.#env, this.#counters]
+    const env = this.#env
+    const counters = this.#counters
     const security = new NodeSecurity({
       settings,
       env,

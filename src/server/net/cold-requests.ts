@@ -117,7 +117,10 @@ export class ShardRequests implements ColdRequests {
 function peerOf({ clientSoftware, peer }: ColdRequest['connection'], { clientId, clientHost }: Caller): Peer {
   const [name = '', version = ''] = clientSoftware.split(' ')
   return {
-    ...{ client_id: clientId, client_software_name: name, client_software_version: version },
-    ...{ client_source_address: clientHost.slice(1), client_source_port: peer.slice(peer.lastIndexOf(':') + 1) },
+    client_id: clientId,
+    client_software_name: name,
+    client_software_version: version,
+    client_source_address: clientHost.slice(1),
+    client_source_port: peer.slice(peer.lastIndexOf(':') + 1),
   }
 }

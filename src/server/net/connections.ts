@@ -184,10 +184,8 @@ export class Connections {
     const nowMs = this.#options.clock.nowMs()
     const connections = busiestOf(open).map((each) => {
       const { peer, listenerName: listener, session, requests, receivedBytes, sentBytes } = each
-      const [principal, software] = [
-        session.principal.slice(0, NAME_LENGTH_MAX),
-        each.clientSoftware.slice(0, NAME_LENGTH_MAX) || null,
-      ]
+      const principal = session.principal.slice(0, NAME_LENGTH_MAX)
+      const software = each.clientSoftware.slice(0, NAME_LENGTH_MAX) || null
       return {
         peer,
         listener,

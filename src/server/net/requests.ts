@@ -245,7 +245,9 @@ export class Requests {
   /** A call that rejects has found a broken invariant, which ends the shard like any unhandled rejection. */
   #beginShare(connection: Connection, caller: Caller): void {
     const { requestApiKey: apiKey, requestApiVersion: apiVersion, correlationId } = this.#header
-    const [reader, gate, { shares }] = [this.#reader, this.#gate, this.#shard.shareGroups.get()]
+    const reader = this.#reader
+    const gate = this.#gate
+    const { shares } = this.#shard.shareGroups.get()
     const call: ShareCall =
       apiKey === shareFetchApi.key
         ? new ShareFetchCall(shares, gate, readShareFetchRequest(reader, apiVersion, this.#shareFetch))

@@ -44,8 +44,21 @@ export function createShardCore(options: CoreOptions, { openLog, onMessage, loca
   const newBrokerRequests = (limits: Pick<BrokerRequestsOptions, 'timeoutMs' | 'idleMsMax'>): BrokersPart =>
     new BrokerRequests({ ...hooks, ...limits, nodeId, image, listenerName, local, links, clock })
   return {
-    ...{ shardIndex, nodeId, hasFollowers, settings, native, clock, random, log, links },
-    ...{ image, routes, arena, arenas, holds, sleep },
+    shardIndex,
+    nodeId,
+    hasFollowers,
+    settings,
+    native,
+    clock,
+    random,
+    log,
+    links,
+    image,
+    routes,
+    arena,
+    arenas,
+    holds,
+    sleep,
     ...hooks,
     shardCount: shared.shards,
     disk: new PatientDisk(options.env),

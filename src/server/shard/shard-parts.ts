@@ -174,7 +174,11 @@ export abstract class ShardParts {
     const { directory, storage } = this.logs
     return new Produces({
       ...this.core,
-      ...{ background, doorbell, areRegistered, directory, storage },
+      background,
+      doorbell,
+      areRegistered,
+      directory,
+      storage,
       moving: this.moving,
       verificationRequests: {
         addPartition: (request) => this.coordination.transactions.verificationRequests.addPartition(request),

@@ -32,7 +32,8 @@ const KINDS: Readonly<Record<number, readonly [name: string, source: number]>> =
   [RESOURCE_CLIENT_METRICS]: ['subscription', 7],
   [RESOURCE_GROUP]: ['group', 8],
 }
-const [SOURCE_ALL_BROKERS, SOURCE_DEFAULT] = [3, 5]
+const SOURCE_ALL_BROKERS = 3
+const SOURCE_DEFAULT = 5
 /** A broker describes a hidden config only by name. */
 const GROUP_KEYS = [...GROUP_CONFIGS.keys(), ...SETTER_CONFIGS.values()]
 
@@ -105,7 +106,8 @@ export async function restoreResources(
   const { client, cluster, report, isDryRun } = restoring
   const present = new Map((await readResources(restoring)).map((each) => [nameOf(each), each.configs]))
   for (const { configs: wanted, ...resource } of saved) {
-    const [subject, old] = [nameOf(resource), present.get(nameOf(resource)) ?? {}]
+    const subject = nameOf(resource)
+    const old = present.get(nameOf(resource)) ?? {}
     const nodeId =
       resource.resourceType === RESOURCE_BROKER && resource.resourceName !== '' ? Number(resource.resourceName) : null
     const obstacleTo = (name: string) => {

@@ -22,7 +22,8 @@ const FETCH = { maxBytes: 1 << 20, maxWaitMs: 10_000 }
 export async function readSchemas(session: Session, known: SavedSchemas | null = null): Promise<SavedSchemas | null> {
   const { topicId, errorCode } = (await topicsOf(session.client, [TOPIC]))[0]!
   if (errorCode === ErrorCode.UnknownTopicOrPartition) return null
-  const [start, end] = [await offsetOf(session, EARLIEST), await offsetOf(session, LATEST)]
+  const start = await offsetOf(session, EARLIEST)
+  const end = await offsetOf(session, LATEST)
   const leader = await leaderOf(session)
   return readSchemasAt((send) => send(leader), { topicId, start, end }, known)
 }

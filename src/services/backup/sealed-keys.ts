@@ -6,7 +6,9 @@ import type { ScramCredentialUpsertion } from '../../base/wire/generated/51-alte
 import type { UserScramCredentialRecord } from '../../base/wire/generated/metadata-records.ts'
 
 const CIPHER = 'aes-256-gcm'
-const [NONCE_AT, TAG_AT, TEXT_AT] = [16, 28, 44]
+const NONCE_AT = 16
+const TAG_AT = 28
+const TEXT_AT = 44
 const KEY_BYTES = 32
 const COST = { N: 1 << 15, r: 8, p: 1, maxmem: 64 << 20 }
 
@@ -57,8 +59,12 @@ export class Sealer {
       return null
     }
     return (JSON.parse(`${text}`) as Row[]).map(([name, mechanism, iterations, salt, keys]) => ({
-      ...{ name, mechanism, iterations, saltedPassword: new Uint8Array(0) },
-      ...{ salt: Buffer.from(salt, 'base64'), keys: Buffer.from(keys, 'base64') },
+      name,
+      mechanism,
+      iterations,
+      saltedPassword: new Uint8Array(0),
+      salt: Buffer.from(salt, 'base64'),
+      keys: Buffer.from(keys, 'base64'),
     }))
   }
 

@@ -41,7 +41,8 @@ export async function restoreUsers(
 ): Promise<void> {
   const target = await readUsers(client)
   const present = new Set(target.users)
-  const [missing, kept] = [users.filter((name) => !present.has(name)), users.filter((name) => present.has(name))]
+  const missing = users.filter((name) => !present.has(name))
+  const kept = users.filter((name) => present.has(name))
   if (kept.length > 0) report.done.push(`these users exist, and keep their passwords: ${someOf(kept)}`)
   if (missing.length === 0) return
   if (sealedKeys === null)

@@ -24,7 +24,8 @@ export async function readTopics({ client, cluster }: Session): Promise<Pick<Clu
   )
   const topics: SavedTopic[] = []
   for await (const result of describeEach(client, resources)) {
-    const [name, configs] = [result.resourceName, ownConfigs(result) as Configs]
+    const name = result.resourceName
+    const configs = ownConfigs(result) as Configs
     const { topicId, partitions, isInternal, errorCode } = all.get(name)!
     throwIfError(errorCode, `the topic ${name} cannot be described`)
     if (isInternal) continue
@@ -44,7 +45,8 @@ export async function readTopics({ client, cluster }: Session): Promise<Pick<Clu
     })
   }
   const tiered = topics.filter(({ tier }) => tier).flatMap(partitionsOf)
-  const [starts, lasts] = [await cluster.offsets(tiered, EARLIEST), await cluster.offsets(tiered, LATEST_TIERED)]
+  const starts = await cluster.offsets(tiered, EARLIEST)
+  const lasts = await cluster.offsets(tiered, LATEST_TIERED)
   const rows = groupBy(tiered.keys(), (row) => tiered[row]!.topic)
   const rangeAt = (row: number) =>
     starts[row]!.offset < 0 || lasts[row]!.offset < starts[row]!.offset
@@ -69,7 +71,8 @@ export async function restoreTopics(
   restoring: Restoring,
 ): Promise<SavedTopic[]> {
   const { report } = restoring
-  const [servers, created] = [await readServers(restoring), [] as SavedTopic[]]
+  const servers = await readServers(restoring)
+  const created = [] as SavedTopic[]
   for (const topic of topics) {
     if (topic.tier !== undefined)
       report.errors.push(

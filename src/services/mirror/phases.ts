@@ -26,7 +26,8 @@ export function nextChange(topic: ViewedTopic): TopicChange | null {
   if (reports === null) return null
   const next = (fields: Partial<MirrorState>) =>
     changeOf(topic, fields, { leaderEpochs: reports.map(({ leaderEpoch }) => leaderEpoch) })
-  const [ends, aborted] = [reports.map(({ highWatermark }) => highWatermark), reports.flatMap(({ open }) => open)]
+  const ends = reports.map(({ highWatermark }) => highWatermark)
+  const aborted = reports.flatMap(({ open }) => open)
   const writable = { phase: 'writable', localStarts: ends, targets: [], findings: [] } as const
   switch (state.phase) {
     case 'stopping':
@@ -61,7 +62,8 @@ export function settledReports({ state, reports }: ViewedTopic): readonly Partit
 
 /** Whether a topic that is being promoted has all that its source had when the promotion began. */
 export function hasReachedTargets(topic: ViewedTopic): boolean {
-  const [{ phase, targets }, reports] = [topic.state, settledReports(topic)]
+  const { phase, targets } = topic.state
+  const reports = settledReports(topic)
   const isThere = (each: PartitionReport) =>
     each.isVerified && each.highWatermark === targets[each.partition] && each.open.length === 0
   return (

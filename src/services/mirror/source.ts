@@ -85,11 +85,9 @@ export class Source {
 
   /** Rejects unless every leader responds. */
   async survey(topics: readonly MetadataResponseTopic[]): Promise<SurveyedTopic[]> {
-    const [starts, stables, ends] = [
-      await this.#offsets(topics, EARLIEST),
-      await this.#offsets(topics, LATEST, READ_COMMITTED),
-      await this.#offsets(topics, LATEST),
-    ]
+    const starts = await this.#offsets(topics, EARLIEST)
+    const stables = await this.#offsets(topics, LATEST, READ_COMMITTED)
+    const ends = await this.#offsets(topics, LATEST)
     return topics.map(({ name, topicId }, i) => {
       return {
         name: name!,

@@ -54,14 +54,18 @@ const describeAnyConfigs: ClientApi<DescribeConfigsRequest, Described> = {
     if (version > 0) return describeConfigs.read(reader, version)
     const list = <Item>(read: () => Item) => Array.from({ length: reader.readArrayCount(false, 7, 64) }, read)
     const config = () => {
-      const [name, value] = [reader.readString(false), reader.readNullableString(false)]
+      const name = reader.readString(false)
+      const value = reader.readNullableString(false)
       const [, isDefault] = reader.readInt8s(3)
       return { name, value, configSource: isDefault ? FROM_DEFAULT : FROM_TOPIC }
     }
     reader.readInt32()
     return {
       results: list(() => {
-        const [errorCode] = [reader.readInt16(), reader.readNullableString(false), reader.readInt8()]
+        const errorCode = reader.readInt16()
+        // The error message and the resource type are not needed.
+        reader.readNullableString(false)
+        reader.readInt8()
         return { errorCode, resourceName: reader.readString(false), configs: list(config) }
       }),
     }

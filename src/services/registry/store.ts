@@ -60,11 +60,15 @@ export class Store {
   async write<Result>(decide: () => Decision<Result>): Promise<Result> {
     const deadlineMs = realClock.nowMs() + PATIENCE_MS
     // Most registrations are of known schemas, and do not wait behind writes.
-    let [end, decision] = [this.#position, decide()]
+    let end = this.#position
+    let decision = decide()
     if (decision.records.length === 0) return decision.result
     const written = this.#lastWrite.then(async () => {
       while (realClock.nowMs() < deadlineMs) {
-        if (end !== this.#position) [end, decision] = [this.#position, decide()]
+        if (end !== this.#position) {
+          end = this.#position
+          decision = decide()
+        }
         if (decision.records.length === 0 || (await this.#append(decision.records, deadlineMs))) return decision.result
       }
       return refuse(Code.Store, `Other writes to ${TOPIC} took too long, and this one was not made: try again.`)

@@ -80,13 +80,14 @@ export class ClientTelemetry {
     const clientInstanceId = givenId === ZERO_UUID ? this.#options.newId() : givenId
     const { metrics, intervalMs, subscriptionId } = this.#requestedOf(clientInstanceId, peer)
     return {
-      ...{ errorCode: ErrorCode.None, clientInstanceId, subscriptionId, acceptedCompressionTypes: [...CODECS] },
-      ...{
-        pushIntervalMs: intervalMs,
-        telemetryMaxBytes: this.#options.bytesMax,
-        deltaTemporality: true,
-        requestedMetrics: [...metrics],
-      },
+      errorCode: ErrorCode.None,
+      clientInstanceId,
+      subscriptionId,
+      acceptedCompressionTypes: [...CODECS],
+      pushIntervalMs: intervalMs,
+      telemetryMaxBytes: this.#options.bytesMax,
+      deltaTemporality: true,
+      requestedMetrics: [...metrics],
     }
   }
 

@@ -12,12 +12,24 @@ export interface Point {
 }
 
 /** These are the wire types, and the numbers of the fields that are read. */
-const [VARINT, FIXED_64, SIZED, FIXED_32] = [0, 1, 2, 5]
-const [RESOURCE_METRICS, SCOPE_METRICS, METRICS] = [1, 2, 2]
-const [NAME, GAUGE, SUM] = [1, 5, 7]
-const [POINTS, TEMPORALITY] = [1, 2]
-const [AS_DOUBLE, AS_INT, ATTRIBUTES] = [4, 6, 7]
-const [KEY, VALUE, STRING_VALUE] = [1, 2, 1]
+const VARINT = 0
+const FIXED_64 = 1
+const SIZED = 2
+const FIXED_32 = 5
+const RESOURCE_METRICS = 1
+const SCOPE_METRICS = 2
+const METRICS = 2
+const NAME = 1
+const GAUGE = 5
+const SUM = 7
+const POINTS = 1
+const TEMPORALITY = 2
+const AS_DOUBLE = 4
+const AS_INT = 6
+const ATTRIBUTES = 7
+const KEY = 1
+const VALUE = 2
+const STRING_VALUE = 1
 const DELTA = 1
 const VARINT_BYTES_MAX = 10
 
@@ -46,7 +58,8 @@ function* pointsOf(metric: Uint8Array): Generator<Point> {
 
 function numberOf(point: Uint8Array): number {
   const viewOf = ({ buffer, byteOffset }: Uint8Array) => new DataView(buffer, byteOffset, 8)
-  const [double, int] = [field(point, AS_DOUBLE), field(point, AS_INT)]
+  const double = field(point, AS_DOUBLE)
+  const int = field(point, AS_INT)
   if (double.length === 8) return viewOf(double).getFloat64(0, true)
   return int.length === 8 ? Number(viewOf(int).getBigInt64(0, true)) : Number.NaN
 }
@@ -60,7 +73,7 @@ function field(message: Uint8Array, number: number): Uint8Array {
 function* fields(message: Uint8Array, number: number): Generator<Uint8Array, undefined> {
   let at = 0
   const varint = () => {
-    for (let [value, count] = [0, 0]; count < VARINT_BYTES_MAX && at < message.length; count++) {
+    for (let value = 0, count = 0; count < VARINT_BYTES_MAX && at < message.length; count++) {
       const byte = message[at++]!
       value += (byte & 0x7f) * 128 ** count
       if (byte < 0x80) return value

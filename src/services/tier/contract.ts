@@ -108,13 +108,12 @@ export function totalOf(reports: readonly Partial<TierReport>[]): TierReport {
     reports.reduce((total, each) => total + (each[key] ?? 0), 0)
   const first = (key: 'problem' | 'waitsFor') => reports.find((each) => each[key])?.[key] ?? null
   return {
-    ...{
-      tieredBytes: sum('tieredBytes'),
-      pendingBytes: sum('pendingBytes'),
-      failures: sum('failures'),
-    },
+    tieredBytes: sum('tieredBytes'),
+    pendingBytes: sum('pendingBytes'),
+    failures: sum('failures'),
     pendingMs: reports.reduce((longest, { pendingMs = 0 }) => Math.max(longest, pendingMs), 0),
-    ...{ problem: first('problem'), waitsFor: first('waitsFor') },
+    problem: first('problem'),
+    waitsFor: first('waitsFor'),
   }
 }
 

@@ -55,7 +55,8 @@ export class Folders {
     const partitions = (await this.#store.list(`${name}/`))
       .filter((each) => /^\d{1,6}\/$/.test(each))
       .map((each) => Number(each.slice(0, -1)))
-    const [found, damages] = [[] as [number, Manifest][], [] as string[]]
+    const found = [] as [number, Manifest][]
+    const damages = [] as string[]
     await forEachLimited(partitions, AT_ONCE, (partition) =>
       this.#object(name, partition)
         .readOrRequireEmpty()
@@ -87,7 +88,11 @@ export class Folders {
       each.partitions > widest.partitions ? each : widest,
     )
     return {
-      ...{ name, manifests, damages, owner: all[0]?.owner ?? topicId, ranges: tier?.ranges ?? [] },
+      name,
+      manifests,
+      damages,
+      owner: all[0]?.owner ?? topicId,
+      ranges: tier?.ranges ?? [],
       topic: {
         ...topic,
         partitions: partitions.reduce((count, index) => Math.max(count, index + 1), topic.partitions),
@@ -102,7 +107,8 @@ export class Folders {
     options: Pick<SurveyOptions, 'depth' | 'isInUse'> & { crc32c: Crc32c },
   ): Promise<Survey[]> {
     const hasGaps = ({ ...topic.inherited, ...topic.configs }['cleanup.policy'] ?? '').includes('compact')
-    const [empty, surveys] = [{ ...emptyManifest(owner, topic), deletedAtMs }, [] as Survey[]]
+    const empty = { ...emptyManifest(owner, topic), deletedAtMs }
+    const surveys = [] as Survey[]
     await forEachLimited(Array(topic.partitions).keys(), AT_ONCE, async (partition) => {
       surveys[partition] = await surveyPartition({
         ...options,
@@ -155,7 +161,8 @@ export class Folders {
 
   remove({ name, owner, topic, manifests }: Folder, deletedAtMs: number): Promise<void> {
     return forEachLimited(Array(topic.partitions).keys(), AT_ONCE, async (partition) => {
-      const [object, seen] = [this.#object(name, partition), manifests.get(partition) ?? emptyManifest(owner, topic)]
+      const object = this.#object(name, partition)
+      const seen = manifests.get(partition) ?? emptyManifest(owner, topic)
       const before = await object.read().catch((error) => damageOf(error) && object.standIn(seen))
       if ((before?.manifest ?? seen).owner !== seen.owner) throw new Error(`${object.folder} has just been restored`)
       await emptyPartition(object, before, { ...(before?.manifest ?? seen), deletedAtMs })

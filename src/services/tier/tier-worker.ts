@@ -29,7 +29,8 @@ export interface TierThreadApi extends TierPortApi {
 }
 
 const { settings, cacheDirectory, holds } = workerData as TierStart
-const [native, env] = [loadNative(), { clock: realClock, random: realRandom, disk: realDisk }]
+const native = loadNative()
+const env = { clock: realClock, random: realRandom, disk: realDisk }
 const onError = (message: string): void => control.notify.onError(message)
 const freeBytesMin = 2 * diskReserveBytes(settings['millrace.journal.bytes'], settings['millrace.shards'])
 const cache = new ChunkCache(

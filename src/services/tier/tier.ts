@@ -120,7 +120,8 @@ export class Tier implements TierApi {
   }
 
   async check(place: Place, runs: readonly Run[]): Promise<Map<string, string>> {
-    const [{ object, checker }, damages] = [this.#of(place), new Map<string, string>()]
+    const { object, checker } = this.#of(place)
+    const damages = new Map<string, string>()
     await forEachLimited(runs, AT_ONCE, async (run) => {
       // A bucket guards its objects with checksums of its own, and may charge for each byte that leaves it.
       const depth = this.#options.settings.tier!.kind === 's3' && !this.#marks.has(run.name) ? 'quick' : 'full'
@@ -272,7 +273,8 @@ export class Tier implements TierApi {
   }
 
   #put(object: ManifestObject) {
-    const [{ env }, transfers] = [this.#options, this.#transfers]
+    const { env } = this.#options
+    const transfers = this.#transfers
     return (upload: Upload, name: string) =>
       this.#uploads.run(() =>
         uploadSegment(upload, new RunWriter(object, name, transfers, upload.bytes), env, transfers),

@@ -102,7 +102,14 @@ export class Upkeep {
     })
     this.#retentionHolds = new RetentionHolds({ logs: () => manager.held, groups, shareStartOf, counters, log })
     const common = {
-      ...{ disk, files, holds, drainer, counters, onFailure, log, wake },
+      disk,
+      files,
+      holds,
+      drainer,
+      counters,
+      onFailure,
+      log,
+      wake,
       guard: this.#guard,
       retentionHolds: this.#retentionHolds,
     }
@@ -129,7 +136,11 @@ export class Upkeep {
     this.#setAside = new SetAsideExpiry({ disk: impatient, directory: shard.directory, trustedMs, log, wake })
     this.repairs = new Repairs({
       ...common,
-      ...{ disk: impatient, crc32c, fileChanges, nowMs, wallMs: trustedMs },
+      disk: impatient,
+      crc32c,
+      fileChanges,
+      nowMs,
+      wallMs: trustedMs,
       peers: options.peers,
       replication: options.replication,
       appendEmptyBatch: options.appendEmptyBatch,

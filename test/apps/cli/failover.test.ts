@@ -22,8 +22,10 @@ const shows = (line: string, pattern: RegExp) =>
 
 beforeAll(async () => {
   cluster = await SmallCluster.start({
-    ...{ 'offsets.topic.replication.factor': 3, 'offsets.topic.num.partitions': 25 },
-    ...{ 'share.coordinator.state.topic.replication.factor': 3, 'share.coordinator.state.topic.num.partitions': 1 },
+    'offsets.topic.replication.factor': 3,
+    'offsets.topic.num.partitions': 25,
+    'share.coordinator.state.topic.replication.factor': 3,
+    'share.coordinator.state.topic.num.partitions': 1,
   })
   first = (await quorumFrom(cluster.anyClient)).leaderId
   others = [1, 2, 3].filter((id) => id !== first)
@@ -39,7 +41,8 @@ afterAll(() => cluster.close())
 
 test('`group watch`, `consume --share` and `perf` go on with another broker', async () => {
   const start = (line: string) => following(line, cluster.addressOf(first))
-  const [watch, worker] = [start('group watch readers --interval 0.1'), start('consume orders --share workers')]
+  const watch = start('group watch readers --interval 0.1')
+  const worker = start('consume orders --share workers')
   const loads = [start('perf consume load --from end -t 600'), start('perf produce load --rate 50 -t 600')]
   await Promise.all([watch.sees('1 records behind'), worker.sees('before'), run('consume load --count 1')])
   await cluster.kill(first)
@@ -82,7 +85,8 @@ test('`cluster spread` moves nothing when it refuses for too few brokers', async
 
 test('`cluster moves --wait` and `cluster spread` outlast their broker and the quorum', async () => {
   await cluster.anyClient.request(alterPartitionReassignmentsApi, {
-    ...{ timeoutMs: 30_000, allowReplicationFactorChange: true },
+    timeoutMs: 30_000,
+    allowReplicationFactorChange: true,
     topics: [{ name: 'single', partitions: [{ partitionIndex: 1, replicas: [first] }] }],
   })
   await shows('cluster moves', /^single +1/m)

@@ -22,7 +22,9 @@ afterAll(() => rm(directory, { recursive: true, force: true }))
 /** Writes a controller's settings file, with two fresh log directories. */
 async function settingsFile(...lines: string[]): Promise<{ file: string; first: string; second: string }> {
   const name = join(directory, `${++made}`)
-  const [file, first, second] = [`${name}.properties`, `${name}-a`, `${name}-b`]
+  const file = `${name}.properties`
+  const first = `${name}-a`
+  const second = `${name}-b`
   const defaults = [
     'node.id=1',
     'process.roles=broker,controller',

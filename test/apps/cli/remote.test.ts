@@ -119,8 +119,15 @@ test('--json prints topics and configs as JSON', async () => {
       isInternal: false,
       partitions: [
         {
-          ...{ partition: 0, leader: 1, leaderEpoch: 0, replicas: [1], inSync: [1], offline: [] },
-          ...{ durableOffset: 0, highWatermark: 0, logEndOffset: 0 },
+          partition: 0,
+          leader: 1,
+          leaderEpoch: 0,
+          replicas: [1],
+          inSync: [1],
+          offline: [],
+          durableOffset: 0,
+          highWatermark: 0,
+          logEndOffset: 0,
         },
       ],
     },

@@ -42,31 +42,35 @@ function formsOf(secret: string | Uint8Array): string[] {
 
 test('no planted secret is in a log, a metric, an error, DescribeConfigs, a dump or a bundle', async () => {
   const [port, inlinePort, controllerPort, httpPort] = (await freePorts(4)) as [number, number, number, number]
-  const [node, inline, stored] = [authority.issue('node'), authority.issue('node'), authority.issue('node')]
+  const node = authority.issue('node')
+  const inline = authority.issue('node')
+  const stored = authority.issue('node')
   const escaped = (pem: string) => pem.replaceAll('\n', '\\n')
   const users = `username="admin" password="planted-admin" user_admin="planted-admin" user_bob="\${env:BOB}"`
   const settings: NodeSettings = {
-    ...{ 'log.dirs': inDirectory('data'), 'millrace.shards': 2, 'offsets.topic.num.partitions': 1 },
+    'log.dirs': inDirectory('data'),
+    'millrace.shards': 2,
+    'offsets.topic.num.partitions': 1,
     listeners: `USERS://127.0.0.1:${port},INLINE://127.0.0.1:${inlinePort},CONTROLLER://127.0.0.1:${controllerPort}`,
     'listener.security.protocol.map': 'USERS:SASL_SSL,INLINE:SSL,CONTROLLER:SASL_SSL',
-    ...{ 'controller.listener.names': 'CONTROLLER', 'controller.quorum.voters': `1@127.0.0.1:${controllerPort}` },
-    ...{
-      'inter.broker.listener.name': 'USERS',
-      'sasl.mechanism.inter.broker.protocol': 'PLAIN',
-      'sasl.mechanism.controller.protocol': 'PLAIN',
-    },
-    ...{ ...authority.storeSettings(), ...issuer.settings, ...AUTHORIZER_SETTINGS },
-    ...{ 'ssl.keystore.type': 'PEM', 'ssl.key.password': 'planted-key-password' },
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
+    'inter.broker.listener.name': 'USERS',
+    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+    'sasl.mechanism.controller.protocol': 'PLAIN',
+    ...authority.storeSettings(),
+    ...issuer.settings,
+    ...AUTHORIZER_SETTINGS,
+    'ssl.keystore.type': 'PEM',
+    'ssl.key.password': 'planted-key-password',
     ...Object.fromEntries(
       ['users', 'controller', 'http'].map((name) => [
         `listener.name.${name}.ssl.keystore.location`,
         authority.write(encrypted(node.key, 'planted-key-password') + node.cert),
       ]),
     ),
-    ...{
-      'ssl.keystore.password': 'planted-keystore-password',
-      'ssl.truststore.password': 'planted-truststore-password',
-    },
+    'ssl.keystore.password': 'planted-keystore-password',
+    'ssl.truststore.password': 'planted-truststore-password',
     'listener.name.inline.ssl.keystore.key': escaped(inline.key),
     'listener.name.inline.ssl.keystore.certificate.chain': escaped(inline.cert),
     'sasl.enabled.mechanisms': 'PLAIN',
@@ -79,9 +83,13 @@ test('no planted secret is in a log, a metric, an error, DescribeConfigs, a dump
     'config.providers.file.class': 'org.apache.kafka.common.config.provider.FileConfigProvider',
     'delegation.token.secret.key': `\${file:${fileOf({ key: 'planted-token-key' })}:key}`,
     'plugin.api.key': 'planted-unknown',
-    ...{ 'millrace.http.listener': `127.0.0.1:${httpPort}`, 'millrace.http.ssl': true },
-    ...{ 'millrace.http.token': 'planted-console-token', 'millrace.http.metrics.token': 'planted-metrics-token' },
-    ...{ 'millrace.log.level': 'trace', 'millrace.audit.log': 'all', 'connection.failed.authentication.delay.ms': 0 },
+    'millrace.http.listener': `127.0.0.1:${httpPort}`,
+    'millrace.http.ssl': true,
+    'millrace.http.token': 'planted-console-token',
+    'millrace.http.metrics.token': 'planted-metrics-token',
+    'millrace.log.level': 'trace',
+    'millrace.audit.log': 'all',
+    'connection.failed.authentication.delay.ms': 0,
   }
   const file = fileOf(settings)
   process.env.BOB = 'planted-bob'

@@ -58,7 +58,10 @@ test('the console and the metrics show its lag', async () => {
   ])
   const records = { inFlight: 0, waiting: null, redeliveries: 1, deadLetters: 0 }
   expect(await get<GroupResponse>('group?group=workers')).toMatchObject({
-    ...{ isShareGroup: true, lag: 2, committed: 2, written: 4 },
+    isShareGroup: true,
+    lag: 2,
+    committed: 2,
+    written: 4,
     offsets: [{ currentOffset: 2, lag: 2, records }],
   })
   expect([await broker.metrics('millrace_group_lag'), await broker.metrics('millrace_share_start_offset')]).toEqual([

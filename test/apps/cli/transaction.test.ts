@@ -42,7 +42,10 @@ test('transactions are listed while they are open, and described by their partit
   ])
   expect(await json('transaction describe busy idle')).toMatchObject([
     {
-      ...{ transactionalId: 'busy', state: 'Ongoing', producerEpoch: 0, timeoutMs: 60_000 },
+      transactionalId: 'busy',
+      state: 'Ongoing',
+      producerEpoch: 0,
+      timeoutMs: 60_000,
       partitions: [
         { topic: 'orders', partition: 0, startOffset: 0, refusedFor: null },
         { topic: 'orders', partition: 1, startOffset: 0, refusedFor: null },

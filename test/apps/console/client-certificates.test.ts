@@ -10,16 +10,20 @@ import { TestBroker } from '../../kit/test-broker.ts'
 import { until } from '../../kit/until.ts'
 
 const TOKEN = 'the-token-of-the-console'
-const [authority, other] = [new TestAuthority(), new TestAuthority('another authority')]
-const [trusted, foreign] = [authority.issue('alice'), other.issue('alice')]
-const [ca, registryPort] = [authority.issuer.cert, await freePort()]
+const authority = new TestAuthority()
+const other = new TestAuthority('another authority')
+const trusted = authority.issue('alice')
+const foreign = other.issue('alice')
+const ca = authority.issuer.cert
+const registryPort = await freePort()
 const body = JSON.stringify({ user: 'alice', password: PASSWORDS.alice })
 const basic = { authorization: `Basic ${btoa(`alice:${PASSWORDS.alice}`)}` }
 const refusal = { status: 401, text: expect.stringContaining('requires a client certificate') }
 const settings = {
   ...authority.brokerSettings('SASL_SSL'),
   'listener.name.sasl_ssl.ssl.client.auth': 'required',
-  ...{ 'millrace.http.listener': '127.0.0.1:0', 'millrace.http.token': TOKEN },
+  'millrace.http.listener': '127.0.0.1:0',
+  'millrace.http.token': TOKEN,
   'millrace.schema.registry.listener': `127.0.0.1:${registryPort}`,
 }
 let broker: TestBroker

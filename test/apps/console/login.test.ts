@@ -58,14 +58,19 @@ beforeAll(async () => {
     ...Object.fromEntries(
       ['nodes', 'controller'].flatMap((name) => ofNodes.map(([key, value]) => [`listener.name.${name}.${key}`, value])),
     ),
-    ...{ 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': authority.issue('node').keystore },
-    ...{ ...saslSettings('USERS'), ...issuer.settings, ...AUTHORIZER_SETTINGS },
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.location': authority.issue('node').keystore,
+    ...saslSettings('USERS'),
+    ...issuer.settings,
+    ...AUTHORIZER_SETTINGS,
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',
     'listener.name.users.oauthbearer.sasl.jaas.config': `${LOGIN_MODULES.OAUTHBEARER} required;`,
     'connection.failed.authentication.delay.ms': 0,
     'offsets.topic.num.partitions': 1,
     'millrace.shards': 1,
-    ...{ 'millrace.http.listener': '127.0.0.1:0', 'millrace.http.ssl': true, 'millrace.http.token': TOKEN },
+    'millrace.http.listener': '127.0.0.1:0',
+    'millrace.http.ssl': true,
+    'millrace.http.token': TOKEN,
   })
   client = await Client.connectTls(broker.port, { ca: authority.issuer.cert })
   await logInClient(client, { mechanism: 'PLAIN', username: 'admin', password: PASSWORDS.admin })

@@ -18,7 +18,9 @@ let client: Client
 
 beforeAll(async () => {
   broker = await TestBroker.start({
-    ...{ 'millrace.shards': 1, 'millrace.http.listener': '127.0.0.1:0', 'millrace.http.token': TOKEN },
+    'millrace.shards': 1,
+    'millrace.http.listener': '127.0.0.1:0',
+    'millrace.http.token': TOKEN,
     'transaction.state.log.num.partitions': 1,
   })
   client = await broker.connect()

@@ -24,8 +24,11 @@ export class SecuredCluster extends Cluster {
     super(directory, {
       client: { tls: { ca: authority.issuer.cert }, sasl: ADMIN },
       settings: {
-        ...{ ...QUICK_SETTINGS, ...AUTHORIZER_SETTINGS, ...authority.storeSettings('node') },
-        ...{ ...saslSettings('PLAINTEXT'), ...saslSettings('CONTROLLER') },
+        ...QUICK_SETTINGS,
+        ...AUTHORIZER_SETTINGS,
+        ...authority.storeSettings('node'),
+        ...saslSettings('PLAINTEXT'),
+        ...saslSettings('CONTROLLER'),
         'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL',
         'inter.broker.listener.name': 'PLAINTEXT',
         'offsets.topic.replication.factor': 3,
@@ -61,8 +64,13 @@ export class SecuredCluster extends Cluster {
     await createAcls(client, acls).finally(() => client.close())
     const { resourceType, resourceName, principal, operation } = acls.at(-1)!
     const last = {
-      ...{ resourceTypeFilter: resourceType, resourceNameFilter: resourceName, patternTypeFilter: ANY },
-      ...{ principalFilter: principal, hostFilter: null, operation, permissionType: ANY },
+      resourceTypeFilter: resourceType,
+      resourceNameFilter: resourceName,
+      patternTypeFilter: ANY,
+      principalFilter: principal,
+      hostFilter: null,
+      operation,
+      permissionType: ANY,
     }
     for (const id of this.brokers)
       await this.withClient(id, (each) =>

@@ -26,7 +26,8 @@ async function open(options = {}) {
 test('a producer, both kinds of consumer and a worker use an added partition from its first record', async () => {
   const { log } = await open()
   const topic = await log.topic('grown', { partitions: 1 })
-  const [topics, seen] = [['grown'], new Set<string>()]
+  const topics = ['grown']
+  const seen = new Set<string>()
   for (const protocol of ['consumer', 'classic'] as const)
     log.consume({ group: protocol, topics, protocol, from: 'end' }, ({ partition }) =>
       seen.add(`${protocol} ${partition}`),
@@ -60,7 +61,8 @@ test('after an unclean election a group resumes where the logs differ, not at th
     return consumer.close().then(() => seen)
   }
   await fill(topic, 2)
-  const [follower, leader] = [await cluster.leaderOf('truncated'), await cluster.moveLeader('truncated')]
+  const follower = await cluster.leaderOf('truncated')
+  const leader = await cluster.moveLeader('truncated')
   await cluster.stop(follower)
   await fill(topic, 2)
   await readTo(3)
@@ -114,7 +116,8 @@ test('committed records are read from the tier, also after a restore, where a co
   const second = await start('second')
   await millrace(`tier restore --all --force -o millrace.tier.url=file://${directory}/second-tier`, second.bootstrap)
   for (const { log } of [first, second]) {
-    const [topic, seen] = [await log.topic('history'), [] as string[]]
+    const topic = await log.topic('history')
+    const seen = [] as string[]
     await expect(topic.send({ value: 'wrong' }, { expectedOffset: 0 })).rejects.toMatchObject({ endOffset: 4 })
     await topic.send({ value: 'new' }, { expectedOffset: 4 })
     log.consume({ group: 'g', topics: ['history'] }, ({ value }) => seen.push(`${value}`))
@@ -139,13 +142,15 @@ test('SCRAM and OAuth logins are renewed while records flow', async () => {
   onTestFinished(() => secured.close().then(issuer.close))
   const { bootstrap } = secured
   const scram = await open({ bootstrap, sasl: { mechanism: 'SCRAM-SHA-256', username: 'alice', password: 'secret' } })
-  let [tokenCount, sentCount] = [0, 0]
+  let tokenCount = 0
+  let sentCount = 0
   const token = async () => {
     tokenCount++
     return issuer.issue('bob')
   }
   const oauth = await open({ bootstrap, sasl: { mechanism: 'OAUTHBEARER', token } })
-  const [topic, seen] = [await scram.log.topic('t'), [] as number[]]
+  const topic = await scram.log.topic('t')
+  const seen = [] as number[]
   oauth.log.consume({ group: 'g', topics: ['t'] }, ({ offset }) => seen.push(offset))
   await until(() => topic.send({ value: `${sentCount++}` }).then(() => tokenCount > 8))
   await expect.poll(() => seen).toEqual(upTo(sentCount))

@@ -126,7 +126,9 @@ test('processes log to one directory; those that outlive its hosts lose and repe
     await child.waitForOutput(/ready/)
     return child
   }
-  const [host, b, c] = [await start('a'), await start('b'), await start('c')]
+  const host = await start('a')
+  const b = await start('b')
+  const c = await start('c')
   const forwarded = await remote.topic('lines')
   await until(async () => (await valuesIn(forwarded)).some((line) => line.includes('"name":"c"')))
   await host.kill()

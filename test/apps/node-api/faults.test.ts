@@ -93,10 +93,8 @@ test('a slow handler stops the fetches', async () => {
     upTo(150).map(() => ({ value: Buffer.alloc(100_000) })),
   )
   const counting = { clientId: 'slow', times: Number.POSITIVE_INFINITY }
-  const [fetches, heartbeats] = [
-    await cluster.delayNext('Fetch', 0, counting),
-    await cluster.delayNext('ConsumerGroupHeartbeat', 0, counting),
-  ]
+  const fetches = await cluster.delayNext('Fetch', 0, counting)
+  const heartbeats = await cluster.delayNext('ConsumerGroupHeartbeat', 0, counting)
   const { opened, open } = gate()
   log.consume(member, () => opened)
   await until(() => heartbeats.hits > 8 && fetches.hits > 0)

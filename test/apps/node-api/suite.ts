@@ -8,7 +8,8 @@ import { EARLIEST, fill, gate, LOCK_MS, SESSION_MS, upTo, valuesIn } from './pac
 export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
   let count = 0
   async function fresh(partitions = 1, config = {}) {
-    const [log, name] = [logOf(), `t${++count}`]
+    const log = logOf()
+    const name = `t${++count}`
     const topic = await log.topic(name, { partitions, config })
     return {
       log,
@@ -39,7 +40,8 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
 
     test('a record comes back as it was sent, and its bytes may be reused at once', async () => {
       const { log, topic, member } = await fresh(3)
-      const [value, timestamp] = [Buffer.from('größe'), Date.now() - 5]
+      const value = Buffer.from('größe')
+      const timestamp = Date.now() - 5
       const sent = topic.send({ key: 'customer-7', value, timestamp, headers: [{ key: 'h', value: null }] })
       value.fill(0)
       expect(await sent).toEqual({ partition: 1, offset: 0 })
@@ -192,8 +194,10 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
     test('records of one key keep their order, also when their handlers fail', async () => {
       const { log, topic, member } = await fresh(2)
       await Promise.all(upTo(400).map((i) => topic.send({ key: `${i % 20}`, value: `${Math.floor(i / 20)}` })))
-      const [seen, failed] = [upTo(20).map((): number[] => []), new Set<string>()]
-      let [running, most] = [0, 0]
+      const seen = upTo(20).map((): number[] => [])
+      const failed = new Set<string>()
+      let running = 0
+      let most = 0
       const consumer = log.consume(
         { ...member, order: 'key', concurrency: 8, onError() {} },
         async ({ key, value, offset }) => {
@@ -224,7 +228,8 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       async (protocol) => {
         const { log, topic, member } = await fresh(4)
         for (const partition of upTo(4)) await fill(topic, 3000, partition)
-        const [seen, counts] = [upTo(4).map((): number[] => []), [0, 0]]
+        const seen = upTo(4).map((): number[] => [])
+        const counts = [0, 0]
         const join = (i: number) =>
           log.consume({ ...member, protocol, concurrency: 4 }, async ({ partition, offset }) => {
             if (counts[1]! < 50) await work(10)
@@ -332,7 +337,8 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
     })
 
     test('a copier makes each record once, although its handler fails before and after commits', async () => {
-      const [{ log, topic, member }, { topic: copies }] = [await fresh(), await fresh()]
+      const { log, topic, member } = await fresh()
+      const { topic: copies } = await fresh()
       await fill(topic, 6)
       let calls = 0
       const consumer = log.consume({ ...member, onError() {} }, async (record) => {

@@ -99,24 +99,20 @@ describe('three nodes', () => {
 
   test('a transactional consumer gets through one error of each API that it uses', async () => {
     const errors = {
-      ...{
-        Metadata: 5,
-        Fetch: 6,
-        ListOffsets: 6,
-        FindCoordinator: 15,
-        JoinGroup: 27,
-        SyncGroup: 27,
-        OffsetFetch: 14,
-        InitProducerId: 14,
-      },
-      ...{
-        AddPartitionsToTxn: 51,
-        AddOffsetsToTxn: 51,
-        TxnOffsetCommit: 14,
-        EndTxn: 51,
-        OffsetCommit: 14,
-        Heartbeat: 27,
-      },
+      Metadata: 5,
+      Fetch: 6,
+      ListOffsets: 6,
+      FindCoordinator: 15,
+      JoinGroup: 27,
+      SyncGroup: 27,
+      OffsetFetch: 14,
+      InitProducerId: 14,
+      AddPartitionsToTxn: 51,
+      AddOffsetsToTxn: 51,
+      TxnOffsetCommit: 14,
+      EndTxn: 51,
+      OffsetCommit: 14,
+      Heartbeat: 27,
     }
     const faults = await Promise.all(
       Object.entries(errors).map(([api, code]) => cluster.failNext(api as 'Fetch', code, { clientId: 'patient' })),

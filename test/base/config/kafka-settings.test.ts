@@ -66,7 +66,8 @@ test.each([
 })
 
 test('a variable of a config provider is not taken for a value', () => {
-  const [providers, variable] = ['config.providers=env', ['$', '{env:DATA}'].join('')]
+  const providers = 'config.providers=env'
+  const variable = ['$', '{env:DATA}'].join('')
   expect(() => load([providers, `log.dirs=${variable}`])).toThrow('has a variable that cannot be resolved')
   expect(() => load([providers, `ssl.key.password=${variable}`])).not.toThrow()
   expect(() => load([`log.dirs=${variable}`])).not.toThrow()

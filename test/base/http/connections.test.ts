@@ -11,10 +11,16 @@ const authority = createAuthority('test authority', 1)
 
 async function open(more: Partial<HttpOptions> = {}): Promise<number> {
   const port = await openOperatorPort({
-    ...{ host: '127.0.0.1', port: 0, tls: null, metricsToken: null },
+    host: '127.0.0.1',
+    port: 0,
+    tls: null,
+    metricsToken: null,
     consolePages: { respond: () => expect.unreachable() },
-    ...{ metrics: async () => '', health: async () => [], readiness: async () => [] },
-    ...{ onError: () => expect.unreachable(), onRefused() {} },
+    metrics: async () => '',
+    health: async () => [],
+    readiness: async () => [],
+    onError: () => expect.unreachable(),
+    onRefused() {},
     ...more,
   })
   onTestFinished(() => port.close())

@@ -10,19 +10,25 @@ import { bearer, send } from '../../kit/http.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { retry } from '../../kit/until.ts'
 
-const [TOKEN, METRICS_TOKEN] = ['the-token-of-the-console', 'the-token-of-the-metrics']
-const [authority, httpAuthority] = [new TestAuthority(), new TestAuthority('authority of HTTPS')]
+const TOKEN = 'the-token-of-the-console'
+const METRICS_TOKEN = 'the-token-of-the-metrics'
+const authority = new TestAuthority()
+const httpAuthority = new TestAuthority('authority of HTTPS')
 const { keystore, cert } = httpAuthority.issue('web')
 let ca = httpAuthority.issuer.cert
 let broker: TestBroker
 
 beforeAll(async () => {
   broker = await TestBroker.start({
-    ...{ ...authority.brokerSettings('SASL_SSL'), ...AUTHORIZER_SETTINGS, 'millrace.shards': 2 },
+    ...authority.brokerSettings('SASL_SSL'),
+    ...AUTHORIZER_SETTINGS,
+    'millrace.shards': 2,
     'connection.failed.authentication.delay.ms': 0,
     'listener.name.http.ssl.keystore.location': keystore,
-    ...{ 'millrace.http.listener': '127.0.0.1:0', 'millrace.http.ssl': true },
-    ...{ 'millrace.http.token': TOKEN, 'millrace.http.metrics.token': METRICS_TOKEN },
+    'millrace.http.listener': '127.0.0.1:0',
+    'millrace.http.ssl': true,
+    'millrace.http.token': TOKEN,
+    'millrace.http.metrics.token': METRICS_TOKEN,
   })
 })
 
@@ -79,7 +85,11 @@ test('a renewed certificate is served, and its expiry is shown', async () => {
 test('the probes give their reasons only with the token, and closing the port ends a handshake that hangs', async () => {
   const refusals: string[] = []
   const port = await openOperatorPort({
-    ...{ host: '127.0.0.1', port: 0, tls: authority.issue('web'), metricsToken: METRICS_TOKEN, consolePages: null },
+    host: '127.0.0.1',
+    port: 0,
+    tls: authority.issue('web'),
+    metricsToken: METRICS_TOKEN,
+    consolePages: null,
     metrics: async () => '',
     health: async () => ['orders-0 has failed'],
     readiness: async () => ['this broker is not in the ISR of orders-0'],

@@ -72,7 +72,8 @@ test('a thread that never gets the turn is served by the second fsync of a busy 
 
 test('a directory that could not be opened is retried', async () => {
   const { begun, sync, order } = threads()
-  const [first, second] = [sync(0, 'one'), sync(1, 'one')]
+  const first = sync(0, 'one')
+  const second = sync(1, 'one')
   begun[0]!.fail(new DiskError('open', 'one', 'EMFILE'))
   await expect(first).rejects.toThrow('EMFILE')
   await look()

@@ -67,7 +67,8 @@ describe.each([
 
   test('everything arrives in order, and a connection that needs no cold bytes is served first', async () => {
     const shard = open()
-    const [one, other] = [await connected(shard), await connected(shard)]
+    const one = await connected(shard)
+    const other = await connected(shard)
     const file = coldFile(5 * MEBIBYTE, 'the end')
     cleanups.push(() => closeSync(file))
     shard.send(one.connection, Buffer.from('first '))

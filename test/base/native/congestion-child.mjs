@@ -8,7 +8,8 @@ import { connect } from 'node:net'
 import { Worker } from 'node:worker_threads'
 
 const [, , addonPath] = process.argv
-const [HERE, THERE] = ['10.1.0.1', '10.1.0.2']
+const HERE = '10.1.0.1'
+const THERE = '10.1.0.2'
 
 execFileSync('ip', ['link', 'set', 'lo', 'up'])
 for (const address of [HERE, THERE]) execFileSync('ip', ['address', 'add', `${address}/32`, 'dev', 'lo'])

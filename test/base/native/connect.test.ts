@@ -31,7 +31,8 @@ describe.each([
   }
 
   test('bytes sent before the connection is established arrive, and so do the responses', async () => {
-    const [requester, responder] = [open(), open()]
+    const requester = open()
+    const responder = open()
     const connection = requester.connect(responder.port)
     expect(requester.reactor.peer(connection)).toBe(`127.0.0.1:${responder.port}`)
     requester.send(connection, framed(Buffer.alloc(100, 7)))
@@ -62,7 +63,8 @@ describe.each([
   })
 
   test('the other side closes it', async () => {
-    const [requester, responder] = [open(), open()]
+    const requester = open()
+    const responder = open()
     const { opened, accepted } = await connected(requester, responder)
     responder.close(accepted)
     responder.flush()
@@ -71,7 +73,8 @@ describe.each([
   })
 
   test('responses are read while accepted connections have used up their memory', async () => {
-    const [requester, responder] = [open(), open()]
+    const requester = open()
+    const responder = open()
     const { opened, accepted } = await connected(requester, responder)
     const client = responder.connect(requester.port)
     await requester.until(() => requester.connections.length === 1)

@@ -99,7 +99,8 @@ describe.each(FORMATS)('%s', (name, codec, encode) => {
         maxTimestamp: random(2) === 0 ? -1n : 2n,
       }
       const plain = recordBatch(randomRecords(random, 1 + random(random(4) === 0 ? 3000 : 20)), fields)
-      const [opened, expected] = [validate(packed(plain, codec, encode)), validate(plain)]
+      const opened = validate(packed(plain, codec, encode))
+      const expected = validate(plain)
       expect(opened.status, `seed ${SEED}, round ${round}`).toBe(RUN_OK)
       expect([seenOf(opened.row), opened.row[BATCH_FLAGS]]).toEqual([seenOf(expected.row), expected.row[BATCH_FLAGS]])
     }
@@ -172,7 +173,8 @@ test("the decompressor's thread, which reuses its unpackers, judges each batch a
     )
   })
   const words = (count: number) => new Int32Array(new SharedArrayBuffer(4 * count))
-  const [progress, results] = [words(contract.DECOMPRESSOR_WORDS), words(batches.length * RUN_RESULT_WORDS)]
+  const progress = words(contract.DECOMPRESSOR_WORDS)
+  const results = words(batches.length * RUN_RESULT_WORDS)
   const tables = { progress, results, rows: words(batches.length * BATCH_WORDS) }
   const doorbell = openSync('/dev/null', 'w')
   const decompressor = new addon.BatchDecompressor(batches.map(arenaOf), tables, doorbell, 64 * MEGABYTE)

@@ -323,7 +323,8 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
   })
 
   test.each(['/dev/null', '/dev/full'])('a round that fails or waits for room at %s stops no other', async (path) => {
-    const [stopped, other] = [open(), open()]
+    const stopped = open()
+    const other = open()
     const descriptor = openSync(path, 'w')
     stopped.progress[PROGRESS_PATIENT] = 1
     stopped.submit(0, [[0, 0, 1 << 20]], DISK_SYNC | DISK_CORKED)

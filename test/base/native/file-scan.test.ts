@@ -7,7 +7,8 @@ import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { seededIntegers } from '../../kit/random.ts'
 import { corrupted, ROUNDS, SEED } from './corruption.ts'
 
-const [native, directory] = [loadNative(), temporaryDirectory('scan')]
+const native = loadNative()
+const directory = temporaryDirectory('scan')
 afterAll(() => removeDirectory(directory))
 
 function scan(bytes: Uint8Array, length = bytes.length) {
@@ -19,7 +20,8 @@ function scan(bytes: Uint8Array, length = bytes.length) {
 test('a scan has the CRC and every header, wherever a piece ends', async () => {
   for (let shortBy = 0; shortBy < 160; shortBy++) {
     const batches = [(128 << 10) - shortBy, 1, 300_000, 5].map((length) => batchOf(['x'.repeat(length)]))
-    const [bytes, headers] = [Buffer.concat(batches), Buffer.concat(batches.map((batch) => batch.subarray(0, 61)))]
+    const bytes = Buffer.concat(batches)
+    const headers = Buffer.concat(batches.map((batch) => batch.subarray(0, 61)))
     expect(await scan(bytes)).toEqual({ length: bytes.length, crc: native.crc32c(bytes, 0, bytes.length, 0), headers })
   }
 })
@@ -39,7 +41,8 @@ test('a scan of corrupt batches follows their lengths, and never goes backwards'
       expected.push(bytes.subarray(at, at + 61))
       at += at + 61 > bytes.length ? 61 : Math.max(61, 12 + bytes.readUInt32BE(at + 8))
     }
-    const [crc, headers] = [native.crc32c(bytes, 0, bytes.length, 0), Buffer.concat(expected)]
+    const crc = native.crc32c(bytes, 0, bytes.length, 0)
+    const headers = Buffer.concat(expected)
     expect(await scan(bytes), `seed ${SEED}, round ${round}`).toEqual({ length: bytes.length, crc, headers })
   }
 })

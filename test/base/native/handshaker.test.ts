@@ -125,7 +125,8 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
     expect(await shard.outcome(1)).toMatchObject({ descriptor: -1, error: '' })
     Peer.plain(shard.port).socket.end(hello.subarray(0, 20))
     expect((await shard.outcome(2)).error).toBe('the peer closed the connection')
-    const [silent, stalled] = [Peer.plain(shard.port), Peer.plain(shard.port)]
+    const silent = Peer.plain(shard.port)
+    const stalled = Peer.plain(shard.port)
     stalled.socket.write(hello)
     await Promise.all([silent.closed, stalled.closed, shard.outcome(4)])
     expect(shard.outcomes.slice(3).map(({ error }) => error)).toEqual(['it timed out', 'it timed out'])

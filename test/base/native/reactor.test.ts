@@ -821,7 +821,8 @@ async function eventually(condition: () => boolean): Promise<void> {
 describe('a connection that is handed to another reactor', () => {
   const native = loadNative({ ...process.env, MILLRACE_NATIVE: 'on' })
   async function pair() {
-    const [first, second] = [new SmallShard(native), new SmallShard(native)]
+    const first = new SmallShard(native)
+    const second = new SmallShard(native)
     cleanups.push(() => [first, second].map((shard) => shard.closeAll()))
     const client = dial(first.port)
     await first.until(() => first.connections.length === 1)

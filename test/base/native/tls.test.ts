@@ -172,7 +172,8 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
       const client = await connected(shard, version)
       client.socket.pause()
       const contents = randomBytes(2 * MEBIBYTE)
-      const [file, cold] = [fileWith(contents), fileWith(Buffer.from('the end'), MEBIBYTE)]
+      const file = fileWith(contents)
+      const cold = fileWith(Buffer.from('the end'), MEBIBYTE)
       shard.fill(2 * MEBIBYTE, contents)
       const expected: Buffer[] = []
       const tokens: number[] = []
@@ -341,7 +342,8 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
       })
       await first.outcome()
       for (let round = 0; round < 6; round++) {
-        const [from, to] = [shards[round % 2]!, shards[1 - (round % 2)]!]
+        const from = shards[round % 2]!
+        const to = shards[1 - (round % 2)]!
         sendRest = null
         client.socket.write(request)
         await until(() => sendRest !== null)

@@ -26,8 +26,10 @@ function nodeWith(jaasOptions: NodeSettings) {
     ([key, value]) => `${key}="${value}"`,
   )
   const overrides = propertiesOf({
-    ...{ listeners: 'SASL_PLAINTEXT://127.0.0.1:0', ...issuer.settings },
-    ...{ 'sasl.enabled.mechanisms': 'OAUTHBEARER', 'sasl.mechanism.inter.broker.protocol': 'OAUTHBEARER' },
+    listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+    ...issuer.settings,
+    'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'sasl.mechanism.inter.broker.protocol': 'OAUTHBEARER',
     'sasl.oauthbearer.token.endpoint.url': issuer.tokenUrl,
     'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': `${LOGIN_MODULES.OAUTHBEARER} required ${options.join(' ')};`,
   })

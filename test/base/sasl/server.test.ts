@@ -15,7 +15,10 @@ import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { Random } from '../../kit/random.ts'
 
 const { None, SaslAuthenticationFailed, IllegalSaslState, UnsupportedSaslMechanism } = ErrorCode
-const [METADATA, HANDSHAKE, API_VERSIONS, AUTHENTICATE] = [3, 17, 18, 36]
+const METADATA = 3
+const HANDSHAKE = 17
+const API_VERSIONS = 18
+const AUTHENTICATE = 36
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
 const NOW_MS = 1_800_000_000_000
 const stored = ['SCRAM-SHA-256', 'SCRAM-SHA-512'].map((name) =>
@@ -117,7 +120,8 @@ describe.each(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const)('%s', (mecha
   })
 
   test('tells a wrong password and an unknown user the same, after the delay', async () => {
-    const [wrong, unknown] = [server(), server()]
+    const wrong = server()
+    const unknown = server()
     const response = await wrong.run(alice(mechanism, { password: 'guess' }))
     expect(await unknown.run(alice(mechanism, { username: 'nobody' }))).toEqual(response)
     expect([response.errorCode, wrong.seen.sleeps, wrong.login.hasFailed, wrong.login.result]).toEqual([
@@ -185,7 +189,8 @@ describe('SCRAM', () => {
   })
 
   test('a delegation token logs in as its owner until it expires', async () => {
-    const [valid, expired] = [server(), server()]
+    const valid = server()
+    const expired = server()
     expect(await valid.run(alice(mechanism.name, { username: '7000', isDelegationToken: true }))).toMatchObject({
       sessionLifetimeMs: 7000,
     })

@@ -78,7 +78,8 @@ test('topics first, then the partitions of each in turn', () => {
 
 test('interleaving the partitions of two topics is rejected', () => {
   const { topics } = makeTopics()
-  const [one, two] = [topics.add(), topics.add()]
+  const one = topics.add()
+  const two = topics.add()
   one.partitions.add()
   two.partitions.add()
   expect(() => one.partitions.add()).toThrow('depth first')

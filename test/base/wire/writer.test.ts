@@ -62,8 +62,10 @@ test('a region that grows keeps what was written and the marks into it', () => {
 })
 
 test('known names and ids are copied, others encoded, to the same bytes', () => {
-  const [names, uuids] = [nameTable(4), uuidTable(4)]
-  const [name, uuid] = ['größer als 名前', 'AAECAwQFBgcICQoLDA0ODw']
+  const names = nameTable(4)
+  const uuids = uuidTable(4)
+  const name = 'größer als 名前'
+  const uuid = 'AAECAwQFBgcICQoLDA0ODw'
   const write = (writer: Writer): string => {
     writer.writeInternedString(name, true)
     writer.writeInternedNullableString(name, false)

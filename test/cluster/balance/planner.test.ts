@@ -213,7 +213,9 @@ test("deleting a topic, a dead target and an operator's stalled reassignment sto
       () => [1, 2],
       () => ({ sizeBytes: 10 * GB }),
     )[0]!
-  const [first, second, third] = [add(), add(), add()]
+  const first = add()
+  const second = add()
+  const third = add()
   model.settings = { ...model.settings, imbalanceMs: Infinity }
   model.setUp(7, false)
   model.reassign(third, [1, 7])

@@ -23,8 +23,13 @@ import { uuid } from '../metadata/records.ts'
 
 const { Topic, Cluster } = ResourceType
 const EVERY_ACL: AclFilter = {
-  ...{ resourceTypeFilter: ANY, resourceNameFilter: null, patternTypeFilter: ANY },
-  ...{ principalFilter: null, hostFilter: null, operation: ANY, permissionType: ANY },
+  resourceTypeFilter: ANY,
+  resourceNameFilter: null,
+  patternTypeFilter: ANY,
+  principalFilter: null,
+  hostFilter: null,
+  operation: ANY,
+  permissionType: ANY,
 }
 
 function controller() {
@@ -42,7 +47,9 @@ function controller() {
 }
 
 const credential = (name: string, change = {}) => {
-  const [salt, storedKey, serverKey] = [Uint8Array.of(1), Uint8Array.of(2), Uint8Array.of(3)]
+  const salt = Uint8Array.of(1)
+  const storedKey = Uint8Array.of(2)
+  const serverKey = Uint8Array.of(3)
   return {
     type: 'UserScramCredentialRecord',
     name,

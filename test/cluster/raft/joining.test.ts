@@ -22,8 +22,15 @@ function follower(voters: readonly Voter[], joinsByItself = true, earlier?: { vo
   const stored = { ...empty, endOffset: 1, epochs: [[1, 0] as const], voterSets: [{ offset: 0, voters }] }
   const log = earlier === undefined ? new LogOutline(voters, empty) : new LogOutline(earlier.voters, stored)
   const machine = new QuorumMachine({
-    ...{ self, endpoints: self.endpoints, log, persisted: null, bootstrap: [leader] },
-    ...{ times: QUORUM_TIMES, joinsByItself, rejoinsAtRestart: earlier?.isBroker ?? false, chance: () => 0.5 },
+    self,
+    endpoints: self.endpoints,
+    log,
+    persisted: null,
+    bootstrap: [leader],
+    times: QUORUM_TIMES,
+    joinsByItself,
+    rejoinsAtRestart: earlier?.isBroker ?? false,
+    chance: () => 0.5,
   })
   let nowMs = 0
   let pending = ''
@@ -113,7 +120,8 @@ test('a new disk takes the place of the one before it only if that one had the s
 })
 
 test('a voter that has moved asks again as soon as the change of another voter is committed', () => {
-  const [before, other] = [voter(1, 1, 'old-host'), voter(3)]
+  const before = voter(1, 1, 'old-host')
+  const other = voter(3)
   const node = follower([leader, before, voter(3, 3, 'old-other')])
   node.fetch(null, 0)
   expect(node.fetch(null, 0), 'it does not repeat itself').toBe('')

@@ -438,7 +438,12 @@ describe('a directory of a quorum of several', () => {
     const disk = new FakeDisk()
     await (await start(disk)).raft.close()
     const state = {
-      ...{ clusterId: '', leaderId: 2, leaderEpoch: 3, votedId: -1, appliedOffset: 0, data_version: 0 },
+      clusterId: '',
+      leaderId: 2,
+      leaderEpoch: 3,
+      votedId: -1,
+      appliedOffset: 0,
+      data_version: 0,
       currentVoters: [{ voterId: 1 }, { voterId: 2 }],
     }
     disk.drop('/data/__cluster_metadata-0/quorum-state')

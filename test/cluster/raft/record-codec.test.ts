@@ -46,8 +46,11 @@ function listened(image: MetadataImage): string[] {
 test.each(Array.from({ length: 20 }, (_, seed) => seed))('alike records come out as they went in, seed %i', (seed) => {
   const encoder = new MetadataEncoder(() => 0)
   const decoder = new MetadataDecoder()
-  const [plain, folded, heard] = [new MetadataImage(), new MetadataImage(), new MetadataImage()]
-  const [plainNotices, heardNotices] = [listened(plain), listened(heard)]
+  const plain = new MetadataImage()
+  const folded = new MetadataImage()
+  const heard = new MetadataImage()
+  const plainNotices = listened(plain)
+  const heardNotices = listened(heard)
   let offset = 0
   let foldedCount = 0
   for (const records of randomBatches(seededRandom(seed))) {

@@ -74,7 +74,8 @@ test('a former leader tells clients that their metadata is stale', async () => {
 })
 
 test('a waiting follower fetch ends when this broker leads another partition, so that the next one lists it', async () => {
-  const [one, other] = [await shards.partition(), await shards.partition({ leader: 2 })]
+  const one = await shards.partition()
+  const other = await shards.partition({ leader: 2 })
   const waiting = follow(one, 0, { maxWaitMs: LONG_MS })
   await offsetAt(one.near, one.topic, 0, DURABLE)
   const startedAt = performance.now()

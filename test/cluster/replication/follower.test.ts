@@ -8,7 +8,8 @@ type Epochs = readonly (readonly [epoch: number, startOffset: number])[]
 
 /** Fetches and truncates as a follower does, until the logs agree. Returns the follower's successive log end offsets. */
 function reconcile(local: Epochs, localEnd: number, leaders: Epochs, leadersEnd: number): number[] {
-  const [follower, leader] = [LeaderEpochs.of(local), LeaderEpochs.of(leaders)]
+  const follower = LeaderEpochs.of(local)
+  const leader = LeaderEpochs.of(leaders)
   const ends: number[] = []
   for (let end = localEnd; ends.length < 10; ) {
     const diverging = leader.divergence(follower.at(end - 1), end, leadersEnd)

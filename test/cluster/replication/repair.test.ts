@@ -32,7 +32,8 @@ async function written() {
     expect((await produce(near, topic, 0, batchOf([value]))).errorCode).toBe(ErrorCode.None)
   }
   const pathsOf = (node: TwoShards) => join(node.directory, `${topic}-0`, SEGMENT)
-  const [ofLeader, ofFollower] = [pathsOf(one), pathsOf(two)]
+  const ofLeader = pathsOf(one)
+  const ofFollower = pathsOf(two)
   await until(() => [ofLeader, ofFollower].every((path) => existsSync(`${path}.checksums`)))
   return { topic, near, change, values, ofLeader: `${ofLeader}.log`, ofFollower: `${ofFollower}.log` }
 }

@@ -42,7 +42,8 @@ test.each([
   ['the leader sends', 'leader', 1, '0:1'],
   ['the follower fetches', 'follower', 2, '*'],
 ] as const)('%s little to a throttled replica, until it is in sync', async (_, side, broker, replicas) => {
-  const [throttled, free] = [await written(), await written()]
+  const throttled = await written()
+  const free = await written()
   await one.apply(
     configRecord(throttled.topic, `${side}.replication.throttled.replicas`, replicas),
     rate(broker, side, '1'),

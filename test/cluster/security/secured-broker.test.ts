@@ -65,12 +65,10 @@ beforeAll(async () => {
   ports = { sasl, ssl, plainSasl }
   const settings = {
     listeners: `SASL_SSL://127.0.0.1:${sasl},SSL://127.0.0.1:${ssl},SASL_PLAINTEXT://127.0.0.1:${plainSasl}`,
-    ...{
-      ...authority.storeSettings('node'),
-      ...saslSettings('SASL_SSL'),
-      ...saslSettings('SASL_PLAINTEXT'),
-      ...AUTHORIZER_SETTINGS,
-    },
+    ...authority.storeSettings('node'),
+    ...saslSettings('SASL_SSL'),
+    ...saslSettings('SASL_PLAINTEXT'),
+    ...AUTHORIZER_SETTINGS,
     'ssl.client.auth': 'requested',
     'ssl.principal.mapping.rules': 'RULE:^CN=(alice|bob)$/$1/',
     'listener.name.sasl_plaintext.plain.sasl.jaas.config':
@@ -102,7 +100,8 @@ describe('SASL', () => {
 
   test('a request in the middle of a login is told so, learns nothing, and closes the connection', async () => {
     const errorCode = ErrorCode.IllegalSaslState
-    const [first, second] = [await open(ports.sasl), await open(ports.sasl)]
+    const first = await open(ports.sasl)
+    const second = await open(ports.sasl)
     for (const client of [first, second]) await client.call(saslHandshakeApi, { mechanism: 'PLAIN' })
     const described = first.call(metadataApi, metadataRequest(['orders']))
     await expect(
@@ -147,7 +146,8 @@ describe('SASL', () => {
     ['c', []],
   ])('after handshake version 0 a token of four bytes with password %s has no header', async (password, expected) => {
     const socket = connectPlain(ports.plainSasl, '127.0.0.1')
-    const [frames, lengths] = [new Frames(), [] as number[]]
+    const frames = new Frames()
+    const lengths = [] as number[]
     socket.on('data', (bytes) => frames.take(bytes, ({ length }) => lengths.push(length)))
     socket.write(
       requestFrame(saslHandshakeApi.key, 0, 1, 'old', (writer) =>
@@ -162,7 +162,8 @@ describe('SASL', () => {
   })
 
   test('a session ends at the next request, unless that re-authenticates', async () => {
-    const [renewing, late] = [await Client.connect(ports.plainSasl), await Client.connect(ports.plainSasl)]
+    const renewing = await Client.connect(ports.plainSasl)
+    const late = await Client.connect(ports.plainSasl)
     clients.push(renewing, late)
     for (const client of [renewing, late])
       expect(await logIn(client, plain('alice'))).toMatchObject({ sessionLifetimeMs: 200 })
@@ -248,7 +249,9 @@ describe('ACLs', () => {
 })
 
 test('a delegation token logs in as its owner, cannot prolong itself, and ends when it is expired', async () => {
-  const [alice, bob, anonymous] = [await as('alice'), await as('bob'), await open(ports.ssl)]
+  const alice = await as('alice')
+  const bob = await as('bob')
+  const anonymous = await open(ports.ssl)
   const create = (client: Client, ownerPrincipalName: string | null = null) =>
     client.call(createDelegationTokenApi, {
       ownerPrincipalType: 'User',
@@ -321,7 +324,8 @@ describe('quotas', () => {
   })
 
   test('a fetch over its quota is empty, and its session goes on as if nothing had been sent', async () => {
-    const [first, second] = [await as('alice'), await as('alice')]
+    const first = await as('alice')
+    const second = await as('alice')
     const { sessionId } = await fetchAll(second, 'orders', [[2, 0]], { sessionEpoch: 0 })
     await setQuota('consumer_byte_rate', 100)
     expect((await fetch(first, 'orders', 0, 1)).bytes.length).toBeGreaterThan(900_000)

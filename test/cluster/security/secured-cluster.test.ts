@@ -28,7 +28,9 @@ const cluster = new Cluster(authority.directory, {
   formatting: ['--add-scram', `${mechanism}=[name=admin,password=admin]`],
   launch: () => ({ shards: 2 }),
   settings: {
-    ...{ ...QUICK_SETTINGS, ...AUTHORIZER_SETTINGS, ...authority.storeSettings('node') },
+    ...QUICK_SETTINGS,
+    ...AUTHORIZER_SETTINGS,
+    ...authority.storeSettings('node'),
     'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL',
     'inter.broker.listener.name': 'PLAINTEXT',
     'sasl.enabled.mechanisms': mechanism,

@@ -147,15 +147,15 @@ describe('the audit log', () => {
     produce.silent.allows(alice, Read, Topic, 'orders')
     expect([lines.length, counters.get(COUNTER.deniedRequests)]).toEqual([2, 61])
     expect(lines[0]).toMatchObject({
-      ...{
-        level: 'warn',
-        component: 'audit',
-        principal: 'User:alice',
-        host: '10.0.0.7',
-        api: 'Produce',
-        operation: 'Write',
-      },
-      ...{ resourceType: 'Topic', resource: 'orders', rule: 'no allow' },
+      level: 'warn',
+      component: 'audit',
+      principal: 'User:alice',
+      host: '10.0.0.7',
+      api: 'Produce',
+      operation: 'Write',
+      resourceType: 'Topic',
+      resource: 'orders',
+      rule: 'no allow',
       msg: 'denied: User:alice may not Write Topic orders. To allow it: millrace acl add --principal User:alice --operation Write --topic orders',
     })
   })

@@ -260,8 +260,13 @@ export class Bench {
       committedMetadata: 'm',
     }))
     return this.send(28, version, {
-      ...{ transactionalId: 'pay', groupId: 'g', producerId, producerEpoch: 0 },
-      ...{ generationId: -1, memberId: '', groupInstanceId: null },
+      transactionalId: 'pay',
+      groupId: 'g',
+      producerId,
+      producerEpoch: 0,
+      generationId: -1,
+      memberId: '',
+      groupInstanceId: null,
       topics: [version < 6 ? { name: 'orders', partitions } : { topicId: ORDERS, partitions }],
       ...more,
     })

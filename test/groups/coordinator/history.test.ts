@@ -47,7 +47,8 @@ test(`100 rebalances of a consumer group have the right cause and member (seed $
 
 test('a member that holds on to its partitions is the slowest, and is named when it breaks max.poll.interval.ms', () => {
   const bench = benchWith()
-  const [a, b] = [new Consumer(bench, 'a'), new Consumer(bench, 'b')]
+  const a = new Consumer(bench, 'a')
+  const b = new Consumer(bench, 'b')
   a.beat()
   bench.pass(7000)
   expect(lastOf(bench)).toMatchObject({ cause: 'join', member: { memberId: 'b' }, epoch: -1, durationMs: 7000 })

@@ -65,7 +65,9 @@ test('a member with another protocol type, or no common protocol, is rejected', 
 
 test('members vote among the protocols that all of them have', () => {
   const bench = new Bench()
-  const [range, sticky, custom] = [bytes(1), bytes(2), bytes(3)]
+  const range = bytes(1)
+  const sticky = bytes(2)
+  const custom = bytes(3)
   const one = bench.joinDynamic({ protocols: { custom, range, sticky } })
   const two = bench.joinDynamic({ protocols: { sticky, range } })
   const three = bench.joinDynamic({ protocols: { sticky, range } })

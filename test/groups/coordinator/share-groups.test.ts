@@ -244,7 +244,8 @@ test('a topic that was deleted while no coordinator ran is dropped at the next c
 
 test('altering offsets creates the group, raises the epoch each time, and keeps members out meanwhile', () => {
   const bench = benchWith()
-  const [first, second] = [alter(bench, { 0: 7, 9: 7 }), alter(bench, { 0: 8 })]
+  const first = alter(bench, { 0: 7, 9: 7 })
+  const second = alter(bench, { 0: 8 })
   expect(beat(bench, 'a', 0).errorCode).toBe(CoordinatorNotAvailable)
   expect([shown(bench.completeShareCalls()), shown(bench.completeShareCalls(() => 124))]).toEqual([
     ['initialize 0 at 7, epoch 2'],
@@ -301,7 +302,8 @@ test('a group is deleted after its state, with tombstones in the order that Kafk
 
 test('the log holds the group in any order', () => {
   const bench = working()
-  const [before, last] = [described(bench), new Map(bench.log.map((record) => [`${record.key}`, record]))]
+  const before = described(bench)
+  const last = new Map(bench.log.map((record) => [`${record.key}`, record]))
   bench.log.splice(0, bench.log.length, ...[...last.values()].reverse())
   bench.restart()
   expect([described(bench), initialized(bench), told(beat(bench, 'a', 3))]).toEqual([before, [0, 1], [3]])
@@ -311,7 +313,8 @@ test('the assignor gives each partition its share of the members, evenly, and mo
   const random = new Random(1)
   let targets: Partitions[] = []
   for (let round = 0; round < 300; round++) {
-    const [members, partitions] = [1 + random.below(12), 1 + random.below(12)]
+    const members = 1 + random.below(12)
+    const partitions = 1 + random.below(12)
     const all = partitionsOf(Array.from({ length: partitions }, (_, i) => [i % 2 ? 'odd' : 'even', i, 0] as const))
     const assign = () =>
       assignShares(

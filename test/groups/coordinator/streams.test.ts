@@ -95,7 +95,8 @@ test('a group has no tasks until its source topics and its internal topics exist
 
 test('an empty group waits for more members, and says so', () => {
   const bench = benchWith({ initialRebalanceDelayMs: 3000 })
-  const [a, b] = [new Thread(bench, 'a'), new Thread(bench, 'b')]
+  const a = new Thread(bench, 'a')
+  const b = new Thread(bench, 'b')
   expect([a.statuses, a.epoch, b.active]).toEqual([[5], 1, []])
   bench.pass(3000)
   for (const thread of [a, b]) thread.beat()
@@ -104,7 +105,8 @@ test('an empty group waits for more members, and says so', () => {
 
 test('a task moves only after its owner has given it up, and the history counts it', () => {
   const bench = benchWith()
-  const [a, b] = [new Thread(bench, 'a'), new Thread(bench, 'b')]
+  const a = new Thread(bench, 'a')
+  const b = new Thread(bench, 'b')
   a.beat()
   a.beat({})
   b.beat()
@@ -226,7 +228,11 @@ test('an older epoch may commit the tasks that the member has held since then', 
   settle(a, new Thread(bench, 'b'))
   const commit = (partitionIndex: number) =>
     bench.request(8, 9, {
-      ...{ groupId: 'g', memberId: 'a', generationIdOrMemberEpoch: first, groupInstanceId: null, retentionTimeMs: -1 },
+      groupId: 'g',
+      memberId: 'a',
+      generationIdOrMemberEpoch: first,
+      groupInstanceId: null,
+      retentionTimeMs: -1,
       topics: [
         {
           name: 'orders',
@@ -255,7 +261,8 @@ test('a member gets the endpoints whenever its epoch of them is behind', () => {
 
 test('a shutdown reaches every member even from a former one, and lasts until the group is empty', () => {
   const bench = benchWith()
-  const [a, b] = [new Thread(bench, 'a'), new Thread(bench, 'b')]
+  const a = new Thread(bench, 'a')
+  const b = new Thread(bench, 'b')
   a.beat({ memberEpoch: -1 })
   expect(a.beat({ memberEpoch: -1, shutdownApplication: true }).errorCode).toBe(ErrorCode.UnknownMemberId)
   b.beat()
@@ -365,7 +372,8 @@ test('the assignor is even, keeps a settled assignment, and gives no process a t
             partitions.map((each) => subtopologyId + each),
           ),
         )
-      const [active, standby] = [tasks('activeTasks'), tasks('standbyTasks')]
+      const active = tasks('activeTasks')
+      const standby = tasks('standbyTasks')
       const countOf = (list: typeof subtopologies) => list.reduce((sum, { taskCount }) => sum + taskCount, 0)
       const copies = Math.min(standbys, new Set(members.map(({ processId }) => processId)).size - 1)
       const held = members.flatMap(({ processId }, i) =>
@@ -400,7 +408,8 @@ describe('a static member', () => {
 
   test('gets its tasks back without a new epoch, across a restart, and fences its predecessor', () => {
     const bench = benchWith({ standbyReplicas: 1, maxSize: 2 })
-    const [a, b] = [new Thread(bench, 'a', { instanceId: 'one' }), new Thread(bench, 'b')]
+    const a = new Thread(bench, 'a', { instanceId: 'one' })
+    const b = new Thread(bench, 'b')
     settle(a, b)
     const { tasks, epoch } = a
     const succeed = () =>
@@ -416,7 +425,8 @@ describe('a static member', () => {
 
   test('loses its tasks when its session ends', () => {
     const bench = benchWith()
-    const [a, b] = [new Thread(bench, 'a', { instanceId: 'one' }), new Thread(bench, 'b')]
+    const a = new Thread(bench, 'a', { instanceId: 'one' })
+    const b = new Thread(bench, 'b')
     settle(a, b)
     a.beat(leave('one'))
     for (const count of [3, 6]) {
@@ -428,7 +438,8 @@ describe('a static member', () => {
 
   test('brings no task into a process that holds it', () => {
     const bench = benchWith({ standbyReplicas: 1 })
-    const [a, b] = [new Thread(bench, 'a', { instanceId: 'one' }), new Thread(bench, 'b')]
+    const a = new Thread(bench, 'a', { instanceId: 'one' })
+    const b = new Thread(bench, 'b')
     settle(a, b)
     a.beat(leave('one'))
     const c = new Thread(bench, 'c', { instanceId: 'one', processId: 'b' })

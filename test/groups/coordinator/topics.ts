@@ -10,24 +10,33 @@ import {
 import { HeartbeatPace } from '../../../src/groups/coordinator/groups/modern/pace.ts'
 
 export const CONSUMER_SETTINGS: ConsumerGroupSettings = {
-  ...{
-    sessionTimeoutMs: 45_000,
-    heartbeatIntervalMs: 5000,
-    assignmentIntervalMs: 0,
-    regexRefreshMs: 600_000,
-    maxSize: 1000,
-  },
-  ...{ assignors: ['uniform', 'range'], allowsUpgrade: true, allowsDowngrade: true },
+  sessionTimeoutMs: 45_000,
+  heartbeatIntervalMs: 5000,
+  assignmentIntervalMs: 0,
+  regexRefreshMs: 600_000,
+  maxSize: 1000,
+  assignors: ['uniform', 'range'],
+  allowsUpgrade: true,
+  allowsDowngrade: true,
 }
 
 export const STREAMS_SETTINGS: StreamsGroupSettings = {
-  ...{ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0, maxSize: 1000 },
-  ...{ standbyReplicas: 0, initialRebalanceDelayMs: 0 },
-  ...{ requiredTags: [], taskOffsetIntervalMs: 60_000, acceptableRecoveryLag: 10_000 },
+  sessionTimeoutMs: 45_000,
+  heartbeatIntervalMs: 5000,
+  assignmentIntervalMs: 0,
+  maxSize: 1000,
+  standbyReplicas: 0,
+  initialRebalanceDelayMs: 0,
+  requiredTags: [],
+  taskOffsetIntervalMs: 60_000,
+  acceptableRecoveryLag: 10_000,
 }
 
 export const SHARE_SETTINGS: ShareGroupSettings = {
-  ...{ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0, maxSize: 200 },
+  sessionTimeoutMs: 45_000,
+  heartbeatIntervalMs: 5000,
+  assignmentIntervalMs: 0,
+  maxSize: 200,
   retryMsMax: 30_000,
 }
 

@@ -27,7 +27,8 @@ test('a record waits for the earlier ones of its key, and comes in a thinned bat
   const queue = await newQueue(broker, { group: { 'millrace.share.ordering': 'key' } })
   const records = Array.from({ length: 20 }, (_, i) => ({ key: `key ${i % 2}`, value: 'x'.repeat(100) }))
   await produceRecords(queue.client, queue.name, 0, records)
-  const [a, b] = [await queue.member('a'), await queue.member('b')]
+  const a = await queue.member('a')
+  const b = await queue.member('b')
   const held = await a.fetch([queue.first], WAIT)
   expect([rangesOf(held), held.partitions[0]!.batches.length < 400]).toEqual([['0-1'], true])
   expect(await a.counts([queue.first])).toMatchObject([{ inFlightCount: 2, waitingCount: 18 }])
@@ -65,7 +66,8 @@ test('rejected records reach the dead-letter topic, and so do those at the limit
   const configs = { 'errors.deadletterqueue.group.enable': true }
   await createTopics(client, [{ name: 'dlq.jobs', partitions: 1, configs }])
   for (const value of ['rejected', 'poison']) await produce(1, 0, value)
-  const [a, observer] = [await member('a'), await member('observer')]
+  const a = await member('a')
+  const observer = await member('observer')
   await a.fetch([first], WAIT)
   expect(rangesOf(await a.fetch([acknowledged(first, 0, 1, Reject, Release)], WAIT))).toEqual(['1-1x2'])
   a.client.close()

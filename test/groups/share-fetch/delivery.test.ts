@@ -23,7 +23,8 @@ afterAll(() => broker.destroy())
 test('members get whole batches or exact counts, and only batches with something acquired', async () => {
   const { member, first, produce, storedStart } = await newQueue(broker)
   for (let i = 0; i < 3; i++) await produce(4)
-  const [a, b] = [await member('a'), await member('b')]
+  const a = await member('a')
+  const b = await member('b')
   expect(rangesOf(await a.fetch([first], { ...WAIT, maxRecords: 5 }))).toEqual(['0-7'])
   const exact = await b.fetch([first], { maxRecords: 1, isExact: true })
   expect(recordsOf(exact)).toMatchObject([{ offset: 8, deliveryCount: 1 }])
@@ -71,7 +72,8 @@ test('a full window opens with an acknowledgement, the end of a lock, or a delet
   const group = { 'share.partition.max.record.locks': 100, 'share.record.lock.duration.ms': 1000 }
   const { member, first, produce, name } = await newQueue(broker, { group })
   for (let i = 0; i < 3; i++) await produce(100)
-  const [a, b] = [await member('a'), await member('b')]
+  const a = await member('a')
+  const b = await member('b')
   const held = await a.fetch([first], WAIT)
   let waiting = b.fetch([first], WAIT)
   await a.acknowledge(allOf(held, Accept))

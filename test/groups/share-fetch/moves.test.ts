@@ -24,9 +24,11 @@ test('a partition keeps its locks, and one without any is served wherever it has
   onTestFinished(() => broker.kill().then(() => removeDirectory(directory)))
   const port = Number((await broker.waitForOutput(/port (\d+)/))[1])
   const { member, partitions, produce } = await newQueue({ port }, { partitions: 2 })
-  const [locked, free] = [partitions[0]!, partitions[1]!]
+  const locked = partitions[0]!
+  const free = partitions[1]!
   const moveCount = () => broker.log.split('the load is gathered').length
-  const [a, b] = [await member('a'), await member('b')]
+  const a = await member('a')
+  const b = await member('b')
   const take = async (session: ShareSession, partition: SharePartitionRequest) => {
     await produce(1, partition.partition)
     // A fetch that meets a move may end early.

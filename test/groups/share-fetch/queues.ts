@@ -46,7 +46,10 @@ export async function newQueue(
     topics: [{ topicId, partitions: partitions.map(({ partition }) => ({ partition, ...fields })) }],
   })
   const queue = {
-    ...{ name, client, partitions, first: partitions[0]! },
+    name,
+    client,
+    partitions,
+    first: partitions[0]!,
     configure: (configs: NodeSettings) => configure(client, name, configs),
     initialize: (stateEpoch: number, startOffset: number) =>
       retry(async () => {

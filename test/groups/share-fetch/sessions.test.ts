@@ -43,7 +43,8 @@ test('a new session keeps the locks, and only its own connection ends it', async
   await produce(3)
   const older = [await member('a'), await member('a'), await member('a')]
   expect(rangesOf(await older[0]!.fetch([first], WAIT))).toEqual(['0-2'])
-  const [a, b] = [await member('a'), await member('b')]
+  const a = await member('a')
+  const b = await member('b')
   for (const each of [...older, a]) expect(rangesOf(await each.fetch([first], { epoch: 0 }))).toEqual([])
   for (const each of older) each.client.close()
   expect(rangesOf(await b.fetch([first], { maxWaitMs: 100 }))).toEqual([])
@@ -57,7 +58,8 @@ test('a new session keeps the locks, and only its own connection ends it', async
 test('a forgotten partition can be acknowledged, and closing releases the rest of it', async () => {
   const { member, first, produce } = await newQueue(broker)
   await produce(3)
-  const [a, b] = [await member('a'), await member('b')]
+  const a = await member('a')
+  const b = await member('b')
   await a.fetch([first], WAIT)
   await produce(1)
   expect((await a.fetch([], { forgotten: [first] })).partitions).toEqual([])

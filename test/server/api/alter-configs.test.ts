@@ -13,8 +13,14 @@ import { client, controlContext, imageOf, versionsOf } from './harness.ts'
 const alterWhole = client(alterConfigs)
 const alterSingle = client(incrementalAlterConfigs)
 
-const [SET, DELETE, APPEND] = [0, 1, 2]
-const [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP] = [2, 4, 8, 16, 32]
+const SET = 0
+const DELETE = 1
+const APPEND = 2
+const TOPIC = 2
+const BROKER = 4
+const BROKER_LOGGER = 8
+const CLIENT_METRICS = 16
+const GROUP = 32
 
 async function contextWithTopic() {
   const context = await controlContext()

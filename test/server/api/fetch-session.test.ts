@@ -20,11 +20,9 @@ function add(session: FetchSession, partition: number): void {
 
 test('the memory of all sessions is bounded: the least recently used one is evicted', () => {
   const sessions = sessionsOf(10 * BYTES)
-  const [a, b, c] = [
-    sessions.create(USER, false, 0)!,
-    sessions.create(USER, false, 0)!,
-    sessions.create(USER, false, 0)!,
-  ]
+  const a = sessions.create(USER, false, 0)!
+  const b = sessions.create(USER, false, 0)!
+  const c = sessions.create(USER, false, 0)!
   for (const session of [a, b, c]) {
     for (let partition = 0; partition < 3; partition++) add(session, partition)
     sessions.measure(session)
@@ -73,7 +71,8 @@ test('forgotten partitions and removed sessions free their memory; an oversized 
 test("a follower's session evicts a consumer's, and stays while it is in use", () => {
   let id = 0
   const sessions = new FetchSessions(2, 10 * BYTES, { uint32: () => ++id, bytes: () => new Uint8Array(0) })
-  const [consumer, first] = [sessions.create(USER, true, 0)!, sessions.create(USER, true, 0, true)!]
+  const consumer = sessions.create(USER, true, 0)!
+  const first = sessions.create(USER, true, 0, true)!
   expect(sessions.create(USER, true, 1000)).toBeNull()
   const second = sessions.create(USER, true, 1000, true)!
   expect([consumer, first, second].map((session) => sessions.find(session.id, USER, 1000) !== undefined)).toEqual([

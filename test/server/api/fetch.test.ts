@@ -745,7 +745,8 @@ describe('a session', () => {
   })
 
   test('an unused one is evicted for a new one; with a cache size of 0 there are none', () => {
-    const [a, b] = [open(), open()]
+    const a = open()
+    const b = open()
     world.pass(60_000)
     next(a, 1)
     expect(open()).toBe(0)

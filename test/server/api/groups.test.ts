@@ -192,7 +192,11 @@ describe('TxnOffsetCommit', () => {
   const partitions = [1, 2, 0].map((partitionIndex) => ({ partitionIndex, ...position }))
   const producer = { transactionalId: 'pay', producerId: 1, producerEpoch: 0 }
   const request = {
-    ...{ ...producer, groupId: 'g', generationId: -1, memberId: '', groupInstanceId: null },
+    ...producer,
+    groupId: 'g',
+    generationId: -1,
+    memberId: '',
+    groupInstanceId: null,
     topics: [{ name: 't', topicId: uuid(7), partitions }],
   }
   const errorsOf = async (version: number, context: ReturnType<typeof shardContext>, sent = request) => {

@@ -23,7 +23,11 @@ test.each(CONTROLLER_COMMANDS)('%s: a controller that is not active says NOT_CON
 
 const mark = client(writeTxnMarkers)
 const markerOf = (producerId: number, partition: number) => ({
-  ...{ producerId, producerEpoch: 1, transactionResult: true, coordinatorEpoch: 4, transactionVersion: 2 },
+  producerId,
+  producerEpoch: 1,
+  transactionResult: true,
+  coordinatorEpoch: 4,
+  transactionVersion: 2,
   topics: [{ name: 'orders', partitionIndexes: [partition] }],
 })
 

@@ -67,7 +67,12 @@ function sentOf(
         const topics = request.topics.map(({ topicId, partitions }) => ({
           topicId,
           partitions: partitions.map(({ partitionIndex, leaderEpoch, partitionEpoch, newIsr }) => ({
-            ...{ partitionIndex, leaderEpoch, errorCode: error, leaderId: 1, isr: newIsr, leaderRecoveryState: 0 },
+            partitionIndex,
+            leaderEpoch,
+            errorCode: error,
+            leaderId: 1,
+            isr: newIsr,
+            leaderRecoveryState: 0,
             partitionEpoch: partitionEpoch + 1,
           })),
         }))
@@ -87,7 +92,10 @@ class Shard implements IsrRequester {
 }
 
 const change = (partition: number, partitionEpoch = 0): IsrChange => ({
-  ...{ topicId: uuid(1), partition, leaderEpoch: 3, partitionEpoch },
+  topicId: uuid(1),
+  partition,
+  leaderEpoch: 3,
+  partitionEpoch,
   members: [
     { brokerId: 1, brokerEpoch: 77 },
     { brokerId: 2, brokerEpoch: 88 },

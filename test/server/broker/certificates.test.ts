@@ -34,7 +34,8 @@ function running(more: NodeSettings = {}) {
     thread: 'main',
     stream: { write: (line) => void lines.push(JSON.parse(line).msg) },
   })
-  let [wake, onAsleep] = [() => {}, () => {}]
+  let wake = () => {}
+  let onAsleep = () => {}
   const time = { wallMs: Date.now() }
   const sleep = () =>
     new Promise<void>((resolve) => {
@@ -140,7 +141,8 @@ test('a missing store stops the start; an expired certificate is logged, and its
 
 test('stored settings of this node override its file while they exist, and their files are watched too', async () => {
   const { first, certificates, poll, served } = running()
-  const [second, third] = [authority.issue('node'), authority.issue('node')]
+  const second = authority.issue('node')
+  const third = authority.issue('node')
   for (const others of ['2', '']) await certificates.follow(imageWith(others, { [LOCATION]: second.keystore }))
   expect(served()).toBe(first.cert)
   await certificates.follow(imageWith('1', { [LOCATION]: second.keystore }))

@@ -11,8 +11,10 @@ import { imageOf } from '../api/harness.ts'
 
 test('the data of another broker is taken over with all directories, or not at all', async () => {
   const base = await mkdtemp(join(tmpdir(), 'millrace-directories-'))
-  const [another, current] = ['AAAAAAAAAAAAAAAAAAAAEQ', 'AAAAAAAAAAAAAAAAAAAAEg']
-  const [first, second] = [join(base, 'first'), join(base, 'second')]
+  const another = 'AAAAAAAAAAAAAAAAAAAAEQ'
+  const current = 'AAAAAAAAAAAAAAAAAAAAEg'
+  const first = join(base, 'first')
+  const second = join(base, 'second')
   try {
     // A file in place of the directory cannot be opened, like a directory on a missing disk.
     await writeFile(second, '')
@@ -58,7 +60,9 @@ test('a directory records its format, and one of a later format is refused uncha
 })
 
 test('a partition is listed in the directory that the metadata names, with or without a log', () => {
-  const [first, second, gone] = [uuid(1), uuid(2), uuid(3)]
+  const first = uuid(1)
+  const second = uuid(2)
+  const gone = uuid(3)
   const { topics } = imageOf(
     topicRecord('spread', 9),
     ...[first, second, gone].map((directory, partitionId) =>

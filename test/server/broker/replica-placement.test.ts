@@ -9,7 +9,9 @@ import { ReplicaPlacement } from '../../../src/server/broker/lifecycle/replica-p
 import { brokerRecord, configRecord, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 
-const [OWN, OTHER, REPLACED] = [uuid(101), uuid(102), uuid(103)]
+const OWN = uuid(101)
+const OTHER = uuid(102)
+const REPLACED = uuid(103)
 
 /** Resolves to the partitions of topic `t` that broker 1, with one online directory, assigns to it. */
 async function placed(failure: Error | null = null, configs: MetadataRecord[] = []): Promise<number[]> {

@@ -10,7 +10,8 @@ import { retry, until } from '../../kit/until.ts'
 import { millracePackage, numbered, Rest } from '../../services/registry/rest.ts'
 import { TIERED } from '../../services/tier/history.ts'
 
-const [HTTP, REGISTRY] = ['millrace.http.listener', 'millrace.schema.registry.listener']
+const HTTP = 'millrace.http.listener'
+const REGISTRY = 'millrace.schema.registry.listener'
 
 /** Collects the workers that start during a test. All must have ended with it. */
 function watchWorkers(): Worker[] {
@@ -41,13 +42,14 @@ async function occupy(port: number) {
 }
 
 test('services that are off or unused start no thread', async () => {
-  const [workers, [port]] = [watchWorkers(), await freePorts(1)]
+  const workers = watchWorkers()
+  const [port] = await freePorts(1)
   await start({ [HTTP]: port })
   expect((await send(port!, '/metrics')).status).toBe(200)
   expect(workers).toHaveLength(0)
 })
 
-test.each([HTTP, REGISTRY])('a start that finds %s in use releases the other port', async (name) => {
+test.each([HTTP, REGISTRY] as const)('a start that finds %s in use releases the other port', async (name) => {
   watchWorkers()
   const [first, second] = await freePorts(2)
   const ports = { [HTTP]: first, [REGISTRY]: second }
@@ -58,7 +60,8 @@ test.each([HTTP, REGISTRY])('a start that finds %s in use releases the other por
 })
 
 test('a registry that dies returns with its schemas, as soon as its port is free', async () => {
-  const [workers, [port]] = [watchWorkers(), await freePorts(1)]
+  const workers = watchWorkers()
+  const [port] = await freePorts(1)
   const rest = new Rest((await start({ [REGISTRY]: port })).schemaRegistryUrl)
   await rest.register('orders', numbered(1))
   await workers[0]!.terminate()
@@ -69,7 +72,8 @@ test('a registry that dies returns with its schemas, as soon as its port is free
 })
 
 test('a console that dies returns with the next request', async () => {
-  const [workers, [port]] = [watchWorkers(), await freePorts(1)]
+  const workers = watchWorkers()
+  const [port] = await freePorts(1)
   await start({ [HTTP]: port })
   await send(port!, '/console/api/topics')
   await workers[0]!.terminate()

@@ -10,7 +10,8 @@ test('a node that started on one shard distributes its connections when it sprea
   const done: string[] = []
   const shares = [0.9, 0, 0]
   const shards = shares.map((_, shard) => {
-    let [ranMs, atMs] = [0, Date.now()]
+    let ranMs = 0
+    let atMs = Date.now()
     return {
       threadTime: () => {
         ranMs += (Date.now() - atMs) * shares[shard]!

@@ -28,8 +28,13 @@ export const STATE = {
   isDiskFull: false,
   heldPartitions: [
     {
-      ...{ topic: 'orders', partition: 0, startOffset: 8, producerId: 9 },
-      ...{ transactionalId: null, state: 'Hanging', ms: 31_500 },
+      topic: 'orders',
+      partition: 0,
+      startOffset: 8,
+      producerId: 9,
+      transactionalId: null,
+      state: 'Hanging',
+      ms: 31_500,
     },
   ],
   rejectedMarkers: [
@@ -60,7 +65,8 @@ export function stage(options: Partial<BrokerMetricsOptions> = {}) {
   const counters = new Counters(createCountersMemory(1), 0)
   const histograms = new Histograms(createHistogramsMemory(1), 0)
   const errorsMemory = createErrorCountsMemory(2)
-  const [errors, controlErrors] = [new ErrorCounts(errorsMemory, 0), new ErrorCounts(errorsMemory, 1)]
+  const errors = new ErrorCounts(errorsMemory, 0)
+  const controlErrors = new ErrorCounts(errorsMemory, 1)
   const metrics = new BrokerMetrics({
     image: new MetadataImage(),
     shards: [shardWith({})],

@@ -30,11 +30,15 @@ function withController(port: number): NodeSettings {
 test.each(['a single node', 'a node of a cluster'])(
   '%s authorizes, reads the store, and only then takes it',
   async (kind) => {
-    const [first, second, third] = [authority.issue('node'), authority.issue('node'), authority.issue('node')]
+    const first = authority.issue('node')
+    const second = authority.issue('node')
+    const third = authority.issue('node')
     const settings = {
       ...authority.brokerSettings('SSL'),
       ...AUTHORIZER_SETTINGS,
-      ...{ 'ssl.keystore.location': first.keystore, 'ssl.client.auth': 'required', 'millrace.shards': 1 },
+      'ssl.keystore.location': first.keystore,
+      'ssl.client.auth': 'required',
+      'millrace.shards': 1,
       ...(kind === 'a single node' ? {} : withController(await freePort())),
     }
     const broker = await TestBroker.start(settings, 'here')
@@ -55,7 +59,8 @@ test.each(['a single node', 'a node of a cluster'])(
       socket.destroy()
       return raw.equals(new X509Certificate(cert).raw)
     }
-    const [admin, alice] = [await clientOf('admin'), await clientOf('alice')]
+    const admin = await clientOf('admin')
+    const alice = await clientOf('alice')
     const set = async (client: Client, name: string, value: string, id = '1') =>
       (await setConfigs(client, { broker: id }, [{ name, value }])).errors.join()
 

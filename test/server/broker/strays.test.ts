@@ -11,7 +11,9 @@ import { imageOf } from '../api/harness.ts'
 
 const HOUR_MS = 3_600_000
 const KAFKAS = 'theirs-0.0123456789ab4cdef0123456789abcde-stray'
-const [UNKNOWN, DELETED, THEIRS] = [uuid(1), uuid(2), uuid(3)]
+const UNKNOWN = uuid(1)
+const DELETED = uuid(2)
+const THEIRS = uuid(3)
 
 async function diskWith(directories: Record<string, string>): Promise<FakeDisk> {
   const disk = new FakeDisk()
@@ -57,7 +59,10 @@ test("a stray is logged, and kept for a day after the start that found it; Apach
   expect(lines).toEqual([
     { directories: 1 },
     {
-      ...{ directory: 'data', partitions: 1, bytes: 100, until: '2026-01-02T00:00:00.000Z' },
+      directory: 'data',
+      partitions: 1,
+      bytes: 100,
+      until: '2026-01-02T00:00:00.000Z',
       names: [expect.stringMatching(/^t-0\.[0-9a-f]{12}7[0-9a-f]{19}-stray$/)],
     },
   ])

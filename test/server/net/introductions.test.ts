@@ -4,7 +4,10 @@ import { createLog } from '../../../src/base/observe/log.ts'
 import type { Connection } from '../../../src/server/net/connection.ts'
 import { Introductions } from '../../../src/server/net/introductions.ts'
 
-const [PRODUCE, FETCH, METADATA, API_VERSIONS] = [0, 1, 3, 18] as const
+const PRODUCE = 0
+const FETCH = 1
+const METADATA = 3
+const API_VERSIONS = 18
 
 function stage() {
   const lines: Record<string, unknown>[] = []

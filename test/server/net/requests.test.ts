@@ -6,7 +6,9 @@ import { Connection, type ConnectionLoop } from '../../../src/server/net/connect
 import { ConnectionHome } from '../../../src/server/net/connection-home.ts'
 import { type ColdRequest, Requests, type RequestsOptions } from '../../../src/server/net/requests.ts'
 
-const [FETCH, METADATA, VOTE] = [1, 3, 52] as const
+const FETCH = 1
+const METADATA = 3
+const VOTE = 52
 
 /** Sends a request header from an IPv6 client. Returns whether the connection stays open, and what reached the cold handlers. */
 function send(requestApiKey: number, requestApiVersion: number): [boolean, ColdRequest[]] {

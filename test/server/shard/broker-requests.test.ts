@@ -44,7 +44,8 @@ test('a request to this broker opens no connection and does not time out', async
 
 test('a caller that stops waiting leaves the connection to the requests behind it', async () => {
   const { requests, respond } = stage()
-  const [first, second] = [requests.send(2, codec, null, 1), requests.send(2, codec, null)]
+  const first = requests.send(2, codec, null, 1)
+  const second = requests.send(2, codec, null)
   requests.run(0)
   expect(await first).toBeNull()
   respond()

@@ -137,7 +137,8 @@ describe('appends', () => {
 test('a response reaches its requester once, and is dropped if the connection has closed', () => {
   const { coordinator, heard, responses, request, at } = world()
   coordinator.open()
-  const [first, second] = [request('first'), request('second')]
+  const first = request('first')
+  const second = request('second')
   expect(coordinator.gone(first)).toBe(true)
   at().respond(first, 'late')
   at().respond(second, 'yes')

@@ -9,7 +9,10 @@ import { type GroupLag, type GroupLagsOptions, groupLags } from '../../../src/se
 
 type Committed = readonly [group: string, topic: string, partition: number, offset: number]
 
-const [SELF, OTHER, SILENT, FENCED] = [1, 2, 3, 4]
+const SELF = 1
+const OTHER = 2
+const SILENT = 3
+const FENCED = 4
 
 /** `ends` and `leaders` describe `orders`, by partition. For an end that is null, the leader responds with an error. */
 function stage(committed: readonly Committed[], ends: readonly (number | null)[], leaders: readonly number[] = []) {

@@ -36,7 +36,9 @@ function stage({ leader = 1 } = {}) {
 
 const ofProducer = (producerId: number, firstOffset: number) => ({ producerId, epoch: 0, firstOffset })
 const ownerOf = (producerId: number, partitions = [0]) => ({
-  ...{ producerId, transactionalId: 'till', transactionState: 'Ongoing' },
+  producerId,
+  transactionalId: 'till',
+  transactionState: 'Ongoing',
   topics: [{ topic: 'orders', partitions }],
 })
 

@@ -23,8 +23,11 @@ async function forecast(lag: number, recordsPerSecond: number, configs: object, 
     return { offset: timestamp >= 0 && offset >= END ? -1 : offset, timestamp: timeOf(offset) }
   }
   const retention = {
-    ...{ cleanupPolicy: { delete: true, compact: false }, retentionHold: { groups: [], bytes: 0, ms: 0 } },
-    ...{ retentionMs: NEVER, retentionBytes: NEVER, ...configs },
+    cleanupPolicy: { delete: true, compact: false },
+    retentionHold: { groups: [], bytes: 0, ms: 0 },
+    retentionMs: NEVER,
+    retentionBytes: NEVER,
+    ...configs,
   }
   const seconds = await secondsToLoss(
     { group: 'g', committedOffset: END - lag, recordsPerSecond },
@@ -79,7 +82,8 @@ test('the pace follows the last minute of commits, a reset and a stop', () => {
 })
 
 test('a scrape counts down a kept forecast, until it is old or the topic has other settings', async () => {
-  const [kept, settings] = [new KeptForecasts(), {}]
+  const kept = new KeptForecasts()
+  const settings = {}
   const scrape = (nowMs: number, own = settings) => {
     kept.beginScrape()
     return kept.secondsOf('orders 0 5 g', own, nowMs, async () => 1000)

@@ -55,7 +55,9 @@ function stage(leaders: number[]) {
     return world.results.splice(0).sort()
   }
   return {
-    ...{ world, partitions, after },
+    world,
+    partitions,
+    after,
     mark: (...all: number[]) =>
       sender.mark(
         requester,

@@ -57,8 +57,15 @@ async function commit(
 ): Promise<number> {
   const partition = { partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' }
   const { response, error } = await calls(via, version).send(txnOffsetCommitCodec, 'g', {
-    ...{ transactionalId: 'pay', groupId: 'g', producerId, producerEpoch, generationId: -1, memberId: '' },
-    ...{ groupInstanceId: null, topics: [{ name: 't', topicId: ZERO_UUID, partitions: [partition] }], ...more },
+    transactionalId: 'pay',
+    groupId: 'g',
+    producerId,
+    producerEpoch,
+    generationId: -1,
+    memberId: '',
+    groupInstanceId: null,
+    topics: [{ name: 't', topicId: ZERO_UUID, partitions: [partition] }],
+    ...more,
   })
   return error ?? response!.topics[0]!.partitions[0]!.errorCode
 }
@@ -96,8 +103,12 @@ test.each([0, 1])('through shard %i: offsets take effect once the marker is comm
   expect(await node.settle(commit(20, { via }))).toBe(None)
   expect(verifications).toEqual([
     {
-      ...{ transactionalId: 'pay', producerId: 7, producerEpoch: 5 },
-      ...{ topic: OFFSETS_TOPIC, partition: 0, isVerifyOnly: false },
+      transactionalId: 'pay',
+      producerId: 7,
+      producerEpoch: 5,
+      topic: OFFSETS_TOPIC,
+      partition: 0,
+      isVerifyOnly: false,
     },
   ])
   // The transaction is open there.

@@ -49,7 +49,8 @@ async function append(topic: string, count: number): Promise<void> {
 
 /** Appends as a coordinator does. */
 function appendInternal(topic: string, onAppended: (error: number) => void): void {
-  const [arena, { produces, routes }] = [node.arenas[0]!, node.shards[0]!]
+  const arena = node.arenas[0]!
+  const { produces, routes } = node.shards[0]!
   const offset = arena.allocate(BATCH.length)
   arena.bytes.set(BATCH, offset)
   const caller = { onAppended: (_row: number, error: number) => onAppended(error) }

@@ -25,7 +25,8 @@ test.each([
   [[], /the source ends at offset 2, before this log's 4/],
 ])('a source that has lost records, and then got %j, stops the partition', async (later, reason) => {
   const { east, west } = await mirrored()
-  const [{ directory }, backup] = [east.broker, `${east.broker.directory}.backup`]
+  const { directory } = east.broker
+  const backup = `${east.broker.directory}.backup`
   await east.broker.stop()
   cpSync(directory, backup, { recursive: true })
   await (await east.start()).write('orders', ['c'], ['d'])

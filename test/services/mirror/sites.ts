@@ -86,7 +86,8 @@ export class Site {
 
   /** Resolves to the offset and the CRC of every batch. */
   async batches(topic: string): Promise<string[]> {
-    const [found, [start, end]] = [[] as string[], await this.range(topic)]
+    const found = [] as string[]
+    const [start, end] = await this.range(topic)
     for (let offset = start!; offset < end!; ) {
       const { bytes, errorCode } = await fetch(this.client, topic, 0, offset, { maxWaitMs: 100 })
       expect(errorCode).toBe(0)

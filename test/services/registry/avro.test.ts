@@ -55,7 +55,8 @@ test('records of another library are decoded, and encoded back', () => {
     if (text.includes('"items":"a.')) continue
     // It also refuses a union's default that is not of the first branch.
     const json = JSON.parse(text, (key, value) => (key === 'default' ? undefined : value))
-    const [type, schema] = [avsc.Type.forSchema(json, { wrapUnions: true }), parse('AVRO', text)]
+    const type = avsc.Type.forSchema(json, { wrapUnions: true })
+    const schema = parse('AVRO', text)
     const value = type.random()
     expect(type.fromBuffer(Buffer.from(schema.encode(schema.decode(type.toBuffer(value))))), `seed ${seed}`).toEqual(
       type.fromBuffer(type.toBuffer(value)),

@@ -43,7 +43,8 @@ export function pairOf(type: SchemaType, seed: number): [reader: string, writer:
     JSON: (c: Choices) => JSON.stringify(json(c, 3, false)),
     PROTOBUF: proto,
   }[type]
-  const [writer, noise] = [make(new Choices(seed, null)), new Random(seed + 1e6)]
+  const writer = make(new Choices(seed, null))
+  const noise = new Random(seed + 1e6)
   for (;;) {
     const reader = make(new Choices(seed, noise))
     if (reader !== writer) return [reader, writer]
@@ -111,10 +112,8 @@ export function jsonValue(random: Random, depth = 2): unknown {
 
 function json(c: Choices, depth: number, isNested: boolean): unknown {
   if (c.chance(9)) return isNested && c.chance(2) ? { $ref: '#' } : c.chance(2)
-  const [inner, same] = [
-    (d: Choices) => json(d.fork(), depth - 1, true),
-    (d: Choices) => json(d.fork(), depth - 1, isNested),
-  ]
+  const inner = (d: Choices) => json(d.fork(), depth - 1, true)
+  const same = (d: Choices) => json(d.fork(), depth - 1, isNested)
   const types = ['null', 'boolean', 'integer', 'number', 'string', 'array', 'object']
   const limits =
     'minimum maximum exclusiveMinimum exclusiveMaximum minLength maxLength minItems maxItems minProperties maxProperties'
@@ -151,7 +150,8 @@ function proto(c: Choices): string {
     )
   const message = (name: string, d: Choices) => {
     const fields = d.some(5, (e, i) => {
-      const [label, type] = [e.oneOf(['', '', 'optional', 'repeated', 'map', 'one', 'one', 'two']), e.oneOf(types)]
+      const label = e.oneOf(['', '', 'optional', 'repeated', 'map', 'one', 'one', 'two'])
+      const type = e.oneOf(types)
       return {
         label,
         text: `${label === 'map' ? `map<string, ${type}>` : `${label.length > 3 ? label : ''} ${type}`} ${e.oneOf(['f', 'g'])}${i} = ${i + 1};`,

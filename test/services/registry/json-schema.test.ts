@@ -83,7 +83,8 @@ function withOverlaps(_: string, value: { oneOf?: unknown; allOf?: unknown[] } |
 test.runIf(isFullTier)('generated data of an accepted writer is valid for its reader, by another validator', () => {
   const random = new Random(1)
   const values = Array.from({ length: 400 }, () => jsonValue(random))
-  let [accepted, read] = [0, 0]
+  let accepted = 0
+  let read = 0
   for (let seed = 1; seed <= SEEDS; seed++) {
     const pair = pairOf('JSON', seed)
     expect(rulesOf('JSON', pair[0], pair[0]), `seed ${seed}`).toBe('')
@@ -126,7 +127,8 @@ test("generated patterns match what JavaScript's own engine matches", () => {
       return `(?${random.oneOf(['=', '!', '<=', '<!'])}${patternOf(depth - 1)})`
     })
   for (let i = 0; i < 5 * SEEDS; i++) {
-    const [pattern, text] = [patternOf(2), some(6, () => random.oneOf([...'aab é(\n']))]
+    const pattern = patternOf(2)
+    const text = some(6, () => random.oneOf([...'aab é(\n']))
     expect(matches(pattern, text), `${pattern} on ${text}`).toBe(new RegExp(pattern, 'u').test(text))
   }
   expect([matches('^.$', '🫖'), matches('^\\_[\\w-.]{1,99999}{$', '_a-b{')]).toEqual([true, true])

@@ -188,7 +188,8 @@ function seen(read: ReflectMessage, written: ReflectMessage): number[] {
 test.runIf(isFullTier)(
   'generated data of an accepted writer is read by its reader, with every field that both know',
   () => {
-    let [accepted, fields] = [0, 0]
+    let accepted = 0
+    let fields = 0
     for (let seed = 1; seed <= SEEDS; seed++) {
       const pair = pairOf('PROTOBUF', seed)
       if (rulesOf('PROTOBUF', ...pair) !== '') continue

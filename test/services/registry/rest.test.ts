@@ -130,7 +130,8 @@ test('a soft delete keeps ids and version numbers, and a hard one only the highe
 })
 
 test('a reference is pinned, protects its target, and may be written out in a lookup', async () => {
-  const [money, using] = [record([], 'Money'), (type: unknown) => record([{ name: 'price', type }])]
+  const money = record([], 'Money')
+  const using = (type: unknown) => record([{ name: 'price', type }])
   await rest.register('money', money)
   const { id, guid, references } = await rest.register('priced', using('Money'), {
     references: [{ name: 'Money', subject: 'money', version: -1 }],

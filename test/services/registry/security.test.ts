@@ -13,7 +13,9 @@ import { startTokenIssuer } from '../../kit/token-issuer.ts'
 import { basic, millracePackage, numbered, Rest } from './rest.ts'
 
 const TOKEN = 'the-token-of-this-node'
-const [authority, issuer, httpPort] = [new TestAuthority(), await startTokenIssuer('secret'), await freePort()]
+const authority = new TestAuthority()
+const issuer = await startTokenIssuer('secret')
+const httpPort = await freePort()
 const ca = authority.issuer.cert
 const broker = await millracePackage.Broker.start({
   memory: true,
@@ -32,16 +34,16 @@ const broker = await millracePackage.Broker.start({
   },
 })
 const as = (headers: Record<string, string>) => new Rest(broker.schemaRegistryUrl, { ca, headers })
-const [node, alice, bob] = [as(bearer(TOKEN)), as(basic('alice', PASSWORDS.alice)), as(basic('bob', PASSWORDS.bob))]
+const node = as(bearer(TOKEN))
+const alice = as(basic('alice', PASSWORDS.alice))
+const bob = as(basic('bob', PASSWORDS.bob))
 const admin = await Client.connectTls(broker.port, { ca })
 await logIn(admin, { mechanism: 'PLAIN', username: 'admin', password: PASSWORDS.admin })
 const onOrders = (user: string, operation: number, more = {}) =>
   aclOf(user, operation, ResourceType.Topic, 'orders', more)
 await createAcls(admin, [onOrders('alice', Operation.Write), onOrders('bob', Operation.Read)])
-const [secret, order] = [
-  await node.register('salaries-value', numbered(1)),
-  await alice.register('orders-value', numbered(2)),
-]
+const secret = await node.register('salaries-value', numbered(1))
+const order = await alice.register('orders-value', numbered(2))
 
 afterAll(async () => {
   admin.close()

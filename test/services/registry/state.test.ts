@@ -13,7 +13,8 @@ const schemaOf = (subject: string, version: number, id: number, schema: string) 
   stored({ subject, version, magic: 1, keytype: 'SCHEMA' }, { subject, version, id, schema, deleted: false })
 
 function replay(records: readonly StoredRecord[] = []) {
-  const [state, log] = [new State(), [...records]]
+  const state = new State()
+  const log = [...records]
   const skipped = log.filter((each) => !state.apply(each))
   const subjects = new Subjects(state, 'BACKWARD')
   const commit = <Result>({ records, result }: Decision<Result>) => {
@@ -81,7 +82,8 @@ test('any compaction leaves the same state, also of keys in another spelling, an
     const { state, log, commit, register, outline } = replay([schemaOf('a', 1, 7, numbered(0))])
     const given = new Map([[7, numbered(0)]])
     for (let step = 0; step < 60; step++) {
-      const [subject, action] = [random.oneOf(['a', ':.team:a']), random.below(7)]
+      const subject = random.oneOf(['a', ':.team:a'])
+      const action = random.below(7)
       try {
         if (action === 0) commit(deleteSubject(state, subject, random.chance(2)))
         else if (action === 1) commit(setConfig(state, subject, { compatibility: 'FULL' }))

@@ -82,15 +82,13 @@ test('importers share a loaded file', () => {
 test('the weight of a schema and the limit on its references do not depend on what is cached', () => {
   const state = new State()
   const chain = times(202, (i) => ({
-    ...{
-      subject: 's',
-      version: i + 1,
-      id: i + 1,
-      guid: '',
-      deleted: false,
-      schemaType: 'AVRO' as const,
-      schema: '"int"',
-    },
+    subject: 's',
+    version: i + 1,
+    id: i + 1,
+    guid: '',
+    deleted: false,
+    schemaType: 'AVRO' as const,
+    schema: '"int"',
     references: times(i && 1, () => ({ name: 'n', subject: 's', version: i })),
   }))
   for (const each of chain) state.apply(schemaRecord(each))

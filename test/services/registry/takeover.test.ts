@@ -79,7 +79,8 @@ test.each([
 })
 
 test('a serializer gets an id whose text and descriptor have its positions', async () => {
-  const [schema, path] = [proto(`${ENTRY} message A {} message B {}`), 'POST /subjects/carts']
+  const schema = proto(`${ENTRY} message A {} message B {}`)
+  const path = 'POST /subjects/carts'
   const original = await inherit('carts', proto(`${MAP} message A {} message B {}`), PROTOBUF)
   expect(await positionsOf(original)).toEqual(['A,B', 'A,B,TagsEntry'])
   expect((await rest.call(path, { schema, ...PROTOBUF })).message).toContain('version 1 writes a map otherwise')

@@ -10,12 +10,14 @@ import { millracePackage, numbered, Rest } from './rest.ts'
 const { Broker } = millracePackage
 const configs = { 'confluent.value.schema.validation': 'TRUE' }
 const broker = await Broker.start({ memory: true, shards: 2, schemaRegistry: true })
-const [rest, client] = [new Rest(broker.schemaRegistryUrl), await connect(broker)]
+const rest = new Rest(broker.schemaRegistryUrl)
+const client = await connect(broker)
 await createTopics(client, [
   { name: 'orders', partitions: 40, configs },
   { name: 'keyed', configs: { 'confluent.key.schema.validation': 'true', 'compression.type': 'gzip' } },
 ])
-const [own, foreign] = [await rest.register('orders-value', numbered(1)), await rest.register('keyed-key', numbered(2))]
+const own = await rest.register('orders-value', numbered(1))
+const foreign = await rest.register('keyed-key', numbered(2))
 const framed = (id: number) => withSchemaId(id, Buffer.from('not parsed'))
 const REFUSAL = /no schema id that is registered.*INVALID_RECORD/
 afterAll(() => broker.close())

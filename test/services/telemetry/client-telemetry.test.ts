@@ -11,8 +11,11 @@ import { Random } from '../../kit/random.ts'
 
 const ID = 'instanceAAAAAAAAAAAAAA'
 const PEER = {
-  ...{ client_id: 'till-1', client_software_name: 'librdkafka', client_software_version: '2.15' },
-  ...{ client_source_address: '10.0.0.1', client_source_port: '4711' },
+  client_id: 'till-1',
+  client_software_name: 'librdkafka',
+  client_software_version: '2.15',
+  client_source_address: '10.0.0.1',
+  client_source_port: '4711',
 }
 
 const varint = (value: number): number[] => (value < 128 ? [value] : [(value % 128) | 128, ...varint(value >>> 7)])

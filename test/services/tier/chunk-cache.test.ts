@@ -12,13 +12,17 @@ import { scratch } from './node.ts'
 const BATCH = batchOf(['a record'])
 
 function open() {
-  const [directory, holds] = [scratch(), new DescriptorHolds(createDescriptorHoldsMemory(1, 1))]
+  const directory = scratch()
+  const holds = new DescriptorHolds(createDescriptorHoldsMemory(1, 1))
   const world = { nowMs: 1, waits: 0, downloads: '' }
   const sleep = (ms: number) => realClock.sleep(ms).then(() => void world.waits++)
   const env = { disk: realDisk, random: realRandom, clock: { ...realClock, sleep, nowMs: () => world.nowMs } }
   const cache = new ChunkCache(env, directory, holds, 4 * BATCH.length, 0)
   const chunk = (key: string) => ({
-    ...{ key, length: BATCH.length, endOffset: 1, position: 0 },
+    key,
+    length: BATCH.length,
+    endOffset: 1,
+    position: 0,
     openLocal: () => undefined,
     scan: () => Promise.reject(new Error('the store is not local')),
     async download() {

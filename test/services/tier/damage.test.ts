@@ -23,7 +23,9 @@ test.each(['directory', 'bucket'])(
   '%s: damaged objects are uploaded again before their segments are evicted',
   async (kind) => {
     const node = await startUploaded(kind === 'bucket' ? (await bucket()).settings : {})
-    const [store, logs, indexes] = [storeOf(node.settings), await node.keys('.log'), await node.keys('.index')]
+    const store = storeOf(node.settings)
+    const logs = await node.keys('.log')
+    const indexes = await node.keys('.index')
     const { bytes } = (await store.get(logs[3]!))!
     await store.remove(logs[0]!)
     await store.remove(indexes[2]!)

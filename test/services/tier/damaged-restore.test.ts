@@ -49,11 +49,13 @@ test('a restore from a damaged store deletes no object, and names each gap', {
   timeout: 180_000 + SEEDS * 10_000,
 }, async () => {
   const history = await writeHistory()
-  const [objects, manifest] = [history.keys.slice(0, -1), history.keys.at(-1)!]
+  const objects = history.keys.slice(0, -1)
+  const manifest = history.keys.at(-1)!
   const baseOf = (key: string) => Number(/\/(\d{20})-/.exec(key)![1])
   const outcomes = new Set<boolean>()
   for (const seed of numbers(1, SEEDS + 1)) {
-    const [random, directory] = [new Random(seed), scratch()]
+    const random = new Random(seed)
+    const directory = scratch()
     cpSync(history.directory, directory, { recursive: true })
     if (seed % 4 === 1) writeFileSync(`${directory}/${manifest}`, random.oneOf(history.manifests.slice(0, -1)))
     else if (seed % 4 > 1) damage(`${directory}/${manifest}`, random)
@@ -65,7 +67,8 @@ test('a restore from a damaged store deletes no object, and names each gap', {
     const before = contents()
 
     const node = await start({ ...QUICK, 'millrace.tier.url': `file://${directory}` }, null)
-    const [verified, refusal] = [await node.offline('tier verify'), await node.restore('--all --force')]
+    const verified = await node.offline('tier verify')
+    const refusal = await node.restore('--all --force')
     const gaps = Array.from(refusal.matchAll(/offsets (\d+) to (\d+) are lost/g), ([, from, to]) =>
       numbers(Number(from), Number(to) + 1),
     ).flat()

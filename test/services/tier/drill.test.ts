@@ -21,16 +21,17 @@ const schemaOf = (name: string, field: string) =>
 test('after the loss of all disks the same users log in, groups resume, and records decode as before', {
   timeout: 400_000,
 }, async () => {
-  const [authority, terminal, directory, ports] = [
-    new TestAuthority(),
-    new Terminal(scratch()),
-    scratch(),
-    await freePorts(3),
-  ]
+  const authority = new TestAuthority()
+  const terminal = new Terminal(scratch())
+  const directory = scratch()
+  const ports = await freePorts(3)
   const store = { 'millrace.tier.url': `file://${directory}` }
   const cluster = new Cluster(scratch(), {
     settings: {
-      ...{ ...store, ...AUTHORIZER_SETTINGS, ...authority.storeSettings('node'), ...saslSettings('PLAINTEXT') },
+      ...store,
+      ...AUTHORIZER_SETTINGS,
+      ...authority.storeSettings('node'),
+      ...saslSettings('PLAINTEXT'),
       'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SSL',
       'listener.name.controller.ssl.client.auth': 'required',
       'inter.broker.listener.name': 'PLAINTEXT',
@@ -75,7 +76,8 @@ test('after the loss of all disks the same users log in, groups resume, and reco
       if (exit !== 'exit 0') throw new Error(`${line}: ${lines.join('\n')}`)
       return lines.filter((each) => !each.startsWith('! '))
     }
-  const [admin, carol] = [as('admin'), as('carol')]
+  const admin = as('admin')
+  const carol = as('carol')
   const described = () =>
     Promise.all(
       [

@@ -19,7 +19,8 @@ export function scratch(): string {
 
 /** Resolves when the store has a state that was read after this call, and a heartbeat. */
 export async function untilSaved(settings: NodeSettings): Promise<void> {
-  const [store, sinceMs] = [storeOf(settings), Date.now()]
+  const store = storeOf(settings)
+  const sinceMs = Date.now()
   await until(
     async () => (await new SavedStates(store).list()).states.some(({ savedAtMs }) => savedAtMs > sinceMs),
     60_000,
@@ -43,7 +44,10 @@ export async function start(given: NodeSettings = {}, configs: Record<string, st
     .map((each) => `-o ${each}`)
     .join(' ')
   const node = {
-    ...{ broker, directory, settings, client: await broker.connect() },
+    broker,
+    directory,
+    settings,
+    client: await broker.connect(),
     runs: async () => (await keysIn(storeOf(settings))).filter((key) => key.endsWith('.log')).length,
     command: async (line: string) => (await millrace(`${line} --bootstrap 127.0.0.1:${broker.port}`)).join('\n'),
     restore: (flags: string) => node.command(`tier restore ${flags} ${store}`),

@@ -304,10 +304,8 @@ test('with uploads disabled the tier stays readable, and they go on where they e
 })
 
 test('a partition that moves between shards all the time is uploaded, evicted and read', async () => {
-  const [directory, script] = [
-    scratch(),
-    fileURLToPath(new URL('../../scenarios/restless-broker.mjs', import.meta.url)),
-  ]
+  const directory = scratch()
+  const script = fileURLToPath(new URL('../../scenarios/restless-broker.mjs', import.meta.url))
   const settings = Object.entries({
     ...OFTEN,
     'millrace.tier.url': `file://${scratch()}`,

@@ -36,13 +36,19 @@ function logOf({
   [key: string]: unknown
 } = {}) {
   return {
-    ...{ segments: segmentsOf(5), localStartOffset: 0, lastStableOffset: 50, endOffset: 50 },
+    segments: segmentsOf(5),
+    localStartOffset: 0,
+    lastStableOffset: 50,
+    endOffset: 50,
     tier: { runs, endOffset: 30 },
     damage: null,
     readableUpTo: PartitionLog.prototype.readableUpTo,
     config: {
-      ...{ cleanupPolicy: { compact: true }, minCleanableDirtyRatio: 0.5 },
-      ...{ minCompactionLagMs: 0, maxCompactionLagMs: 1e9, ...config },
+      cleanupPolicy: { compact: true },
+      minCleanableDirtyRatio: 0.5,
+      minCompactionLagMs: 0,
+      maxCompactionLagMs: 1e9,
+      ...config,
       tiering: { copies: true, localRetentionMs: 1e9, localRetentionBytes: 1e9, ...tiering },
     },
     ...state,

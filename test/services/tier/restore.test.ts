@@ -13,7 +13,8 @@ import { scratch, start, startFilled } from './node.ts'
 
 /** The backup has 150 records, and the tier 400. */
 async function restoreBackup(changed: NodeSettings = {}) {
-  const [node, backup] = [await start(), scratch()]
+  const node = await start()
+  const backup = scratch()
   const copy = async (from: string, to: string, given: NodeSettings) => {
     await node.broker.stop()
     rmSync(to, { recursive: true })
@@ -116,7 +117,8 @@ test('a cluster leaves the folders of unknown topics alone, and two with one nam
 })
 
 test("a restore refuses a store that is not the broker's", async () => {
-  const [live, drill] = [await startFilled(), await start({}, null)]
+  const live = await startFilled()
+  const drill = await start({}, null)
   expect(await drill.command(`tier restore --all --force -o millrace.tier.url=file://${live.directory}`)).toMatch(
     /^exit 1.*broker 1 does not use file:/s,
   )

@@ -21,7 +21,8 @@ async function withRegistry(settings = {}, configs: Record<string, string> | nul
   const node = await start({ ...settings, 'millrace.schema.registry.listener': address }, configs)
   const register = (subject: string, type: string) =>
     retry(async () => {
-      const [headers, body] = [{ 'content-type': 'application/json' }, JSON.stringify({ schema: `"${type}"` })]
+      const headers = { 'content-type': 'application/json' }
+      const body = JSON.stringify({ schema: `"${type}"` })
       const response = await fetch(`http://${address}/subjects/${subject}/versions`, { method: 'POST', headers, body })
       expect(response.status).toBe(200)
       return ((await response.json()) as { id: number }).id
@@ -30,7 +31,9 @@ async function withRegistry(settings = {}, configs: Record<string, string> | nul
 }
 
 slow('schemas keep their ids, later ids are skipped, and a registry with other schemas is refused', async () => {
-  const [old, fresh, used] = [await withRegistry(NO_STORE), await withRegistry(NO_STORE), await withRegistry(NO_STORE)]
+  const old = await withRegistry(NO_STORE)
+  const fresh = await withRegistry(NO_STORE)
+  const used = await withRegistry(NO_STORE)
   const file = `${scratch()}/state.json`
   expect([await old.register('a', 'long'), await old.register('b', 'string')]).toEqual([1, 2])
   expect(await old.command(`state export ${file}`)).toMatch(/^exit 0.*schemas: 2/s)
@@ -43,7 +46,8 @@ slow('schemas keep their ids, later ids are skipped, and a registry with other s
 
 test('an import says what it leaves out, and changes no default under topics that exist', async () => {
   const old = await start({ ...NO_STORE, ...AUTHORIZER_SETTINGS, 'super.users': 'User:ANONYMOUS' }, null)
-  const [node, file] = [await start(NO_STORE, null), `${scratch()}/state.json`]
+  const node = await start(NO_STORE, null)
+  const file = `${scratch()}/state.json`
   await setScramPassword(old.client, 'carol', 'her password')
   for (const line of [
     'topic create brief',
@@ -75,7 +79,9 @@ slow('dead letters keep the rights of the user who directed them, and do not get
     'offsets.topic.num.partitions': 1,
     'share.coordinator.state.topic.num.partitions': 1,
   }
-  const [old, node, file] = [await start(settings, null), await start(settings, null), `${scratch()}/state.json`]
+  const old = await start(settings, null)
+  const node = await start(settings, null)
+  const file = `${scratch()}/state.json`
   const config = 'errors.deadletterqueue.topic.name'
   for (const line of [
     'topic create events',

@@ -10,7 +10,8 @@ import { probeConditions } from '../../../src/services/tier/stores/probe.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { hasMinio, keysIn, type Minio, SECRET, startMinio, storeOf } from '../../kit/object-store.ts'
 
-const [directory, files] = [temporaryDirectory('minio'), temporaryDirectory('store')]
+const directory = temporaryDirectory('minio')
+const files = temporaryDirectory('store')
 let minio: Minio
 beforeAll(async () => {
   if (hasMinio) minio = await startMinio(directory)
@@ -94,7 +95,8 @@ test.runIf(hasMinio)("without keys, AWS's credential chain finds a profile", asy
 })
 
 test('a PUT does without its checksum after 501, has lost after 409, and names a full bucket', async () => {
-  const [statuses, seen] = [[501, 200, 409, 507], [] as IncomingHttpHeaders[]]
+  const statuses = [501, 200, 409, 507]
+  const seen = [] as IncomingHttpHeaders[]
   const server = createServer(({ headers }, response) => {
     seen.push(headers)
     response.writeHead(statuses.shift()!, { etag: 'tag' }).end('<Code>StorageFull</Code>')

@@ -23,7 +23,8 @@ const CONTROL_THREAD = `
   })`
 
 test('cache misses are served while the control thread is blocked', async () => {
-  const [[httpPort], gate] = [await freePorts(1), new Int32Array(new SharedArrayBuffer(4))]
+  const [httpPort] = await freePorts(1)
+  const gate = new Int32Array(new SharedArrayBuffer(4))
   const settings = {
     'remote.log.manager.task.interval.ms': 50,
     'millrace.http.listener': `127.0.0.1:${httpPort}`,

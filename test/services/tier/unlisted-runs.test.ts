@@ -40,7 +40,9 @@ function partition() {
     return run.finish({ baseOffset, endOffset, writtenMs: 1 }, { aborted: [], producers: [] })
   }
   return {
-    ...{ object, writer, upload },
+    object,
+    writer,
+    upload,
     list: async (...runs: Awaited<ReturnType<typeof upload>>[]) => object.write(null, extended(empty, runs, [[0, 0]])),
     append: (baseOffset: number, endOffset: number) =>
       writer.append(leader(100), [{ baseOffset, endOffset }], (_, name) => upload(baseOffset, endOffset, 5, 0, name)),

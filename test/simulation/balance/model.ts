@@ -15,7 +15,8 @@ import { ClusterPlay } from '../../cluster/controller/cluster-play.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
 import { Random } from '../../kit/random.ts'
 
-export const [MINUTE, GB] = [60_000, 1e9]
+export const MINUTE = 60_000
+export const GB = 1e9
 const DELETION_MS = MINUTE
 const FEATURES = registeredFeatures.map(({ name, minVersion, maxVersion }) => ({
   name,
@@ -317,7 +318,11 @@ export class ClusterModel {
       copies: this.partitions
         .filter(({ state }) => state.addingReplicas.includes(brokerId))
         .map(({ topicId, partition, copies }) => ({ topicId, partition, copiedBytes: copies.get(brokerId) ?? 0 })),
-      ...{ fromOffset: broker.reportedOffset, toOffset: committed.offset, sizeBytes: 0, inRate: 0, outRate: 0 },
+      fromOffset: broker.reportedOffset,
+      toOffset: committed.offset,
+      sizeBytes: 0,
+      inRate: 0,
+      outRate: 0,
       disks: [
         {
           id: uuid(5000 + brokerId),

@@ -47,7 +47,8 @@ export class World {
 
   #addTopic(): void {
     const random = this.#random
-    const [factor, rate] = [random.oneOf([1, 2, 3, 3]), random.oneOf([0, 1e5, 2e6])]
+    const factor = random.oneOf([1, 2, 3, 3])
+    const rate = random.oneOf([0, 1e5, 2e6])
     const skewed = () => [1, 2, 3].slice(0, factor)
     this.#model.addTopic(1 + random.below(12), random.chance(2) ? skewed : null, () => {
       const inRate = rate / (1 + random.below(8)) ** 2
@@ -56,7 +57,8 @@ export class World {
   }
 
   #disturb(): void {
-    const [model, random] = [this.#model, this.#random]
+    const model = this.#model
+    const random = this.#random
     const id = 1 + random.below(model.brokers.size)
     const broker = model.brokers.get(id)!
     random.oneOf([

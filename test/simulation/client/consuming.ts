@@ -10,7 +10,7 @@ export function consume(random: Random) {
   const log: { bytes: Uint8Array; base: number; next: number; epoch: number }[] = []
   const records: { offset: number; lane: string }[] = []
   for (
-    let [base, epoch] = [0, 0];
+    let base = 0, epoch = 0;
     log.length < 20;
     base = log.at(-1)!.next + random.below(2), epoch += Number(random.chance(5))
   ) {
@@ -29,7 +29,7 @@ export function consume(random: Random) {
     )
     const running: Task<Item>[] = []
     const left = records.filter(({ offset }) => offset >= committed)
-    for (let [position, step] = [committed, 0]; left.length > 0 && (counts.crashes > 3 || !random.chance(60)); step++) {
+    for (let position = committed, step = 0; left.length > 0 && (counts.crashes > 3 || !random.chance(60)); step++) {
       ok(step < 10_000, 'a record is never handled')
       const fetched = log.filter(({ next }) => next > position).slice(0, random.chance(4) ? 1 + random.below(3) : 0)
       if (fetched.length > 0)

@@ -23,8 +23,13 @@ export function produce(random: Random) {
   const results = new Map<number, number | 'unknown' | 'absent'>()
   let log: { stamp: Stamp | null; ids: number[]; offset: number }[] = []
   let producers = new ProducerState()
-  const [connection, late]: [Request[], Request[]] = [[], []]
-  let [nowMs, nextId, epoch, end, committed] = [0, 0, 0, 0, 0]
+  const connection: Request[] = []
+  const late: Request[] = []
+  let nowMs = 0
+  let nextId = 0
+  let epoch = 0
+  let end = 0
+  let committed = 0
 
   const batchOf = (ids: number[], expectedOffset = -1): Batch => {
     return {

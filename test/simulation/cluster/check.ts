@@ -62,7 +62,8 @@ function requireSameBytes(replicas: readonly Replica[]): void {
       const other = batches[at]
       if (other !== undefined && Buffer.compare(other.bytes, bytes) === 0) continue
       const { topic, partition } = replicas[0]!.log.identity
-      const [one, another] = [replicas[0]!.broker, replicas[i + 1]!.broker]
+      const one = replicas[0]!.broker
+      const another = replicas[i + 1]!.broker
       throw new Error(`${topic}-${partition}: brokers ${one} and ${another} differ at ${baseOffset}`)
     }
     if (batches.length !== first!.length) throw new Error(`broker ${replicas[i + 1]!.broker} has more than the others`)

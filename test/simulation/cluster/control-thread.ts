@@ -31,7 +31,8 @@ const TIMES = {
 
 export const directoryIdOf = (id: number) => uuid(5000 + id)
 const voters: readonly Voter[] = BROKERS.map((id) => ({
-  ...{ id, directoryId: directoryIdOf(id) },
+  id,
+  directoryId: directoryIdOf(id),
   endpoints: [{ name: CLUSTER.listenerName, host: 'simulated', port: id }],
 }))
 

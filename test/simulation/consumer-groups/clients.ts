@@ -75,7 +75,11 @@ export class NewClient extends Client {
       .map((each) => each.split(' '))
       .map(([topicId, partition]) => ({ topicId, partitions: [Number(partition)] }))
     const body = {
-      ...{ groupId: 'g', memberId: this.name, instanceId: this.instanceId, rackId: null, serverAssignor: null },
+      groupId: 'g',
+      memberId: this.name,
+      instanceId: this.instanceId,
+      rackId: null,
+      serverAssignor: null,
       memberEpoch: this.isLeaving ? (this.instanceId === null ? -1 : -2) : this.epoch,
       rebalanceTimeoutMs: isFull ? REBALANCE_TIMEOUT_MS : -1,
       ...(isFull || now.subscription !== this.#sent.subscription

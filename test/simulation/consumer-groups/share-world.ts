@@ -75,7 +75,8 @@ export class ShareWorld {
   }
 
   #disturb(): void {
-    const [random, bench] = [this.#random, this.#bench]
+    const random = this.#random
+    const bench = this.#bench
     const worker: Worker | undefined = random.oneOf([...this.#workers])
     const topics = random.oneOf([TOPICS, ['orders'], ['refunds']])
     const topicName = topics[0]!
@@ -125,7 +126,8 @@ export class ShareWorld {
   }
 
   #step(): void {
-    const [random, bench] = [this.#random, this.#bench]
+    const random = this.#random
+    const bench = this.#bench
     const fails = (oneIn: number) => this.#hasFaults && random.chance(oneIn)
     this.#forgiveDeletions()
     for (const worker of this.#workers) {

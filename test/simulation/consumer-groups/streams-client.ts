@@ -27,7 +27,10 @@ export class StreamsClient extends Client {
       }),
     )
     const body = {
-      ...{ ...STREAMS_UNCHANGED, groupId: 'g', memberId: this.name, memberEpoch: this.isLeaving ? -1 : this.#epoch },
+      ...STREAMS_UNCHANGED,
+      groupId: 'g',
+      memberId: this.name,
+      memberEpoch: this.isLeaving ? -1 : this.#epoch,
       ...(this.#mustReport && { activeTasks: listOf(this.owned), standbyTasks: listOf(this.standby), warmupTasks: [] }),
       ...(this.#epoch === 0 && !this.isLeaving && joining({ epoch: 0, subtopologies }, this.processId)),
     }

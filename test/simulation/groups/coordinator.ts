@@ -150,7 +150,9 @@ export class Coordinator {
       append: (ticket: number, records: readonly CoordinatorRecord[]): void => {
         this.#appends.push({ ticket, records })
       },
-      ...{ appendMarker: unexpected, initializeShareState: unexpected, deleteShareState: unexpected },
+      appendMarker: unexpected,
+      initializeShareState: unexpected,
+      deleteShareState: unexpected,
     }
   }
 

@@ -13,16 +13,14 @@ import { type Bug, World } from './world.ts'
 const play = (seed: number, climate?: unknown, bug?: Bug) => new World(seed, climate, bug).run()
 
 testHistories("a mirror has its source's batches or says why not, and becomes writable cleanly", 200, play, {
-  ...{
-    appended: 10_000,
-    restarts: 200,
-    elections: 5000,
-    stops: 50,
-    stale: 200,
-    promotions: 200,
-    failovers: 200,
-    aborted: 200,
-  },
+  appended: 10_000,
+  restarts: 200,
+  elections: 5000,
+  stops: 50,
+  stale: 200,
+  promotions: 200,
+  failovers: 200,
+  aborted: 200,
 })
 
 const canary = (breaks: RegExp, ...patch: Parameters<typeof around>) => ({ breaks, install: () => around(...patch) })

@@ -58,7 +58,8 @@ export class SourceLog {
 
   /** Producers 2 and 3 are transactional, and the odd ones are in their second epoch. */
   produce(): void {
-    const [producerId, id] = [this.#random.oneOf(PRODUCERS), ++this.#lastId]
+    const producerId = this.#random.oneOf(PRODUCERS)
+    const id = ++this.#lastId
     const options = {
       baseOffset: this.end,
       producerId,

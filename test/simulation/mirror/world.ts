@@ -81,7 +81,8 @@ export class World {
   }
 
   #history(): void {
-    const [random, source] = [this.#random, this.#source]
+    const random = this.#random
+    const source = this.#source
     for (let i = random.below(60); i > 0; i--) this.#stepSource(false)
     const fromMs = !this.#isUnclean && random.chance(4) ? random.below(40) : -1
     this.#submit(
@@ -126,7 +127,8 @@ export class World {
   }
 
   #stepSource(isMirrored: boolean): void {
-    const [source, event] = [this.#source, this.#random.below(20)]
+    const source = this.#source
+    const event = this.#random.below(20)
     if (event < 8) source.produce()
     else if (event < 11) source.endTransaction(2 + this.#random.below(2))
     else if (event < 17) source.highWatermark = source.end
@@ -138,7 +140,8 @@ export class World {
   }
 
   #stepMirror(): void {
-    const [random, event] = [this.#random, this.#random.below(24)]
+    const random = this.#random
+    const event = this.#random.below(24)
     this.#nowMs += 10
     if (event < 9) this.#work()
     else if (event < 14) this.#replicate(random.oneOf(this.#replicas))
@@ -188,7 +191,10 @@ export class World {
   }
 
   #work(): void {
-    const [leader, copy, source, { state }] = [this.#leader, this.#copy, this.#source, this.#known]
+    const leader = this.#leader
+    const copy = this.#copy
+    const source = this.#source
+    const { state } = this.#known
     if (state.phase === 'aborting' && this.#bug !== 'writes no markers') {
       for (const { producerId } of this.#openIn(leader))
         leader.append({
@@ -215,7 +221,10 @@ export class World {
   }
 
   #fetch(): void {
-    const [leader, copy, source, { endOffset }] = [this.#leader, this.#copy, this.#source, this.#leader]
+    const leader = this.#leader
+    const copy = this.#copy
+    const source = this.#source
+    const { endOffset } = this.#leader
     const fetched = source.fetch(copy.fetchOffset)
     if (fetched === null) return void copy.onOutOfRange()
     const step = copy.onFetched(fetched, this.#nowMs)
@@ -263,31 +272,25 @@ export class World {
   }
 
   #reportOfLeader(): PartitionReport {
-    const [{ logStartOffset: startOffset, highWatermark, endOffset }, copy, { state, leaderEpoch }] = [
-      this.#leader,
-      this.#copy,
-      this.#known,
-    ]
+    const { logStartOffset: startOffset, highWatermark, endOffset } = this.#leader
+    const copy = this.#copy
+    const { state, leaderEpoch } = this.#known
     const open = state.phase === 'mirroring' ? [] : this.#openIn(this.#leader)
     const areLevel =
       this.#bug === 'ignores followers' || this.#replicas.every(({ fetchedOffset }) => fetchedOffset === endOffset)
     const isDone = state.phase !== 'aborting' || open.length === 0 || this.#bug === 'writes no markers'
     return {
-      ...{
-        topicId: uuid(1),
-        partition: 0,
-        version: state.version,
-        leaderEpoch,
-        startOffset,
-        highWatermark,
-        open,
-        problem: null,
-      },
-      ...{
-        ...copy.lag(this.#nowMs),
-        isVerified: copy.isVerified,
-        isSettled: isDone && areLevel && highWatermark === endOffset,
-      },
+      topicId: uuid(1),
+      partition: 0,
+      version: state.version,
+      leaderEpoch,
+      startOffset,
+      highWatermark,
+      open,
+      problem: null,
+      ...copy.lag(this.#nowMs),
+      isVerified: copy.isVerified,
+      isSettled: isDone && areLevel && highWatermark === endOffset,
       findings: [copy.loss, copy.stop].flatMap((text, i) => (text ? { partition: 0, isStop: i === 1, text } : [])),
     }
   }

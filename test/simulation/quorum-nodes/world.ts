@@ -76,7 +76,8 @@ export class World {
     const count = this.oneOf([1, 3, 3, 3, 5])
     const others = this.oneOf([0, 0, 1])
     const all = Array.from({ length: count + others }, (_, i) => ({
-      ...{ id: i + 1, directoryId: uuid(i + 1) },
+      id: i + 1,
+      directoryId: uuid(i + 1),
       endpoints: [{ name: 'CONTROLLER', host: 'simulated', port: i + 1 }],
     }))
     this.voters = all.slice(0, count)

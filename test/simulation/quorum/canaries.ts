@@ -27,7 +27,11 @@ const FRAGILE: Partial<Climate> = { voterCount: 3, observerCount: 0, fragility: 
 /** The same for a while, with logs that come to followers bit by bit. */
 const UNLUCKY: Partial<Climate> = {
   ...FRAGILE,
-  ...{ fragility: 0.3, diskMsMax: 10, batchesAtOnce: 1, calmMsMax: 3000, chaosMs: 30_000 },
+  fragility: 0.3,
+  diskMsMax: 10,
+  batchesAtOnce: 1,
+  calmMsMax: 3000,
+  chaosMs: 30_000,
   disturbances: ['power-cut', 'divide', 'pause'],
 }
 const CHANGING: Partial<Climate> = {
@@ -293,8 +297,15 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
     breaks: /one node leads in the end/,
     seed: 169,
     climate: {
-      ...{ voterCount: 3, observerCount: 0, fragility: 0.05, loss: 0, delayMsMax: 200, diskMsMax: 10, calmMsMax: 200 },
-      ...{ batchesAtOnce: 1, disturbances: ['change-voters', 'change-voters', 'change-voters', 'divide'] },
+      voterCount: 3,
+      observerCount: 0,
+      fragility: 0.05,
+      loss: 0,
+      delayMsMax: 200,
+      diskMsMax: 10,
+      calmMsMax: 200,
+      batchesAtOnce: 1,
+      disturbances: ['change-voters', 'change-voters', 'change-voters', 'divide'],
     },
     install: () =>
       replaceMethod(

@@ -41,13 +41,22 @@ const ONE_NEEDED: Partial<Climate> = { ...THREE, topics: [{ ...TOPIC, inSyncMin:
 /** Leaders change so often that followers have records which the next leader lacks. */
 const RESTLESS: Partial<Climate> = {
   ...ONE_NEEDED,
-  ...{ delayMsMax: 50, diskMsMax: 1, metadataMsMax: 300, loss: 0, batchesAtOnce: 3, calmMsMax: 300 },
-  ...{ producerCount: 3, produceMsMax: 60, disturbances: ['restart', 'elect-preferred', 'elect-preferred', 'kill'] },
+  delayMsMax: 50,
+  diskMsMax: 1,
+  metadataMsMax: 300,
+  loss: 0,
+  batchesAtOnce: 3,
+  calmMsMax: 300,
+  producerCount: 3,
+  produceMsMax: 60,
+  disturbances: ['restart', 'elect-preferred', 'elect-preferred', 'kill'],
 }
 /** Leaders die as soon as they are elected. */
 const FRAGILE: Partial<Climate> = {
   ...RESTLESS,
-  ...{ fragility: 0.7, disturbances: ['kill', 'divide', 'elect-preferred'], metadataMsMax: 20 },
+  fragility: 0.7,
+  disturbances: ['kill', 'divide', 'elect-preferred'],
+  metadataMsMax: 20,
 }
 
 /** Combines the undo functions of several replacements. */

@@ -119,7 +119,13 @@ export class Shard {
     this.storage = new Storage(host, () => this.manager.removeLeaving())
     this.#routes = new Routes(1, (route) => this.#opened(this.manager.openNew(route)), [], nodeId, false)
     const core = simulatedCore({
-      ...{ nodeId, links, image, names, topicIds, clock, wake },
+      nodeId,
+      links,
+      image,
+      names,
+      topicIds,
+      clock,
+      wake,
       hasFollowers: true,
       routes: this.#routes,
       settings: settingsOf(),

@@ -6,8 +6,16 @@ import { World } from './world.ts'
 const CANARY_SEEDS = 1000
 
 testHistories('share groups keep their promises under faults', 200, (seed) => new World(seed).run(), {
-  ...{ confirmedAccepts: 40_000, redeliveries: 20_000, renewals: 5000, deadLetters: 2000 },
-  ...{ loads: 3000, failedWrites: 3000, fencedWrites: 200, wideWrites: 200, coordinatorLoads: 3000, prunings: 2000 },
+  confirmedAccepts: 40_000,
+  redeliveries: 20_000,
+  renewals: 5000,
+  deadLetters: 2000,
+  loads: 3000,
+  failedWrites: 3000,
+  fencedWrites: 200,
+  wideWrites: 200,
+  coordinatorLoads: 3000,
+  prunings: 2000,
 })
 
 testCanaries({ ...CANARIES, ...KAFKA_CANARIES }, CANARY_SEEDS, (seed) => new World(seed).run())

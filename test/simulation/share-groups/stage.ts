@@ -13,8 +13,17 @@ export class Stage {
   /** Otherwise the coordinator drops retry times, as that of Apache Kafka does. */
   readonly isExtended: boolean
   readonly seen = {
-    ...{ deliveries: 0, redeliveries: 0, confirmedAccepts: 0, renewals: 0, deadLetters: 0 },
-    ...{ loads: 0, failedWrites: 0, fencedWrites: 0, wideWrites: 0, coordinatorLoads: 0, prunings: 0 },
+    deliveries: 0,
+    redeliveries: 0,
+    confirmedAccepts: 0,
+    renewals: 0,
+    deadLetters: 0,
+    loads: 0,
+    failedWrites: 0,
+    fencedWrites: 0,
+    wideWrites: 0,
+    coordinatorLoads: 0,
+    prunings: 0,
   }
   /** It scales how seldom faults are. */
   readonly #calm: number

@@ -61,7 +61,8 @@ export class Worker {
 
   #acknowledge(acknowledged: Acknowledged): void {
     const { stage } = this.#world
-    const [leader, member] = [this.#leaderNow(), this.#member]
+    const leader = this.#leaderNow()
+    const member = this.#member
     const respond = (error: number) => {
       const renewed = acknowledged.filter(([, type]) => type === Renew)
       if (error !== ErrorCode.None || stage.isFaulty(10)) this.#retry(acknowledged)
@@ -83,7 +84,8 @@ export class Worker {
   /** Its successor has another id. The leader may not notice the end of the connection. */
   #die(): void {
     const { stage } = this.#world
-    const [leader, member] = [this.#leader, this.#member]
+    const leader = this.#leader
+    const member = this.#member
     this.#lives++
     if (!stage.random.chance(3)) stage.send(() => leader.endSession(member))
   }

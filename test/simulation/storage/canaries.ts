@@ -246,7 +246,8 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
         'syncDirectory',
         (original: FakeDisk['syncDirectory']) =>
           async function (this: FakeDisk, path: string): Promise<void> {
-            const [live, durable] = [this.names, this.durableNames]
+            const live = this.names
+            const durable = this.durableNames
             const isForGrown = [...live.keys()].some((name) => /journal-[4-7]$/.test(name) && !durable.has(name))
             if (path !== 'data' || !isForGrown) await original.call(this, path)
           },

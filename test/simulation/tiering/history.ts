@@ -26,7 +26,8 @@ export async function runHistory(seed: number, bug?: Bug): Promise<number> {
     uint32: () => random.below(2 ** 31),
     bytes: (count: number) => Uint8Array.from({ length: count }, () => random.below(256)),
   }
-  const [memory, inFlight] = [new MemoryStore(), [] as (() => void)[]]
+  const memory = new MemoryStore()
+  const inFlight = [] as (() => void)[]
   const objectIn = (store: Store) => new ManifestObject(store, 't', 0, names, PAGE_RUNS)
   const writerTo = (store: Store) =>
     new TierWriter(objectIn(store), {
@@ -35,7 +36,8 @@ export async function runHistory(seed: number, bug?: Bug): Promise<number> {
         (await store.get(observer.keyOf(name, '0.log'))) ? null : new Damaged(name, 'is missing'),
     })
   const observer = objectIn(memory)
-  let [committed, evicted] = [0, 0]
+  let committed = 0
+  let evicted = 0
 
   const send = <Result>(call: () => Promise<Result>) =>
     new Promise<Result>((resolve, reject) => {
@@ -82,7 +84,8 @@ export async function runHistory(seed: number, bug?: Bug): Promise<number> {
   }
 
   async function check(): Promise<string[]> {
-    const [revision, leader] = [await observer.read(), leaders.at(-1)!]
+    const revision = await observer.read()
+    const leader = leaders.at(-1)!
     if (revision === null) return []
     const { manifest, pages } = revision
     assert(
@@ -106,7 +109,8 @@ export async function runHistory(seed: number, bug?: Bug): Promise<number> {
 
   const deliver = () => inFlight.splice(random.chance(3) ? random.below(inFlight.length) : -1, 1)[0]?.()
   for (let step = 0; step < STEPS; step++) {
-    const [current, any] = [leaders.at(-1)!, random.oneOf(leaders.slice(-2))]
+    const current = leaders.at(-1)!
+    const any = random.oneOf(leaders.slice(-2))
     if (random.chance(4)) any.endOffset += random.below(5)
     if (random.chance(6)) current.committed = committed = current.endOffset
     if (random.chance(50))

@@ -172,7 +172,12 @@ export class Node {
     }
     const isDurable = (topic: string) => !host.partitions.some((each) => each.topic === topic && each.isSyncedLate)
     const core = simulatedCore({
-      ...{ nodeId, image, routes, clock, wake, brokerRequests },
+      nodeId,
+      image,
+      routes,
+      clock,
+      wake,
+      brokerRequests,
       arena: piecesArena,
       settings: settingsOf(),
       random: { uint32: () => 1, bytes: (count) => new Uint8Array(count) },
@@ -227,7 +232,9 @@ export class Node {
       wallMs: () => clock.wallMs(),
     } as unknown as FollowerAppendsOptions)
     this.#context = {
-      ...{ nodeId, image, routes },
+      nodeId,
+      image,
+      routes,
       ...services,
       caller: CALLER,
       authorizer: allowAll,

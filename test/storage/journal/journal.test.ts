@@ -352,7 +352,8 @@ test('on a disk with larger sectors, writes fill whole ones, and are replayed', 
 
 describe('carried batches', () => {
   test('come first in a write, before the new ones', async () => {
-    const [first, second] = [world.enqueue(100), world.enqueue(200)]
+    const first = world.enqueue(100)
+    const second = world.enqueue(200)
     world.flush()
     expect([first.sequence, second.sequence]).toEqual([1, 1])
     world.carried.push(first, second)

@@ -16,7 +16,9 @@ function logOf(lastStableOffset: number, ...entries: Entry[][]) {
     baseOffset: i * 100,
     aborted: each.map(
       ([firstOffset, lastOffset, stable]): AbortedTransaction => ({
-        ...{ producerId: producerId++, firstOffset, lastOffset },
+        producerId: producerId++,
+        firstOffset,
+        lastOffset,
         lastStableOffset: stable,
       }),
     ),

@@ -5,7 +5,8 @@ const at = (seconds: number) => ({ wallMs: 1_800_000_000_000 + 1000 * seconds })
 const MINUTE_MS = 60_000
 
 test('with few marks, a busy and a quiet log count the same time, which is at most a seventh too long', () => {
-  const [busy, quiet] = [newArrivals(0, at(0)), newArrivals(0, at(0))]
+  const busy = newArrivals(0, at(0))
+  const quiet = newArrivals(0, at(0))
   // Each offset is the second of its arrival.
   for (let now = 0; now < 30_000; now += 5) {
     noteArrival(busy, { baseOffset: now }, at(now))

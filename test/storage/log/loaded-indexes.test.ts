@@ -14,7 +14,9 @@ function segmentOf(entries: number): Segment {
 }
 
 test('the oldest indexes are evicted for a new one, which always fits', () => {
-  const [a, b, c] = [segmentOf(16), segmentOf(16), segmentOf(16)]
+  const a = segmentOf(16)
+  const b = segmentOf(16)
+  const c = segmentOf(16)
   expect(a!.indexHeldBytes).toBe(16 * 24)
   const each = 1024 + a!.indexHeldBytes
   const indexes = new LoadedIndexes(2 * each)

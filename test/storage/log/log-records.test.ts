@@ -164,7 +164,8 @@ describe('a scan of a log', () => {
     const small = batch([['a', 'b']])
     const long = batch([['a', 'c'.repeat(1000)]])
     const { lengths } = await logOf([small, small, small, long, small], [], [small])
-    const [a, b] = [small.length, long.length]
+    const a = small.length
+    const b = long.length
     expect(await lengths(2 * a + 10)).toEqual([2 * a, a, b, a, a])
     expect(await lengths(1)).toEqual([a, a, a, b, a, a])
     expect(await lengths(1 << 20)).toEqual([4 * a + b, a])

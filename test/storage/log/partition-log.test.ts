@@ -431,7 +431,8 @@ describe('waiters', () => {
 
   test('a follower waits for the end to move, a consumer for the high watermark', () => {
     const log = logWith()
-    const [follower, consumer] = [new Told(), new Told()]
+    const follower = new Told()
+    const consumer = new Told()
     watchersOf(log, LOG_END).add(follower)
     watchersOf(log, HIGH_WATERMARK).add(consumer)
     append(log)

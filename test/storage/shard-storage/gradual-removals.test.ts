@@ -85,7 +85,8 @@ test.each([fs.linkSync, fs.symlinkSync])('another name keeps all of the file: %#
 })
 
 test('space is freed at once on a disk that is nearly full, and when too many files wait', async () => {
-  const [full, crowded] = [setUp(), setUp(0)]
+  const full = setUp()
+  const crowded = setUp(0)
   full.space.bavail = 9
   for (const { path, disk, sizes, released } of [full, crowded]) {
     await disk.remove(path)

@@ -35,7 +35,8 @@ test('storing leader epochs waits for a directory that is being created', async 
 test('a checkpoint does not wait for the partition that still has the path', async () => {
   const directories = new LogDirectories(new FakeDisk(), 'data')
   const identity = (topicId: string) => ({ topic: 't', topicId, partition: 0, directory: 'data/t-0' })
-  const [before, next] = [identity('AAAAAAAAAAAAAAAAAAAAEQ'), identity('AAAAAAAAAAAAAAAAAAAAIg')]
+  const before = identity('AAAAAAAAAAAAAAAAAAAAEQ')
+  const next = identity('AAAAAAAAAAAAAAAAAAAAIg')
   await directories.ensure(before)
   directories.leave(before)
   const making = directories.ensure(next)

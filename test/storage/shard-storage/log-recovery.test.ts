@@ -23,9 +23,18 @@ test('records beyond the row are removed durably', async () => {
   const disk = await diskWith([0, 1, 2, 3], [4, 5])
   const segmentBytes = batchOf(['v']).length * 2
   const checkpointRow: PartitionCheckpoint = {
-    ...{ topicId: IDENTITY.topicId, partition: 0, logStartOffset: 0, drainedOffset: 2, highWatermark: 2 },
-    ...{ segmentBaseOffset: 0, segmentBytes, segmentFirstTimestamp: 1, segmentLargestTimestamp: 1 },
-    ...{ segmentLargestTimestampOffset: 0, leaderEpochs: [], producers: [] },
+    topicId: IDENTITY.topicId,
+    partition: 0,
+    logStartOffset: 0,
+    drainedOffset: 2,
+    highWatermark: 2,
+    segmentBaseOffset: 0,
+    segmentBytes,
+    segmentFirstTimestamp: 1,
+    segmentLargestTimestamp: 1,
+    segmentLargestTimestampOffset: 0,
+    leaderEpochs: [],
+    producers: [],
   }
   expect((await recover(disk, { checkpointRow })).endOffset).toBe(2)
   for (let seed = 1; seed < 9; seed++) {
@@ -37,9 +46,18 @@ test('records beyond the row are removed durably', async () => {
 test("a log that a truncation took out of its row's segment loses what it has added to the segment before", async () => {
   const disk = await diskWith([0, 1, 5, 6])
   const checkpointRow: PartitionCheckpoint = {
-    ...{ topicId: IDENTITY.topicId, partition: 0, logStartOffset: 0, drainedOffset: 2, highWatermark: 2 },
-    ...{ segmentBaseOffset: 2, segmentBytes: 0, segmentFirstTimestamp: -1, segmentLargestTimestamp: -1 },
-    ...{ segmentLargestTimestampOffset: 0, leaderEpochs: [], producers: [] },
+    topicId: IDENTITY.topicId,
+    partition: 0,
+    logStartOffset: 0,
+    drainedOffset: 2,
+    highWatermark: 2,
+    segmentBaseOffset: 2,
+    segmentBytes: 0,
+    segmentFirstTimestamp: -1,
+    segmentLargestTimestamp: -1,
+    segmentLargestTimestampOffset: 0,
+    leaderEpochs: [],
+    producers: [],
   }
   const { endOffset, segments } = await recover(disk, { checkpointRow, truncationOffset: 2 })
   expect([endOffset, segments.length, disk.bytesOf(pathOf(0)).length]).toEqual([2, 1, 2 * batchOf(['v']).length])
@@ -78,9 +96,18 @@ test.runIf(isFullTier)('recovery removes nothing of a sealed segment, whichever 
   disk.setBytes(pathOf(0), new Uint8Array(64 << 10))
   const sealed = disk.bytesOf(pathOf(0))
   const checkpointRow: PartitionCheckpoint = {
-    ...{ topicId: IDENTITY.topicId, partition: 0, logStartOffset: 0, drainedOffset: 4, highWatermark: 4 },
-    ...{ segmentBaseOffset: 2, segmentBytes: disk.bytesOf(pathOf(2)).length, segmentFirstTimestamp: 1 },
-    ...{ segmentLargestTimestamp: 1, segmentLargestTimestampOffset: 0, leaderEpochs: [], producers: [] },
+    topicId: IDENTITY.topicId,
+    partition: 0,
+    logStartOffset: 0,
+    drainedOffset: 4,
+    highWatermark: 4,
+    segmentBaseOffset: 2,
+    segmentBytes: disk.bytesOf(pathOf(2)).length,
+    segmentFirstTimestamp: 1,
+    segmentLargestTimestamp: 1,
+    segmentLargestTimestampOffset: 0,
+    leaderEpochs: [],
+    producers: [],
   }
   for (let position = 0; position < sealed.length; position++) {
     sealed[position]! ^= 0xff

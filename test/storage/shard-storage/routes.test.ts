@@ -54,7 +54,9 @@ test('a few topics are spread evenly, many nearly so', () => {
   expect(Math.min(...counts)).toBeGreaterThan(4500)
 })
 
-const [FIRST, SECOND, THEIRS] = [uuid(101), uuid(102), uuid(200)]
+const FIRST = uuid(101)
+const SECOND = uuid(102)
+const THEIRS = uuid(200)
 
 test.each([
   ['a local directory, for the second replica', [2, 1], [THEIRS, SECOND], 'here', 1],

@@ -60,7 +60,9 @@ function taken(snapshot: RowSnapshot): string[] {
 }
 
 test('a row shows the moment of its snapshot, whenever it is taken', () => {
-  const [one, two, three] = [logWith(1, 5), logWith(2, 5), logWith(3, 5)]
+  const one = logWith(1, 5)
+  const two = logWith(2, 5)
+  const three = logWith(3, 5)
   drain(one)
   drain(two)
   const snapshot = rows.begin(null)
@@ -91,7 +93,8 @@ test('a full snapshot also has unchanged logs, and logs that are created while i
 })
 
 test('a deleted log is listed as removed, once', () => {
-  const [one, two] = [logWith(1, 2), logWith(2, 2)]
+  const one = logWith(1, 2)
+  const two = logWith(2, 2)
   drain(one)
   const before = rows.begin(null)
   // The log is deleted before its row was taken, so the snapshot still has the row.

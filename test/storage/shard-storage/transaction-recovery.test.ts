@@ -40,9 +40,18 @@ async function taken(): Promise<{ disk: FakeDisk; checkpointRow: PartitionCheckp
   const disk = await diskOfKafka()
   const { transactions } = await recover(disk)
   const checkpointRow: PartitionCheckpoint = {
-    ...{ topicId: IDENTITY.topicId, partition: 0, logStartOffset: 0, drainedOffset: 12, highWatermark: 12 },
-    ...{ segmentBaseOffset: 9, segmentBytes: disk.bytesOf(pathOf(9)).length, segmentFirstTimestamp: 1 },
-    ...{ segmentLargestTimestamp: 1, segmentLargestTimestampOffset: 0, leaderEpochs: [], producers: [] },
+    topicId: IDENTITY.topicId,
+    partition: 0,
+    logStartOffset: 0,
+    drainedOffset: 12,
+    highWatermark: 12,
+    segmentBaseOffset: 9,
+    segmentBytes: disk.bytesOf(pathOf(9)).length,
+    segmentFirstTimestamp: 1,
+    segmentLargestTimestamp: 1,
+    segmentLargestTimestampOffset: 0,
+    leaderEpochs: [],
+    producers: [],
     transactions: { producers: transactions!.asOf(12), abortedSegments: BASES },
   }
   return { disk, checkpointRow: stored(checkpointRow) }

@@ -55,13 +55,23 @@ test('a log whose passes fail is checked for damage once, and marked uncleanable
   const log = dirtyLog()
   log.checkpoint.onRowTaken(1, log.endOffset, false)
   log.checkpoint.onRowDurable(false)
-  const [done, nothing] = [async () => undefined, () => undefined]
+  const done = async () => undefined
+  const nothing = () => undefined
   const clean = vi.fn(() => Promise.reject(new Error('out of memory')))
   const suspect = vi.fn()
   const options = {
-    ...{ logs: () => new Set([log]), guard: { now: () => 1 }, isEnabled: true, backoffMs: 0 },
-    ...{ drainer: { drainTo: done }, checkpoint: done, retentionHolds: { refreshOffsets: done } },
-    ...{ clean, suspect, areAllInSync: () => true, log: { error: nothing }, wake: nothing },
+    logs: () => new Set([log]),
+    guard: { now: () => 1 },
+    isEnabled: true,
+    backoffMs: 0,
+    drainer: { drainTo: done },
+    checkpoint: done,
+    retentionHolds: { refreshOffsets: done },
+    clean,
+    suspect,
+    areAllInSync: () => true,
+    log: { error: nothing },
+    wake: nothing,
     onFailure: (error: Error) => expect.unreachable(error.message),
   }
   const cleaning = new Cleaning(options as unknown as CleaningOptions)

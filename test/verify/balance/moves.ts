@@ -106,7 +106,8 @@ export async function scale({ check }: Report): Promise<void> {
   model.addBroker()
   model.run(15 * MINUTE, 5 * MINUTE)
   for (const what of ['a new broker', 'a leaving broker']) {
-    const [steps, times] = [model.planner.round(model.settings, model.play.nowMs, 0), [] as number[]]
+    const steps = model.planner.round(model.settings, model.play.nowMs, 0)
+    const times = [] as number[]
     for (let step: ReturnType<typeof steps.next> | undefined; !step?.done; ) {
       const beganMs = performance.now()
       step = steps.next()

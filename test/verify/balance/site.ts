@@ -16,7 +16,8 @@ import { currentNetwork } from '../lib/test-network.ts'
 import type { Report } from '../lib/verify.ts'
 
 export const TOPIC = 'orders'
-const [RECORDS_PER_SECOND, RECORD_BYTES] = [500, 2000]
+const RECORDS_PER_SECOND = 500
+const RECORD_BYTES = 2000
 const WARM_UP_MS = 20_000
 const SHORT_WAITS = { 'millrace.balance.lost.ms': 8000, 'millrace.balance.imbalance.ms': 8000 }
 
@@ -61,7 +62,8 @@ export class Site extends Cluster {
   async fill(name: string, replicas: number[][], bytesEach: number): Promise<void> {
     if (replicas.length > 0) await createTopic(this, this.brokers[0]!, name, replicas)
     const log = await connect({ bootstrap: this.bootstrap })
-    const [topic, value] = [await log.topic(name), Buffer.alloc(16_000, ' ')]
+    const topic = await log.topic(name)
+    const value = Buffer.alloc(16_000, ' ')
     for (let bytes = 0; bytes < bytesEach; bytes += value.length)
       for (const partition of upTo(topic.partitions)) while (!topic.append(partition, { value })) await log.ready()
     await topic.flush().finally(() => log.close())

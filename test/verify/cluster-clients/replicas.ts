@@ -10,7 +10,9 @@ import { append, recordBatch } from '../lib/records.ts'
 import type { Scenario } from './lines.ts'
 
 const CONTROLLER = 1
-const [FIRST, SECOND, THIRD] = [2, 3, 4]
+const FIRST = 2
+const SECOND = 3
+const THIRD = 4
 const SETTINGS = {
   'auto.leader.rebalance.enable': false,
   'broker.heartbeat.interval.ms': 500,

@@ -62,24 +62,20 @@ export async function cleanWithMillrace(job: Job): Promise<Cleaned> {
     minCleanableDirtyRatio: 0,
   }
   const state = await recoverLog({
-    ...{
-      disk,
-      identity,
-      config,
-      crc32c,
-      evictFile: () => undefined,
-      leaderEpoch: 0,
-      checkpointRow: undefined,
-      logStartOffset: 0,
-    },
-    ...{
-      truncationOffset: Infinity,
-      fullTruncationOffset: null,
-      mayHaveGaps: false,
-      syncedOffset: 0,
-      intendedOffset: 0,
-      nowMs: Date.now(),
-    },
+    disk,
+    identity,
+    config,
+    crc32c,
+    evictFile: () => undefined,
+    leaderEpoch: 0,
+    checkpointRow: undefined,
+    logStartOffset: 0,
+    truncationOffset: Infinity,
+    fullTruncationOffset: null,
+    mayHaveGaps: false,
+    syncedOffset: 0,
+    intendedOffset: 0,
+    nowMs: Date.now(),
   })
   const log = new PartitionLog(identity, new Int32Array(4), config, state, { wallMs: 0, chance: () => 0 })
   // The high watermark stays at the last stable offset.

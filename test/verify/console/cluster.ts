@@ -88,7 +88,11 @@ async function commit(client: Client, groupId: string): Promise<void> {
   await client.request(findCoordinator, { key: groupId, keyType: 0, coordinatorKeys: [groupId] })
   const row = { committedOffset: 0, committedLeaderEpoch: -1, committedMetadata: '' }
   const { topics } = await client.request(offsetCommit, {
-    ...{ groupId, generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1 },
+    groupId,
+    generationIdOrMemberEpoch: -1,
+    memberId: '',
+    groupInstanceId: null,
+    retentionTimeMs: -1,
     topics: [
       {
         name: 'orders',

@@ -56,7 +56,9 @@ export async function checkSearch(secured: Secured, small: boolean): Promise<voi
     await finished.waitFor({ timeout: 10 * SEARCH_SECONDS_MAX * 1000 })
     check((await page.locator('.messages tbody').textContent()).includes(NEEDLE), 'continued, it finds the value')
 
-    const [quiet, searched, seconds]: [number[], number[], number[]] = [[], [], []]
+    const quiet: number[] = []
+    const searched: number[] = []
+    const seconds: number[] = []
     for (let turn = 0; turn < turns; turn++) {
       const startMs = performance.now()
       const during = await produceDuring(leaders, searchAll())

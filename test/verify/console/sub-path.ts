@@ -15,7 +15,10 @@ export async function checkSubPath({ cluster, logIn, check }: Secured): Promise<
       return
     }
     const forwarded = request({
-      ...{ host: '127.0.0.1', port: cluster.httpPortOf(Number(node)), ca: cluster.authority.issuer.cert, path },
+      host: '127.0.0.1',
+      port: cluster.httpPortOf(Number(node)),
+      ca: cluster.authority.issuer.cert,
+      path,
       method: incoming.method,
       headers: { ...incoming.headers, 'x-forwarded-for': '203.0.113.7' },
     })

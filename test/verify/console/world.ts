@@ -97,7 +97,10 @@ async function join(port: number, groupId: string, clientId: string, topic: stri
   throwIfError(coordinators[0]!.errorCode, 'FindCoordinator')
   const self = { groupId, groupInstanceId: null, memberId: '' }
   const joining = {
-    ...{ sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 300_000, protocolType: 'consumer', reason: null },
+    sessionTimeoutMs: 300_000,
+    rebalanceTimeoutMs: 300_000,
+    protocolType: 'consumer',
+    reason: null,
     protocols: [{ name: 'range', metadata: subscriptionTo([topic]) }],
   }
   const first = await client.request(apis.joinGroup, { ...self, ...joining })
@@ -114,7 +117,9 @@ async function join(port: number, groupId: string, clientId: string, topic: stri
     async commit(partitionIndex: number, committedOffset: number) {
       const row = { partitionIndex, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' }
       const { topics } = await client.request(apis.offsetCommit, {
-        ...{ ...self, generationIdOrMemberEpoch: generationId, retentionTimeMs: -1 },
+        ...self,
+        generationIdOrMemberEpoch: generationId,
+        retentionTimeMs: -1,
         topics: [{ name: topic, topicId: ZERO_UUID, partitions: [row] }],
       })
       throwIfError(topics[0]!.partitions[0]!.errorCode, 'OffsetCommit')

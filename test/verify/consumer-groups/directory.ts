@@ -14,7 +14,8 @@ import { waitFor } from '../lib/cluster-admin.ts'
 import { listed } from '../lib/parts.ts'
 import type { Report } from '../lib/verify.ts'
 
-const [TOPIC, PARTITIONS] = ['orders', 12]
+const TOPIC = 'orders'
+const PARTITIONS = 12
 const OUTAGE_MS_MAX = 120_000
 const TOPOLOGY = {
   epoch: 0,

@@ -11,8 +11,12 @@ import { coordinatorOf, createTopic, makeLeader, untilInSync, waitFor } from '..
 import { listed } from '../lib/parts.ts'
 import type { Report } from '../lib/verify.ts'
 
-const [CONTROLLER, KAFKA, MILLRACE] = [1, 2, 3]
-const [GROUP, TOPIC, OFFSETS] = ['readers', 'orders', '__consumer_offsets']
+const CONTROLLER = 1
+const KAFKA = 2
+const MILLRACE = 3
+const GROUP = 'readers'
+const TOPIC = 'orders'
+const OFFSETS = '__consumer_offsets'
 const PARTITIONS = 24
 
 export async function moves({ directory, check }: Report, count: number, isStreams: boolean): Promise<void> {
@@ -21,7 +25,8 @@ export async function moves({ directory, check }: Report, count: number, isStrea
     rolesOf: (id) => (id === CONTROLLER ? 'controller' : 'broker'),
     settings: {
       ...SHORT_SESSIONS,
-      ...{ 'group.streams.heartbeat.interval.ms': 500, 'group.streams.min.heartbeat.interval.ms': 500 },
+      'group.streams.heartbeat.interval.ms': 500,
+      'group.streams.min.heartbeat.interval.ms': 500,
       'broker.rack': 'zürich',
       'auto.leader.rebalance.enable': false,
       'offsets.topic.num.partitions': 1,

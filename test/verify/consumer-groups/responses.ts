@@ -53,12 +53,16 @@ export async function responses({ directory, check, say }: Report, seed: number,
   const random = new Random(seed)
   const errors = new Set<unknown>()
   const earlier: string[] = []
-  let [group, steps, differing, lenient] = [0, 0, 0, 0]
+  let group = 0
+  let steps = 0
+  let differing = 0
+  let lenient = 0
   for (let i = 0; i < count; i++) {
     const choices = 1 + random.below(1e9)
     const [theirs, ours] = await Promise.all(
       sides.map(async (side) => {
-        const [id, own] = [`group-${group}`, new Random(choices)]
+        const id = `group-${group}`
+        const own = new Random(choices)
         return outline(
           await (group % 2 === 0 ? send(side, id, own) : sendStreams(side.client, side.knownTasks, id, own)),
           side,
@@ -86,7 +90,8 @@ export async function responses({ directory, check, say }: Report, seed: number,
 }
 
 function isOnlyLenient(theirs: string, ours: string): boolean {
-  const [{ request, response }, own] = [JSON.parse(theirs), JSON.parse(ours).response]
+  const { request, response } = JSON.parse(theirs)
+  const own = JSON.parse(ours).response
   return (
     response?.errorCode === ErrorCode.FencedMemberEpoch &&
     own.errorCode === ErrorCode.None &&
@@ -157,13 +162,11 @@ async function send(side: Side, groupId: string, random: Random): Promise<object
   const memberEpoch = random.chance(8) ? random.oneOf([0, -1, -2]) : Math.max(epoch, 0)
   const isFull = (memberEpoch === 0) !== random.chance(12)
   const request = {
-    ...{
-      ...UNCHANGED,
-      groupId,
-      memberId,
-      memberEpoch,
-      instanceId: `instance-${memberId === 'd' ? 'b' : memberId}`,
-    },
+    ...UNCHANGED,
+    groupId,
+    memberId,
+    memberEpoch,
+    instanceId: `instance-${memberId === 'd' ? 'b' : memberId}`,
     rebalanceTimeoutMs: isFull ? 300_000 : -1,
     // Kafka may count a member that joins without topics when it divides the partitions.
     subscribedTopicNames:

@@ -14,7 +14,8 @@ const CALM_MS = 12_000
 const JOINS = 3
 
 export async function settling({ directory, check }: Report, count: number): Promise<void> {
-  const [theirs, ours] = [await measure('kafka', directory, count), await measure('millrace', directory, count)]
+  const theirs = await measure('kafka', directory, count)
+  const ours = await measure('millrace', directory, count)
   for (const [i, what] of [`${count} members that start together`, `one join (the median of ${JOINS})`].entries()) {
     check(2 * ours[i]! <= theirs[i]!, `${what}: ${ours[i]} ms, and ${theirs[i]} ms with Apache Kafka`)
   }

@@ -65,15 +65,16 @@ export async function sendStreams(
   ])
   // Kafka forgets a shutdown that comes with a group's first join, so no join asks for one.
   const request = {
-    ...{ ...STREAMS_UNCHANGED, groupId, memberId, activeTasks },
+    ...STREAMS_UNCHANGED,
+    groupId,
+    memberId,
+    activeTasks,
     ...(activeTasks !== null && { standbyTasks: [], warmupTasks: [] }),
     ...((memberEpoch === 0) !== random.chance(25) &&
       joining(random.chance(5) ? random.oneOf(OTHERS) : USUAL, memberId)),
-    ...{
-      memberEpoch,
-      shutdownApplication: random.chance(60) && memberEpoch !== 0,
-      rackId: random.chance(20) ? random.oneOf(['x', 'y', '']) : null,
-    },
+    memberEpoch,
+    shutdownApplication: random.chance(60) && memberEpoch !== 0,
+    rackId: random.chance(20) ? random.oneOf(['x', 'y', '']) : null,
   }
   const response = await client.call(streamsGroupHeartbeatApi, request)
   const { errorCode, status } = response

@@ -58,18 +58,21 @@ export class ControllerPair {
   ): Promise<void> {
     await this.#kafka.do('begin', inSyncMinDefault, isUncleanElectionDefault, SESSION_MS)
     const cluster = {
-      ...{
-        clusterId: CLUSTER_NAME,
-        nodeId: 100,
-        sessionTimeoutMs: SESSION_MS,
-        inSyncMinDefault,
-        isUncleanElectionDefault,
-      },
-      ...{ balanceIntervalMs: Infinity, uncleanElectionIntervalMs: Infinity },
+      clusterId: CLUSTER_NAME,
+      nodeId: 100,
+      sessionTimeoutMs: SESSION_MS,
+      inSyncMinDefault,
+      isUncleanElectionDefault,
+      balanceIntervalMs: Infinity,
+      uncleanElectionIntervalMs: Infinity,
     }
     const settings = {
-      ...{ partitionCountDefault: 1, replicationFactorDefault: 1, deleteTopicEnable: true },
-      ...{ partitionsPerCommandMax: 10_000, kraftVersion: 1, cluster },
+      partitionCountDefault: 1,
+      replicationFactorDefault: 1,
+      deleteTopicEnable: true,
+      partitionsPerCommandMax: 10_000,
+      kraftVersion: 1,
+      cluster,
     }
     const records = Object.entries(levels).map(([name, featureLevel]) => ({
       type: 'FeatureLevelRecord' as const,
@@ -190,7 +193,8 @@ export class ControllerPair {
     const ours = automaticAssignment(this.controller, 0, 60, factor)
     if (theirs === null && 'code' in ours) return
     if (theirs === null || 'code' in ours) throw new Difference(`placement: ${theirs} and ${JSON.stringify(ours)}`)
-    const [kinds, found] = [new Set(theirs.map(kindOf)), new Set(ours.map(kindOf))]
+    const kinds = new Set(theirs.map(kindOf))
+    const found = new Set(ours.map(kindOf))
     if (![...found].every((kind) => kinds.has(kind)))
       throw new Difference(`placement\n    theirs ${[...kinds]}\n    ours   ${[...found]}`)
   }
@@ -239,10 +243,8 @@ export class ControllerPair {
     if (has(ours, 'ClearElrRecord') && has(ours, 'PartitionChangeRecord'))
       throw new KafkaFails('an offline partition has lost its ELR')
     const textsOf = (records: Records) => records.map((record) => this.#textOf(record)).sort()
-    const [expected, found] = [
-      textsOf(theirs.filter((record) => !isRepeated(record) && !isDefault(record))),
-      textsOf(ours),
-    ]
+    const expected = textsOf(theirs.filter((record) => !isRepeated(record) && !isDefault(record)))
+    const found = textsOf(ours)
     if (expected.join('\n') === found.join('\n')) return
     const only = (from: string[], others: string[]) =>
       from.filter((each) => !others.includes(each)).join('\n           ')

@@ -87,10 +87,14 @@ export class Producers implements Workload {
   async #partitionDamage(client: Client, topic: Topic, partition: number): Promise<string | null> {
     const producers = this.#producers.filter((each) => each.topic === topic && each.partition === partition)
     let damage: string | null = null
-    let [expected, records, bytes] = [0, 0, 0]
+    let expected = 0
+    let records = 0
+    let bytes = 0
     const { start, end } = await readWhole(client, topic.name, partition, (from) => {
       for (const producer of producers) producer.beginCheck()
-      ;[expected, records, bytes] = [from, 0, 0]
+      expected = from
+      records = 0
+      bytes = 0
       return (value, offset, baseOffset) => {
         records++
         bytes += value.length

@@ -54,7 +54,8 @@ export class TopicLedger {
       .map(([resourceName]) => ({ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys: [CONFIG] }))
     const request = { resources, includeSynonyms: false, includeDocumentation: false }
     for (const { resourceName, configs } of (await client.request(apis.describeConfigs, request)).results) {
-      const [actual, expected] = [configs[0]?.value, this.#topics.get(resourceName)!.retentionMs]
+      const actual = configs[0]?.value
+      const expected = this.#topics.get(resourceName)!.retentionMs
       if (actual !== expected) differences.push(`${resourceName} has ${CONFIG}=${actual} instead of ${expected}`)
     }
     return differences

@@ -47,7 +47,8 @@ export async function tailLoad({ port, batch, records, ends }: Traffic, frames: 
   const rounds = Math.round(frames / 2 / PARTITIONS)
   await Promise.all(
     Array.from({ length: PARTITIONS }, async (_, partition) => {
-      const [consumer, producer] = [new Link(port), new Link(port)]
+      const consumer = new Link(port)
+      const producer = new Link(port)
       const fetchAt = fetchFrames(partition, batch.length)
       const produce = produceFrame(partition, batch)
       for (let round = 1; round <= rounds; round++) {

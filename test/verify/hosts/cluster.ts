@@ -237,7 +237,8 @@ async function changeAddresses(hosts: Hosts, moved: readonly Host[]): Promise<vo
   const rename = (text: string) => text.replaceAll('node-3', 'node-4').replaceAll('node-', 'new-')
   await Promise.all(moved.map(({ node }) => node.stop()))
   for (const host of moved) {
-    const [before, after] = [hosts.network.hostOf(host.id), hosts.network.hostOf(host.id + 10)]
+    const before = hosts.network.hostOf(host.id)
+    const after = hosts.network.hostOf(host.id + 10)
     await host.shell(`ip address del ${before}/24 dev eth0; ip address add ${after}/24 dev eth0`)
     hosts.setName(`new-${host.id}`, after)
     host.file = rename(host.file)

@@ -102,7 +102,8 @@ export async function secured(kubernetes: Kubernetes, report: Report): Promise<v
   const { check } = report
   const authority = createAuthority('test authority', 30)
   const loginOf = (username: string) => ({ username, password: randomUUID(), ca: authority.cert })
-  const [admin, alice] = [loginOf('admin'), loginOf('alice')]
+  const admin = loginOf('admin')
+  const alice = loginOf('alice')
   const issue = (days: number) => {
     const hosts = [
       '*.millrace-nodes.kafka.svc.cluster.local',

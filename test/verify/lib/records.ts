@@ -49,8 +49,12 @@ export async function append(...parameters: Parameters<typeof kit.produceAll>): 
 /** Resolves to the identity of a new idempotent producer. */
 export async function initProducerId(client: kit.Client): Promise<{ producerId: number; producerEpoch: number }> {
   const request = {
-    ...{ transactionalId: null, transactionTimeoutMs: 60_000, producerId: -1, producerEpoch: -1 },
-    ...{ enable2Pc: false, keepPreparedTxn: false },
+    transactionalId: null,
+    transactionTimeoutMs: 60_000,
+    producerId: -1,
+    producerEpoch: -1,
+    enable2Pc: false,
+    keepPreparedTxn: false,
   }
   const { errorCode, producerId, producerEpoch } = await client.call(initProducerIdApi, request, 4)
   throwIfError(errorCode, 'InitProducerId')

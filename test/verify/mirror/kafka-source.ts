@@ -22,11 +22,9 @@ import { retry, until } from '../../kit/until.ts'
 import type { Report } from '../lib/verify.ts'
 import { startOldKafka } from './old-kafka.ts'
 
-const [IDS, PARTITIONS, TOPICS] = [
-  [1, 2, 3],
-  [0, 1, 2, 3],
-  ['plain', 'compacted'],
-]
+const IDS = [1, 2, 3]
+const PARTITIONS = [0, 1, 2, 3]
+const TOPICS = ['plain', 'compacted']
 const TIMEOUT_MS = 240_000
 const BOTH = {
   'min.insync.replicas': 2,
@@ -100,7 +98,8 @@ export async function mirrorKafka(
     }))
     await withClient({ port: source.portOf(controllerId) }, (client) => createTopics(client, topics))
   })
-  const [producer, consumer] = [launch('produce'), launch('consume', 'readers', 'plain')]
+  const producer = launch('produce')
+  const consumer = launch('consume', 'readers', 'plain')
   const transactions = () => producer.output.split('\n').length - 1
   const moreTransactions = (count: number, from = transactions()) =>
     until(() => transactions() >= from + count, TIMEOUT_MS)
@@ -137,7 +136,8 @@ export async function mirrorKafka(
   await untilInSync(mirror, controller)
 
   for (const topic of TOPICS) {
-    const [theirs, ours] = [await retry(() => batchesOf(source, topic)), await retry(() => batchesOf(mirror, topic))]
+    const theirs = await retry(() => batchesOf(source, topic))
+    const ours = await retry(() => batchesOf(mirror, topic))
     const compared = [...theirs].filter(([place]) => topic === 'plain' || ours.has(place))
     const isEqual =
       compared.every(([place, bytes]) => ours.get(place) === bytes) && (topic !== 'plain' || ours.size === theirs.size)
@@ -148,11 +148,9 @@ export async function mirrorKafka(
   }
   const read = async (side: Side, group: string, topic: string) =>
     linesOf(await runToEnd(java('consume', side, '-', group, topic)))
-  const [before, after, all] = [
-    linesOf(consumer.output),
-    await read(mirror, 'readers', 'plain'),
-    await read(source, 'all', 'plain'),
-  ]
+  const before = linesOf(consumer.output)
+  const after = await read(mirror, 'readers', 'plain')
+  const all = await read(source, 'all', 'plain')
   check(
     before.length > 0 && after.length > 0 && isDeepStrictEqual([...before, ...after].sort(), all.sort()),
     `the group read ${before.length} records in Kafka and ${after.length} here, of ${all.length}, without a gap or a duplicate`,
@@ -163,10 +161,8 @@ export async function mirrorKafka(
         ([, value]) => value !== 'null',
       ),
     )
-  const [theirs, ours] = [
-    tableOf(await read(source, 'table', 'compacted')),
-    tableOf(await read(mirror, 'table', 'compacted')),
-  ]
+  const theirs = tableOf(await read(source, 'table', 'compacted'))
+  const ours = tableOf(await read(mirror, 'table', 'compacted'))
   check(
     ours.size > 0 && isDeepStrictEqual(theirs, ours),
     `compacted: all ${theirs.size} keys have the same committed value`,
@@ -198,7 +194,7 @@ async function batchesOf(side: Side, topic: string): Promise<Map<string, string>
     partitionsOf(client, topic),
   )) {
     await withClient({ port: side.portOf(leaderId) }, async (client) => {
-      for (let [offset, end] = [0, 1]; offset < end; ) {
+      for (let offset = 0, end = 1; offset < end; ) {
         const { bytes, data } = await fetchWithinQuota(client, fetchRequest(topic, [[partition, offset]]))
         throwIfError(data.errorCode)
         end = data.highWatermark

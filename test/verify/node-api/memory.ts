@@ -41,7 +41,8 @@ export async function memory({ directory, check }: Report, isSmall: boolean): Pr
     onNotice() {},
   })
   const topic = await log.topic('backlog', { partitions: PARTITIONS })
-  const [value, count] = [Buffer.alloc(1000), isSmall ? 500_000 : 5_000_000]
+  const value = Buffer.alloc(1000)
+  const count = isSmall ? 500_000 : 5_000_000
   for (let i = 0; i < count; i++) while (!topic.append(i % PARTITIONS, { value })) await log.ready()
   await topic.flush()
   let handled = 0

@@ -35,7 +35,9 @@ export async function peers({ directory, check }: Report): Promise<void> {
       linesBy(`java-${compression}`),
     )
   }
-  const [count, values, places] = [KEYS.length * CODECS.length * 3, [] as string[], new Set<string>()]
+  const count = KEYS.length * CODECS.length * 3
+  const values = [] as string[]
+  const places = new Set<string>()
   const reader = log.consume(
     { group: 'all', topics: ['t'] },
     ({ key, value, partition }) => values.push(`${value}`) && places.add(`${key} ${partition}`),

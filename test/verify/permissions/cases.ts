@@ -174,8 +174,13 @@ const groups = [
     topicPartitions: [],
   })),
   of('StreamsGroupHeartbeat', 'Read Group, Describe Topic', ({ name }) => ({
-    ...{ groupId: name, memberId: 'm', processId: 'p', rebalanceTimeoutMs: timeoutMs },
-    ...{ activeTasks: [], standbyTasks: [], warmupTasks: [] },
+    groupId: name,
+    memberId: 'm',
+    processId: 'p',
+    rebalanceTimeoutMs: timeoutMs,
+    activeTasks: [],
+    standbyTasks: [],
+    warmupTasks: [],
     topology: { subtopologies: [{ subtopologyId: '0', sourceTopics: [name] }] },
   })),
   of('ShareGroupHeartbeat', 'Read Group, Describe Topic', ({ name }) => ({

@@ -19,7 +19,9 @@ export async function checkFeatures(
   end: 'stop' | 'kill',
   { check }: Report,
 ): Promise<void> {
-  const [store, copy, schema] = [`${directory}-store`, `${directory}-copy`, `${directory}.avsc`]
+  const store = `${directory}-store`
+  const copy = `${directory}-copy`
+  const schema = `${directory}.avsc`
   mkdirSync(store)
   writeFileSync(schema, JSON.stringify(SCHEMA))
   const settings = {

@@ -15,9 +15,11 @@ export async function avro({ check }: Report, count: number): Promise<void> {
     join(import.meta.dirname, 'AvroVerdicts.java'),
   ]
   const lines = (await runToEnd(command, { input: pairs.map((pair) => pair.join('\t')).join('\n') })).split('\n')
-  const [verdicts, forms] = [[] as string[], [] as string[]]
+  const verdicts = [] as string[]
+  const forms = [] as string[]
   for (const [i, pair] of pairs.entries()) {
-    const [[verdict, printed], { text }] = [lines[i]!.split('\t'), parse('AVRO', pair[0])]
+    const [verdict, printed] = lines[i]!.split('\t')
+    const { text } = parse('AVRO', pair[0])
     if ((rulesOf('AVRO', ...pair) === '') !== (verdict === 'COMPATIBLE'))
       verdicts.push(`seed ${i + 1}, ${verdict}: ${pair.join(' ')}`)
     if (text !== printed) forms.push(`seed ${i + 1}: ${text} ${printed}`)

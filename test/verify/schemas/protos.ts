@@ -15,7 +15,8 @@ import { millracePackage, Rest } from '../../services/registry/rest.ts'
 import { listed } from '../lib/parts.ts'
 import { type Report, requirePrograms } from '../lib/verify.ts'
 
-const [GOOGLE, TELEMETRY] = ['6.0.1', '1.11.0-alpha']
+const GOOGLE = '6.0.1'
+const TELEMETRY = '1.11.0-alpha'
 const WANTED = /^(google\/(api|rpc|type|pubsub|logging)|opentelemetry)\/.*\.proto$/
 /** Java's serializer sends no references for these. */
 const BUILT_IN = /^google\/(protobuf|type)\//
@@ -24,7 +25,8 @@ export async function protos({ check }: Report): Promise<void> {
   requirePrograms('protoc', 'mvn', 'jar')
   const folder = cached(`public-protos-${GOOGLE}-${TELEMETRY}`, download)
   const set = fromBinary(FileDescriptorSetSchema, readFileSync(join(folder, 'descriptors')))
-  const [registry, problems] = [createFileRegistry(set), [] as string[]]
+  const registry = createFileRegistry(set)
+  const problems = [] as string[]
   const broker = await millracePackage.Broker.start({ memory: true, schemaRegistry: true })
   const rest = new Rest(broker.schemaRegistryUrl)
   try {

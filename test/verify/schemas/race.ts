@@ -12,7 +12,9 @@ import { numbered, Rest } from '../../services/registry/rest.ts'
 import { secondsSince } from '../lib/parts.ts'
 import type { Report } from '../lib/verify.ts'
 
-const [REGISTRATIONS, DISTINCT, SUBJECTS] = [300, 200, 47]
+const REGISTRATIONS = 300
+const DISTINCT = 200
+const SUBJECTS = 47
 const PATIENCE_MS = 120_000
 
 export async function race({ directory, check, say }: Report): Promise<void> {
@@ -32,8 +34,10 @@ export async function race({ directory, check, say }: Report): Promise<void> {
   const [partition] = await cluster.withClient(1, (client) => partitionsOf(client, '_schemas'))
   check(partition!.replicaNodes.length === 3, `_schemas has the replicas ${partition!.replicaNodes}`)
 
-  const [victim, startedMs] = [await leader(), performance.now()]
-  let [done, repeated] = [0, 0]
+  const victim = await leader()
+  const startedMs = performance.now()
+  let done = 0
+  let repeated = 0
   const acknowledged: Version[] = await Promise.all(
     Array.from({ length: REGISTRATIONS }, async (_, i) => {
       const register = (node: number) => nodes[node % 3]!.register(`s${i % SUBJECTS}-value`, numbered(i % DISTINCT))

@@ -14,7 +14,8 @@ import { secondsSince } from '../lib/parts.ts'
 import { percentile, steadyLatencies } from '../lib/steady-client.ts'
 import type { Report } from '../lib/verify.ts'
 
-const [TURNS, TURN_MS] = [5, 4000]
+const TURNS = 5
+const TURN_MS = 4000
 const LOOKUP_MS_MAX = 2
 const RATIO_MAX = 1.5
 const READY_MS_MAX = 300
@@ -55,7 +56,9 @@ export async function scale({ directory, check, say }: Report, count: number): P
   const client = await Client.connect(broker.port)
 
   const looker = fork(new URL('./lookups.ts', import.meta.url), [`${rest.port}`, `${count}`])
-  const [lookups, during, without]: [number[], number[], number[]] = [[], [], []]
+  const lookups: number[] = []
+  const during: number[] = []
+  const without: number[] = []
   const lookUp = async () => {
     looker.send(TURN_MS)
     lookups.push(...(await once(looker, 'message', { signal: AbortSignal.timeout(10 * TURN_MS) }))[0])
@@ -80,7 +83,8 @@ export async function scale({ directory, check, say }: Report, count: number): P
 }
 
 export async function ready({ check }: Report): Promise<void> {
-  const [times, held] = [[] as number[], [] as string[]]
+  const times = [] as number[]
+  const held = [] as string[]
   for (let i = 0; i < 20; i++) {
     const startedMs = performance.now()
     const broker = await millracePackage.Broker.start({ memory: true, schemaRegistry: true })
@@ -91,7 +95,8 @@ export async function ready({ check }: Report): Promise<void> {
     await sleep(200)
     held.push(`${threads([process.pid])} threads and ${descriptors([process.pid])} descriptors`)
   }
-  const [first, median] = [times[0], percentile(times, 0.5)]
+  const first = times[0]
+  const median = percentile(times, 0.5)
   check(
     median < READY_MS_MAX,
     `a start and a first registration take ${median} ms (median of 20), and ${first} ms the first time`,

@@ -17,7 +17,8 @@ export async function delay(report: Report, isSmall: boolean): Promise<void> {
   })
   const below = seededIntegers(1)
   const lateMs = { delayed: [] as number[], other: [] as number[] }
-  let [delayedLeft, firstDueMs] = [0, 0]
+  let delayedLeft = 0
+  let firstDueMs = 0
   const queue = await Queue.open(cluster, {
     replicas: [[1]],
     workers: 4,

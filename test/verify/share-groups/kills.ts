@@ -47,8 +47,10 @@ export async function deadLetters(report: Report, records: number, rounds: numbe
   const { cluster } = await withKills(report, records, rounds, {
     workers: 4,
     configs: {
-      ...{ 'errors.deadletterqueue.topic.name': DEAD_LETTERS, 'errors.deadletterqueue.copy.record.enable': true },
-      ...{ 'share.delivery.count.limit': 3, 'millrace.share.retry.backoff.ms': 20 },
+      'errors.deadletterqueue.topic.name': DEAD_LETTERS,
+      'errors.deadletterqueue.copy.record.enable': true,
+      'share.delivery.count.limit': 3,
+      'millrace.share.retry.backoff.ms': 20,
     },
     decide: ({ value }) => typeOf(value),
   })

@@ -16,7 +16,9 @@ import { Queue, STATE_TOPIC, shareSettings } from './queue.ts'
 import { TOPIC } from './worker.ts'
 
 const { Accept, Reject, Release } = AcknowledgeType
-const [CONTROLLER, KAFKA, MILLRACE] = [1, 2, 3]
+const CONTROLLER = 1
+const KAFKA = 2
+const MILLRACE = 3
 /** The leader of each topic has the role. */
 const ROLES = { __consumer_offsets: 'group coordinator', [STATE_TOPIC]: 'share coordinator', [TOPIC]: 'leader' }
 const TOPICS = Object.keys(ROLES)

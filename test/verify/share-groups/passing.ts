@@ -98,7 +98,8 @@ async function drain(cluster: Cluster, group: string, from: number, to: number, 
   const clients = await Promise.all(Array.from({ length: WORKERS }, connect))
   const { topicId } = (await metadataOf(clients[0]!, [TOPIC])).topics[0]!
   const startedMs = performance.now()
-  let [left, lastMs] = [count, startedMs]
+  let left = count
+  let lastMs = startedMs
   const working = clients.map(async (client, i) => {
     const session = new ShareSession(client, group, `worker-${from}-${to}-${i}`)
     let accepted: SharePartitionRequest[] = [{ topicId, partition: 0 }]

@@ -22,10 +22,14 @@ const DELIVERY_COUNT_LIMIT = 10
 /** Locks last two seconds and sessions six. Each internal topic has one partition. */
 export function shareSettings(replicationFactor: number): NodeSettings {
   return {
-    ...{ 'group.share.record.lock.duration.ms': 2000, 'group.share.min.record.lock.duration.ms': 1000 },
-    ...{ 'group.share.session.timeout.ms': 6000, 'group.share.min.session.timeout.ms': 6000 },
-    ...{ 'group.share.heartbeat.interval.ms': 500, 'group.share.min.heartbeat.interval.ms': 500 },
-    ...{ 'offsets.topic.num.partitions': 1, 'offsets.topic.replication.factor': replicationFactor },
+    'group.share.record.lock.duration.ms': 2000,
+    'group.share.min.record.lock.duration.ms': 1000,
+    'group.share.session.timeout.ms': 6000,
+    'group.share.min.session.timeout.ms': 6000,
+    'group.share.heartbeat.interval.ms': 500,
+    'group.share.min.heartbeat.interval.ms': 500,
+    'offsets.topic.num.partitions': 1,
+    'offsets.topic.replication.factor': replicationFactor,
     'share.coordinator.state.topic.num.partitions': 1,
     'share.coordinator.state.topic.replication.factor': replicationFactor,
     'share.coordinator.state.topic.min.isr': Math.min(2, replicationFactor),
@@ -119,7 +123,7 @@ export class Queue {
 
   /** Resolves when the group's coordinator reports no lag. Rejects if what it reports stays the same for too long. */
   async untilSettled(): Promise<void> {
-    for (let [before, sinceMs] = ['', performance.now()]; performance.now() < sinceMs + TIMEOUT_MS; await sleep(200)) {
+    for (let before = '', sinceMs = performance.now(); performance.now() < sinceMs + TIMEOUT_MS; await sleep(200)) {
       const lags = await this.#lags().catch(() => [])
       if (lags.length === this.ends.length && lags.every((lag) => lag === 0)) return
       if (lags.length > 0 && `${lags}` !== before) [before, sinceMs] = [`${lags}`, performance.now()]

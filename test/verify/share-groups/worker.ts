@@ -17,7 +17,8 @@ import { ShareSession } from '../../kit/share-client.ts'
 import { coordinatorOf } from '../lib/cluster-admin.ts'
 import type { Delivery, Ledger } from './ledger.ts'
 
-export const [GROUP, TOPIC] = ['workers', 'jobs']
+export const GROUP = 'workers'
+export const TOPIC = 'jobs'
 const RETRY_MS = 100
 
 export interface Work {
@@ -93,8 +94,11 @@ export class Worker {
         const { errorCode, memberEpoch, assignment, heartbeatIntervalMs } = await client.request(
           shareGroupHeartbeatApi,
           {
-            ...{ groupId: GROUP, memberId: this.#memberId, memberEpoch: this.#epoch },
-            ...{ rackId: null, subscribedTopicNames: isFull ? [TOPIC] : null },
+            groupId: GROUP,
+            memberId: this.#memberId,
+            memberEpoch: this.#epoch,
+            rackId: null,
+            subscribedTopicNames: isFull ? [TOPIC] : null,
           },
         )
         if (errorCode === ErrorCode.UnknownMemberId || errorCode === ErrorCode.FencedMemberEpoch) this.#epoch = 0
@@ -122,8 +126,13 @@ export class Worker {
         throwIfError(response.errorCode, 'fetch')
         const deliveries = response.partitions.flatMap((row) =>
           acquiredRecords(row).map(({ offset, key, value, deliveryCount }) => ({
-            ...{ partition: row.partition, offset, key: key && textOf(key), value: textOf(value!), deliveryCount },
-            ...{ leader: pid, heldUntilMs: sentMs + response.lockMs },
+            partition: row.partition,
+            offset,
+            key: key && textOf(key),
+            value: textOf(value!),
+            deliveryCount,
+            leader: pid,
+            heldUntilMs: sentMs + response.lockMs,
           })),
         )
         if (deliveries.length > 0) await this.#process(session, partitions, deliveries)

@@ -53,13 +53,17 @@ class Group {
   }
 
   async #heartbeat(random: Random): Promise<object> {
-    const [{ client }, groupId] = [this.#side, this.#groupId]
+    const { client } = this.#side
+    const groupId = this.#groupId
     const memberId = random.chance(40) ? random.oneOf(['', 'm'.repeat(37)]) : random.oneOf(MEMBERS)
     const known = this.#known.get(memberId) ?? { epoch: 0, assignment: null }
     const near = Math.max(0, known.epoch + (random.chance(5) ? random.oneOf([-2, -1, -1, 1]) : 0))
     const epoch = random.chance(3) ? random.oneOf([0, -1, -1, -1, -1, -1, -1, -2]) : near
     const request = {
-      ...{ groupId, memberId, memberEpoch: epoch, rackId: random.chance(8) ? random.oneOf(['', 'r1', 'r2']) : null },
+      groupId,
+      memberId,
+      memberEpoch: epoch,
+      rackId: random.chance(8) ? random.oneOf(['', 'r1', 'r2']) : null,
       subscribedTopicNames: (epoch === 0) !== random.chance(8) ? random.oneOf(SUBSCRIPTIONS) : null,
     }
     const memberEpoch = epoch > 0 ? epoch + this.#extraEpochs : epoch
@@ -95,7 +99,8 @@ class Group {
   }
 
   async #alterOffsets(random: Random): Promise<object> {
-    const [{ client, isKafka }, groupId] = [this.#side, this.#groupId]
+    const { client, isKafka } = this.#side
+    const groupId = this.#groupId
     const partitions = [0, 1 + random.below(2)].map((partitionIndex) => ({
       partitionIndex,
       startOffset: random.below(9),
@@ -125,7 +130,8 @@ class Group {
 
   /** A commit would create a classic group under an unused id. */
   async #asOtherKind(): Promise<object> {
-    const [{ client }, groupId] = [this.#side, this.#groupId]
+    const { client } = this.#side
+    const groupId = this.#groupId
     const { groups } = await client.call(listGroupsApi, { statesFilter: [], typesFilter: ['share'] })
     const listed = groups.find((each) => each.groupId === groupId) ?? null
     const request = {

@@ -41,7 +41,8 @@ async function move(cluster: Cluster, ids: readonly number[]): Promise<void> {
 /** Resolves to a digest of the batches that the partition has uploaded, and to their end. */
 async function uploadedOf(cluster: Cluster, partition: number) {
   const { leaderId } = (await stateOf(cluster))[partition]!
-  const [client, hash] = [await Client.connect(cluster.portOf(leaderId), cluster.hostOf(leaderId)), createHash('sha1')]
+  const client = await Client.connect(cluster.portOf(leaderId), cluster.hostOf(leaderId))
+  const hash = createHash('sha1')
   const tierEnd = async () => (await offsetAt(client, TOPIC, partition, -6, { version: 11 })).offset
   await until(async () => (await tierEnd()) > 0)
   const end = await tierEnd()
@@ -67,7 +68,8 @@ export async function kills({ directory, check }: Report, count: number): Promis
   }
   const cluster = await startCluster(directory, { ...HOSTS, settings })
   await create(cluster.portOf(1), { partitions: 3, replicationFactor: 3 })
-  const [stop, partitions] = [join(directory, 'stop'), [0, 1, 2]]
+  const stop = join(directory, 'stop')
+  const partitions = [0, 1, 2]
   let printed = ''
   const writing = runToEnd(
     [
@@ -137,7 +139,8 @@ export async function replica({ directory, check }: Report, bytes: number): Prom
   await create(cluster.portOf(1), { assignments: [[1]] })
   await produceParts(cluster.portOf(1), TOPIC, parts, PRODUCER)
   await untilEvicted(cluster.dataOf(1), 1)
-  const [startedMs, node] = [performance.now(), cluster.processOf(2) as BrokerProcess]
+  const startedMs = performance.now()
+  const node = cluster.processOf(2) as BrokerProcess
   await move(cluster, [1, 2])
   check(performance.now() - startedMs < 10_000, `the new replica is in sync after ${secondsSince(startedMs)}`)
   await move(cluster, [2])
@@ -149,7 +152,8 @@ export async function replica({ directory, check }: Report, bytes: number): Prom
 }
 
 export async function kafka({ directory, check }: Report): Promise<void> {
-  const [ours, theirs] = [(await startMinio(directory)).settings('mixed'), kafkaTiering(join(directory, 'kafka-tier'))]
+  const ours = (await startMinio(directory)).settings('mixed')
+  const theirs = kafkaTiering(join(directory, 'kafka-tier'))
   class Mixed extends Cluster {
     override settingsOf(id: number) {
       return { ...super.settingsOf(id), ...EACH_SECOND, ...(id === 1 ? theirs : ours) }

@@ -29,7 +29,9 @@ import {
 } from './topic.ts'
 
 async function startNode(directory: string, isProxied: boolean, given: NodeSettings = {}) {
-  const [minio, data, http] = [await startMinio(directory), join(directory, 'data'), `127.0.0.1:${await freePort()}`]
+  const minio = await startMinio(directory)
+  const data = join(directory, 'data')
+  const http = `127.0.0.1:${await freePort()}`
   const settings = { ...EACH_SECOND, ...minio.settings('one', isProxied), 'millrace.http.listener': http, ...given }
   const start = () => startBroker({ directory: data, shards: 2, settings })
   const get = (path: string) => globalThis.fetch(`http://${http}/${path}`)
@@ -60,7 +62,8 @@ export async function requests({ directory, check, say }: Report, bytes: number)
 
 export async function history({ directory, check, say }: Report, bytes: number): Promise<void> {
   let { broker, start, data, minio } = await startNode(directory, true)
-  const [parts, random] = [linesOf(bytes, 4, 1), new Random(1)]
+  const parts = linesOf(bytes, 4, 1)
+  const random = new Random(1)
   await create(broker.port, { partitions: 4 })
   await produceParts(broker.port, TOPIC, parts, PRODUCER)
   const lines = new Map(Array.from({ length: 200 }, () => [1 + random.below(parts[0]!.lines - 1), '']))
@@ -113,7 +116,9 @@ export async function cache({ directory, check }: Report, bytes: number): Promis
   // Idempotent kcats poll without a pause, so fifty at once starve each other.
   await produceParts(broker.port, TOPIC, parts, PRODUCER, 2)
   await untilEvicted(data, 50, MIB / 4)
-  let [received, cached, isDone] = [0, 0, false]
+  let received = 0
+  let cached = 0
+  let isDone = false
   const startedMs = performance.now()
   const reading = kcat(broker.port, CONSUMER, { onOutput: ({ length }) => (received += length) }).finally(
     () => (isDone = true),
@@ -123,7 +128,8 @@ export async function cache({ directory, check }: Report, bytes: number): Promis
     received === parts.reduce((sum, part) => sum + part.bytes.length, 0),
     `one consumer gets all in ${secondsSince(startedMs)}`,
   )
-  const [downloaded, tiered] = [await metric('downloaded_bytes_total'), await metric('bytes')]
+  const downloaded = await metric('downloaded_bytes_total')
+  const tiered = await metric('bytes')
   check(
     downloaded <= 1.2 * tiered && cached <= 32 * MIB,
     `${megabytes(downloaded)} are downloaded for ${megabytes(tiered)}, with at most ${megabytes(cached)} in the cache`,
@@ -137,12 +143,15 @@ export async function outage({ directory, check }: Report, downMs: number): Prom
   })
   await create(broker.port, { partitions: 2 })
   const [steady, writer, reader] = await Promise.all([1, 2, 3].map(() => Client.connect(broker.port)))
-  const [batch, random] = [batchOf(['x'.repeat(16_000)]), new Random(1)]
+  const batch = batchOf(['x'.repeat(16_000)])
+  const random = new Random(1)
   await alterTopic(writer!, TOPIC, { 'retention.ms': -1 })
   for (let i = 0; i < 5000; i++) await produce(writer!, TOPIC, 1, batch)
   await until(() => bytesOnDisk(data, 1) < 6 * MIB)
   const phase = async (ms: number) => {
-    const [endMs, produced, fetched] = [performance.now() + ms, new Set<number>(), new Set<number>()]
+    const endMs = performance.now() + ms
+    const produced = new Set<number>()
+    const fetched = new Set<number>()
     const repeat = async (pauseMs: number, codes: Set<number>, send: () => Promise<{ errorCode: number }>) => {
       for (; performance.now() < endMs; await sleep(pauseMs)) codes.add((await send()).errorCode)
     }
@@ -160,7 +169,8 @@ export async function outage({ directory, check }: Report, downMs: number): Prom
   const healthy = await phase(downMs / 2)
   for (const isDown of [true, false]) {
     Object.assign(minio.faults, { isDown, delayMs: 200 })
-    const [name, { p99, produced, fetched }] = [isDown ? 'down' : 'slow', await phase(downMs)]
+    const name = isDown ? 'down' : 'slow'
+    const { p99, produced, fetched } = await phase(downMs)
     check(
       `${produced}` === '0' && fetched.every((code) => code === 0 || code === 56),
       `${name}: produce has the error codes ${produced}, and fetch ${fetched}`,
@@ -190,8 +200,11 @@ export async function compaction({ directory, check }: Report): Promise<void> {
       'local.retention.bytes': `${MIB}`,
     },
   })
-  const [expected, keys] = [new Map<string, string>(), [...Array(10_000).keys()]]
-  let [wrong, tombstones, records] = [0, 0, 0]
+  const expected = new Map<string, string>()
+  const keys = [...Array(10_000).keys()]
+  let wrong = 0
+  let tombstones = 0
+  let records = 0
   const write = async (pairs: readonly string[][]) => {
     for (const [key, value] of pairs) expected.set(key!, value!)
     await kcat(broker.port, ['-PZ', '-K:', '-t', TOPIC, ...PRODUCER], {
@@ -238,7 +251,8 @@ export async function disk({ directory, check }: Report): Promise<void> {
     const parts = linesOf(5e8, 1)
     await produceParts(broker.port, TOPIC, parts, PRODUCER)
     minio.faults.isDown = true
-    const [client, startedMs] = [await Client.connect(broker.port), performance.now()]
+    const client = await Client.connect(broker.port)
+    const startedMs = performance.now()
     const { errorCode } = await fetch(client, TOPIC, 0, 0, { maxWaitMs: 60_000 })
     check(
       errorCode === 56,

@@ -4,7 +4,8 @@ import { dumpLog, filesOf } from '../lib/dump-log.ts'
 export async function compareDumps(rebuilt: string, original: string, topic: string) {
   const indexes = [rebuilt, original].flatMap((directory) => filesOf(directory, topic, /\.txnindex$/))
   const files = [...new Set([...indexes, ...filesOf(rebuilt, topic, /\.snapshot$/)])]
-  const [actual, expected] = [new Set(await dumpOf(rebuilt, files)), new Set(await dumpOf(original, files))]
+  const actual = new Set(await dumpOf(rebuilt, files))
+  const expected = new Set(await dumpOf(original, files))
   const wrong = [
     ...[...actual].filter((line) => !expected.has(line)),
     ...[...expected].filter((line) => !actual.has(line)).map((line) => `missing: ${line}`),

@@ -85,7 +85,8 @@ async function consume(address: string, topic: string, level: string, parameters
 }
 
 function firstAtLeast(texts: string[], offset: number): number {
-  let [low, high] = [0, texts.length]
+  let low = 0
+  let high = texts.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if (offsetOf(texts[middle]!) < offset) low = middle + 1

@@ -38,8 +38,16 @@ export async function listConnections(cluster: Cluster): Promise<Result> {
   })
   all.sort((a, b) => b.receivedBytes + b.sentBytes - a.receivedBytes - a.sentBytes)
   const rows = all.map((each) => [
-    ...[each.node, each.peer, each.listener, each.principal, each.clientId ?? 'unknown', each.software ?? 'unknown'],
-    ...[each.requests, each.receivedBytes, each.sentBytes, Math.round(each.countedMs / 1000)],
+    each.node,
+    each.peer,
+    each.listener,
+    each.principal,
+    each.clientId ?? 'unknown',
+    each.software ?? 'unknown',
+    each.requests,
+    each.receivedBytes,
+    each.sentBytes,
+    Math.round(each.countedMs / 1000),
   ])
   return { json: all, text: table(TITLES, rows), warnings, errors: [...failures.values()] }
 }

@@ -21,7 +21,9 @@ const SYNCS = 50
 const SYNCED_BYTES = 4096
 /** A slow disk is recognized without waiting for all fsyncs. */
 const SYNCING_MS_MAX = 2000
-const [CHUNK_BYTES, WRITTEN_BYTES_MAX, WRITING_MS_MAX] = [4 << 20, 512 << 20, 2000]
+const CHUNK_BYTES = 4 << 20
+const WRITTEN_BYTES_MAX = 512 << 20
+const WRITING_MS_MAX = 2000
 
 /** With `measures` it writes to each directory as fast as it can, for a moment. */
 export function factsOf(machine: Machine, directories: readonly string[], measures: boolean): Facts {

@@ -79,7 +79,9 @@ function descriptors({ descriptorsMax }: Facts): Finding {
   const found = `up to ${descriptorsMax.toLocaleString('en')}`
   if (descriptorsMax >= DESCRIPTORS_MIN) return { name, found, state: 'good' }
   return {
-    ...{ name, found, state: descriptorsMax < DESCRIPTORS_NEEDED ? 'bad' : 'slow' },
+    name,
+    found,
+    state: descriptorsMax < DESCRIPTORS_NEEDED ? 'bad' : 'slow',
     why: 'Each connection and each open segment takes one, so the limit caps the number of clients.',
     mend: 'ulimit -Hn 1048576    # as root; in a systemd unit: LimitNOFILE=1048576',
   }
@@ -101,7 +103,9 @@ function clock({ isClockSynced }: Facts): Finding {
   if (isClockSynced === null) return unknown(name)
   if (isClockSynced) return { name, found: 'synchronized', state: 'good' }
   return {
-    ...{ name, found: 'not synchronized', state: 'bad' },
+    name,
+    found: 'not synchronized',
+    state: 'bad',
     why: 'Records get wrong timestamps, and retention deletes them too early or too late.',
     mend: 'timedatectl set-ntp true',
   }
@@ -112,7 +116,9 @@ function clockSource({ clockSource: source }: Facts): Finding {
   if (source === null) return unknown(name)
   if (FAST_CLOCKS.has(source)) return { name, found: source, state: 'good' }
   return {
-    ...{ name, found: source, state: 'slow' },
+    name,
+    found: source,
+    state: 'slow',
     why: 'Each read of the clock takes about a microsecond.',
     mend: 'echo tsc > /sys/devices/system/clocksource/clocksource0/current_clocksource',
   }
@@ -133,7 +139,9 @@ function swapping({ swappiness }: Facts): Finding {
   const found = `swappiness ${swappiness}`
   if (swappiness <= SWAPPINESS_MAX) return { name, found, state: 'good' }
   return {
-    ...{ name, found, state: 'slow' },
+    name,
+    found,
+    state: 'slow',
     why: 'The kernel swaps the broker out to keep old files in the page cache.',
     mend: 'sysctl -w vm.swappiness=1',
   }
@@ -144,7 +152,9 @@ function governor({ governor: governor_ }: Facts): Finding {
   if (governor_ === null) return { name, found: 'none', state: 'good' }
   if (governor_ === 'performance' || governor_ === 'schedutil') return { name, found: governor_, state: 'good' }
   return {
-    ...{ name, found: governor_, state: 'slow' },
+    name,
+    found: governor_,
+    state: 'slow',
     why: 'Idle cores are slow to wake up, which adds latency.',
     mend: 'cpupower frequency-set -g performance',
   }
@@ -155,7 +165,9 @@ function ring({ isRingAllowed }: Facts): Finding {
   if (isRingAllowed === null) return unknown(name)
   if (isRingAllowed) return { name, found: 'allowed', state: 'good' }
   return {
-    ...{ name, found: 'disabled', state: 'slow' },
+    name,
+    found: 'disabled',
+    state: 'slow',
     why: 'Small appends are fsynced on a helper thread instead.',
     mend: 'sysctl -w kernel.io_uring_disabled=0',
   }
@@ -196,7 +208,9 @@ function syncing({ path, syncsMs, problem }: DirectoryFacts): Finding {
   const found = `${at(0.5).toFixed(2)} ms, at worst ${at(1).toFixed(2)} ms`
   if (at(0.5) <= SYNC_MS_MAX) return { name, found, state: 'good' }
   return {
-    ...{ name, found, state: 'slow' },
+    name,
+    found,
+    state: 'slow',
     why: 'Each acks=all response waits for an fsync. A disk with power-loss protection takes about 0.1 ms.',
   }
 }

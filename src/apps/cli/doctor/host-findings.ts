@@ -3,9 +3,12 @@ import { type DirectoryFacts, type Facts, type Finding, unknown } from './findin
 
 const BACKLOG_MIN = 4096
 /** One core is a bottleneck if it takes this share of the interrupts, on a machine with at least this many cores and interrupts. */
-const [INTERRUPT_SHARE_MAX, CORES_MIN, INTERRUPTS_MIN] = [0.8, 4, 1e6]
+const INTERRUPT_SHARE_MAX = 0.8
+const CORES_MIN = 4
+const INTERRUPTS_MIN = 1e6
 /** The disk gets this many bytes for a byte of records, in busy partitions and in many small ones: see docs/performance.md. */
-const [BUSY_WRITES, SMALL_WRITES] = [1.15, 2.2]
+const BUSY_WRITES = 1.15
+const SMALL_WRITES = 2.2
 
 /** Each has its opposite, and its harm. */
 const MOUNT_OPTIONS: readonly (readonly [option: string, better: string, state: Finding['state'], why: string])[] = [

@@ -27,7 +27,9 @@ function openListeners({ security }: Settings): Finding {
   const name = 'open listeners'
   if (security.openListeners.length === 0) return { name, found: 'none', state: 'good' }
   return {
-    ...{ name, found: security.openListeners.join(', '), state: 'advice' },
+    name,
+    found: security.openListeners.join(', '),
+    state: 'advice',
     why: 'Whoever reaches them may read, write and delete everything. Bind them to loopback, or use TLS, SASL and ACLs.',
     mend: 'millrace tls init --help',
   }

@@ -64,7 +64,8 @@ export class Redrive {
   }
 
   async run(): Promise<Result> {
-    const [cluster, group] = [this.#cluster, this.#group]
+    const cluster = this.#cluster
+    const group = this.#group
     for (const { topic, partition } of await cluster.callGroupCoordinator(group, (broker) =>
       shareOffsetsOf(broker, group),
     ))

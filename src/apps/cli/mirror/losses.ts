@@ -54,7 +54,8 @@ export async function lossOf(
     throwIfError(data.errorCode, `${nameOf(where)} cannot be read`)
     if (data.recordsLength <= 0) throw new RefusedError(ErrorCode.OffsetNotAvailable, `${nameOf(where)} cannot be read`)
     for (const { view } of batchesIn(bytes.subarray(data.recordsOffset, data.recordsOffset + data.recordsLength))) {
-      const [baseOffset, count] = [batchBaseOffset(view, 0), batchIsControl(view, 0) ? 0 : batchRecordCount(view, 0)]
+      const baseOffset = batchBaseOffset(view, 0)
+      const count = batchIsControl(view, 0) ? 0 : batchRecordCount(view, 0)
       offset = batchLastOffset(view, 0) + 1
       const isCopied = offset <= (copiedEnds[partition] ?? 0)
       if (count === 0 || (isCopied && baseOffset < (abortedFrom.get(batchProducerId(view, 0)) ?? offset))) continue

@@ -29,11 +29,10 @@ export async function pauseMirror(operation: MirrorOperation): Promise<Result> {
 }
 
 export async function resumeMirror(operation: MirrorOperation): Promise<Result> {
-  const [{ name, options }, view] = [operation, await operation.view()]
-  const [topics, fenced] = [
-    operation.chosen(view, ['mirroring', 'promoting', 'paused']),
-    operation.chosen(view, ['fenced']),
-  ]
+  const { name, options } = operation
+  const view = await operation.view()
+  const topics = operation.chosen(view, ['mirroring', 'promoting', 'paused'])
+  const fenced = operation.chosen(view, ['fenced'])
   if (topics.length + fenced.length === 0 && operation.chosen(view).length > 0)
     throw new InputError(`no such topic of ${name} can resume: see millrace mirror status`)
   const discards = options.discard ? await discardsOf(operation, topics) : new Map<string, Discard>()

@@ -40,7 +40,8 @@ interface Reversal {
 }
 
 export async function reverseMirror(operation: MirrorOperation): Promise<Result> {
-  const [{ name, options, terminal }, view] = [operation, await operation.view()]
+  const { name, options, terminal } = operation
+  const view = await operation.view()
   await operation.requireSourceEverywhere(view)
   const other = await operation.atSource('storedAtSource')
   requireSameSource(view, name, other.clusterId)
@@ -93,13 +94,13 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
     forgottenTopics: namesToFollowAgain(operation, now),
   }))
   await move('fenced', ({ topic, theirs, starts }) => ({
-    ...{
-      phase: 'truncating',
-      sourceClusterId: other.clusterId,
-      sourceTopicId: theirs.topicId,
-      generation: theirs.state.generation + 1,
-    },
-    ...{ fromMs: -1, targets: final.targets.get(topic.name)!, keptStarts: starts },
+    phase: 'truncating',
+    sourceClusterId: other.clusterId,
+    sourceTopicId: theirs.topicId,
+    generation: theirs.state.generation + 1,
+    fromMs: -1,
+    targets: final.targets.get(topic.name)!,
+    keptStarts: starts,
   }))
   await operation.leave(new Set(names), ['fenced', 'truncating'])
   await untilFlowing(operation, names)
@@ -125,10 +126,8 @@ function namesToFollowAgain({ name: source, options }: MirrorOperation, view: Mi
 }
 
 async function reversalsOf(operation: MirrorOperation, view: MirrorView, other: StoredMirrors): Promise<Reversal[]> {
-  const [matches, stored] = [
-    matcherOf(operation.options.topics ?? '.*'),
-    new Map(view.topics.map((topic) => [topic.name, topic.state])),
-  ]
+  const matches = matcherOf(operation.options.topics ?? '.*')
+  const stored = new Map(view.topics.map((topic) => [topic.name, topic.state]))
   const promoted = other.topics.filter(({ name, state }) => {
     const own = stored.get(name) ?? NEVER_MIRRORED
     const isLater = own.sourceClusterId !== other.clusterId || own.generation < state.generation
@@ -149,10 +148,8 @@ async function reversalsOf(operation: MirrorOperation, view: MirrorView, other: 
   const survey = await operation.atSource('survey', { names })
   return here.map(({ name, topicId, partitions, errorCode }) => {
     throwIfError(errorCode, name)
-    const [theirs, found] = [
-      promoted.find((each) => each.name === name)!,
-      survey.topics.find((each) => each.name === name),
-    ]
+    const theirs = promoted.find((each) => each.name === name)!
+    const found = survey.topics.find((each) => each.name === name)
     if (theirs.state.sourceTopicId !== topicId)
       throw new InputError(`${name} was created again here since it was mirrored: delete it, or narrow --topics`)
     if (found === undefined) throw new InputError(`${operation.name} denies Describe on ${name}`)
@@ -168,7 +165,9 @@ async function reversalsOf(operation: MirrorOperation, view: MirrorView, other: 
 
 /** Resolves to what is lost, where the logs are to end, and the offsets beyond which commits are void. */
 async function plan({ client, cluster }: Local, reversals: readonly Reversal[]) {
-  const [losses, targets, limits] = [[] as Loss[], new Map<string, number[]>(), new Map<string, number[]>()]
+  const losses = [] as Loss[]
+  const targets = new Map<string, number[]>()
+  const limits = new Map<string, number[]>()
   for (const {
     topic: { name: topic, partitionCount },
     theirs,
@@ -176,17 +175,16 @@ async function plan({ client, cluster }: Local, reversals: readonly Reversal[]) 
   } of reversals) {
     const forks = forkOffsets(theirs.state, partitionCount)
     const partitions = forks.map((_, partition) => ({ topic, partition }))
-    const [starts, ends] = [await cluster.offsets(partitions, EARLIEST), await cluster.offsets(partitions, LATEST)]
+    const starts = await cluster.offsets(partitions, EARLIEST)
+    const ends = await cluster.offsets(partitions, LATEST)
     const [policy] = await configsOf(client, [{ topic }], ['cleanup.policy'])
     for (const { errorCode } of [...starts, ...ends, policy!]) throwIfError(errorCode, `${topic} cannot be read`)
     for (const [i, where] of partitions.entries()) {
       const loss = await lossOf(cluster, where, Math.max(forks[i]!, starts[i]!.offset), ends[i]!.offset, theirs.state)
       if (loss !== null) losses.push(loss)
     }
-    const [copied, isCompacted] = [
-      (i: number) => theirs.state.copiedEnds[i] ?? 0,
-      policy!.configs[0]!.value!.includes('compact'),
-    ]
+    const copied = (i: number) => theirs.state.copiedEnds[i] ?? 0
+    const isCompacted = policy!.configs[0]!.value!.includes('compact')
     // Compaction or retention may have removed records in favour of those that go now, so such a partition is copied anew.
     const isAnew = (i: number) => (isCompacted && ends[i]!.offset > copied(i)) || starts[i]!.offset > forks[i]!
     targets.set(

@@ -212,7 +212,8 @@ export async function untilFlowing(operation: MirrorOperation, names: readonly s
   let cleanMs = performance.now()
   const failure = 'the mirror is stored, and does not work yet'
   const view = await operation.wait(failure, ({ view }) => {
-    const [pass, byName] = [operation.passIn(view), new Map(view.topics.map((topic) => [topic.name, topic]))]
+    const pass = operation.passIn(view)
+    const byName = new Map(view.topics.map((topic) => [topic.name, topic]))
     const topics = names.flatMap((name) => byName.get(name) ?? []).filter(({ state }) => isCopying(state))
     const problems = [
       ...(pass?.problems ?? []),

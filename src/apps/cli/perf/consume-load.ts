@@ -48,7 +48,8 @@ export function consumeLoad(run: Run, start: 'beginning' | 'end', recordsMax: nu
     const { bytes, response } = await leaders.atLeader(leaderId, (leader) =>
       leader.request(fetch, fetchRequest(leaders.topic, offsets, BOUNDS)),
     )
-    const [fetchMs, wallMs] = [performance.now() - sentMs, Date.now()]
+    const fetchMs = performance.now() - sentMs
+    const wallMs = Date.now()
     throwIfError(response.errorCode)
     const rows = response.responses.count === 0 ? null : response.responses.at(0).partitions
     for (let i = 0; i < (rows?.count ?? 0); i++) {
@@ -71,7 +72,8 @@ export function consumeLoad(run: Run, start: 'beginning' | 'end', recordsMax: nu
   }
 
   return runLanes(run, 1, async (leaderId, led) => {
-    const [unlocated, unread] = [led.filter((each) => !positions.has(each)), led.filter((each) => !isDone(each))]
+    const unlocated = led.filter((each) => !positions.has(each))
+    const unread = led.filter((each) => !isDone(each))
     if (unlocated.length > 0) await locate(leaderId, unlocated)
     else if (unread.length > 0) await read(leaderId, unread)
     else await pause(100, ending.signal)

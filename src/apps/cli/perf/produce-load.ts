@@ -49,7 +49,8 @@ export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
   const stamped = batchMaker(load)
   const turns = new Map<number, number>()
   const startedMs = performance.now()
-  let [scheduled, left] = [0, load.records]
+  let scheduled = 0
+  let left = load.records
 
   return runLanes(run, load.inFlight, async (leaderId, partitions) => {
     const isCounted = measurement.isWarm

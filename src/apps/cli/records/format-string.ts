@@ -35,7 +35,7 @@ export function parseFormat(text: string): FormatPart[] {
 }
 
 function closingBrace(text: string, from: number): number {
-  for (let [at, depth] = [from, 0]; at < text.length; at++) {
+  for (let at = from, depth = 0; at < text.length; at++) {
     if (text[at] === '%' && '%{}'.includes(text[at + 1]!)) at++
     else if (text[at] === '{') depth++
     else if (text[at] === '}' && --depth === 0) return at

@@ -57,7 +57,8 @@ export function parseInputFormat(text: string): InputFormat {
             ? line.length - literal.length
             : line.indexOf(literal, at)
       if (end < at) throw mismatch(literal!)
-      const [name, bytes] = [NAMES[part.field]!, line.subarray(at, end)]
+      const name = NAMES[part.field]!
+      const bytes = line.subarray(at, end)
       if (name === 'key' || name === 'value')
         fields[name] = decoded(bytes, (part.modifier as Encoding | undefined) ?? encoding)
       else if (/^\d{1,15}$/.test(`${bytes}`)) fields[name] = Number(`${bytes}`)

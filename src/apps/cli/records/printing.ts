@@ -23,8 +23,14 @@ export interface Printing {
 
 export function readingOf({ topics, output, untilEnd, stopped }: Printing, range: Range): Reading<FetchedRecord> {
   const reading = new Reading<FetchedRecord>({
-    ...{ ...range, untilEnd, router: topics[0]!.router, budget: { bytesMax: FETCHED_BYTES_MAX, usedBytes: 0 } },
-    ...{ order: 'partition', concurrency: 1, handlerTimeoutMs: Number.POSITIVE_INFINITY, isBulk: true },
+    ...range,
+    untilEnd,
+    router: topics[0]!.router,
+    budget: { bytesMax: FETCHED_BYTES_MAX, usedBytes: 0 },
+    order: 'partition',
+    concurrency: 1,
+    handlerTimeoutMs: Number.POSITIVE_INFINITY,
+    isBulk: true,
     decoderOf: () => addRecords,
     handle: ({ records }, { topic, partition }) => output.take(topic, partition, records),
     onError(error) {

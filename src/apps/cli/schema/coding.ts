@@ -72,7 +72,8 @@ export async function encoderOf(topic: string, options: EncodingOptions): Promis
       }
     }
   }
-  const [ofKey, ofValue] = [await encoderFor('key', keySchema), await encoderFor('value', schema)]
+  const ofKey = await encoderFor('key', keySchema)
+  const ofValue = await encoderFor('value', schema)
   return (record) => ({ ...record, key: ofKey(record.key ?? null), value: ofValue(record.value) })
 }
 

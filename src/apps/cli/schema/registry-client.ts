@@ -14,7 +14,8 @@ import { safe } from '../records/record-text.ts'
 import { CLIENT, type RemoteOptions, usingCluster } from '../remote.ts'
 import { InputError } from '../terminal.ts'
 
-const [LISTENER, HTTPS] = ['millrace.schema.registry.listener', 'millrace.http.ssl']
+const LISTENER = 'millrace.schema.registry.listener'
+const HTTPS = 'millrace.http.ssl'
 
 export interface RegistryOptions extends RemoteOptions {
   readonly registry?: readonly URL[]

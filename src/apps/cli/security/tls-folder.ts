@@ -106,7 +106,8 @@ export class TlsFolder {
   renew(names: readonly string[]): void {
     const files: Files = Object.assign({}, ...names.map((name) => this.#renewed(name)))
     for (const [name, text] of Object.entries(files)) {
-      const [path, next] = [this.#pathOf(name), this.#pathOf(`${name}.tmp`)]
+      const path = this.#pathOf(name)
+      const next = this.#pathOf(`${name}.tmp`)
       rmSync(next, { force: true })
       writeNew(next, text)
       renameSync(next, path)

@@ -108,7 +108,8 @@ function parseName(text: string): string {
 }
 
 function init(hosts: readonly string[][], { dir, days, port, ...paths }: InitOptions): Done {
-  const [configDir, logDir] = [resolve(paths.configDir), resolve(paths.logDir)]
+  const configDir = resolve(paths.configDir)
+  const logDir = resolve(paths.logDir)
   const ports = { clients: port, controller: port + 1, internal: port + 2 }
   const controllers = hosts.length < CONTROLLERS ? 1 : CONTROLLERS
   const nodes = hosts.map(

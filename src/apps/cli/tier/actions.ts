@@ -29,7 +29,8 @@ export function list(options: TierOptions): Promise<Result> {
 
 export function remove(options: TierOptions): Promise<Result> {
   return withStore(options, async (opened) => {
-    const [{ store, url, folders, report }, folder] = [opened, opened.found[0]!]
+    const { store, url, folders, report } = opened
+    const folder = opened.found[0]!
     if (folder.deletedAtMs === null && !options.force)
       throw new Error(
         `${folder.name} is not marked as deleted, so a cluster may still need it. If that cluster is gone, add --force`,

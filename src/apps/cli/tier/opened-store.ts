@@ -72,7 +72,8 @@ export function withStore(options: TierOptions, action: (opened: OpenedStore) =>
     const store = openStore(settings.tier, loadNative())
     try {
       const { states, damages } = await new SavedStates(store).list()
-      const [folders, found] = [new Folders(store, realRandom, newestOfEach(states)), [] as Folder[]]
+      const folders = new Folders(store, realRandom, newestOfEach(states))
+      const found = [] as Folder[]
       for (const name of await folders.names()) {
         if (name !== (options.folder ?? name) || !name.startsWith(options.topic?.slice(0, 200) ?? '')) continue
         await folders.read(name).then(
@@ -106,7 +107,9 @@ export function requireChoice({ all, topic, folder }: TierOptions, verb: string)
 
 export function summaryOf({ name, topic, manifests, deletedAtMs }: Folder) {
   return {
-    ...{ folder: name, topic: topic.name, partitions: topic.partitions },
+    folder: name,
+    topic: topic.name,
+    partitions: topic.partitions,
     bytes: [...manifests.values()].flatMap(({ runs }) => runs).reduce((sum, { bytes }) => sum + bytes, 0),
     deletedAt: deletedAtMs === null ? null : new Date(deletedAtMs).toISOString(),
     offsets: Array.from(manifests, ([partition, { startOffset, endOffset }]) => ({

@@ -24,7 +24,8 @@ import { findingsOf, repairFolder, requireConsent, surveyFolder } from './verify
 const EPOCH_MARGIN = 1000
 
 export async function restoreFolder(source: Folder, isAbandoned: boolean, opened: OpenedStore, restoring: Restoring) {
-  const [{ options, folders, report }, { isDryRun }] = [opened, restoring]
+  const { options, folders, report } = opened
+  const { isDryRun } = restoring
   const topic = { ...source.topic, name: options.as ?? source.topic.name }
   if (lastEpochOf(source) === REMOVED_EPOCH) throw new Error('some of its partitions have been removed')
   const servers = await readServers(restoring)
@@ -63,7 +64,8 @@ export async function restoreFolder(source: Folder, isAbandoned: boolean, opened
 
 /** Creates the topic, or finds the one that an interrupted restore has created. */
 async function topicFor(folder: Folder, pinned: Configs, restoring: Restoring) {
-  const [{ name, topic }, { client }] = [folder, restoring]
+  const { name, topic } = folder
+  const { client } = restoring
   const firstEpoch = lastEpochOf(folder) + EPOCH_MARGIN
   const configs = {
     ...pinned,

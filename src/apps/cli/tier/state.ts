@@ -42,7 +42,8 @@ export function exportState(path: string, session: Session): Promise<Result> {
 export function importState(path: string, options: TierOptions, session: Session): Promise<Result> {
   return reporting(async (report) => {
     const { skip = [], dryRun: isDryRun = false, replicationFactor } = options
-    const [state, sealer] = [await readStateFile(path), Sealer.of(settingsOf(options)['millrace.state.secret'])]
+    const state = await readStateFile(path)
+    const sealer = Sealer.of(settingsOf(options)['millrace.state.secret'])
     await restoreState(state, { skip, sealer }, { ...session, report, isDryRun, replicationFactor })
     if (report.done.length + report.errors.length === 0) report.done.push('nothing was added')
     return { ...summaryOf(state), done: report.done }

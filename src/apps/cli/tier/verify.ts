@@ -15,13 +15,15 @@ const SILENT_BYTES_MAX = 2 ** 30
 
 export function verify(options: TierOptions): Promise<Result> {
   return withStore(options, async (opened) => {
-    const [{ found, report, damages, store }, json] = [opened, [] as object[]]
+    const { found, report, damages, store } = opened
+    const json = [] as object[]
     const marks = new DamageMarks(store)
     report.errors.push(...damages)
     if (found.length === 0) report.warnings.push('the store has no topic')
     for (const folder of found) {
       const surveys = await surveyFolder(folder, opened)
-      const [findings, summary] = [findingsOf(surveys), summaryOf(folder)]
+      const findings = findingsOf(surveys)
+      const summary = summaryOf(folder)
       for (const each of findings) (each.kind === 'note' ? report.warnings : report.errors).push(lineOf(folder, each))
       const isIntact = findings.every(({ kind }) => kind === 'note')
       report.done.push(
@@ -40,7 +42,8 @@ export function verify(options: TierOptions): Promise<Result> {
 export function repair(options: TierOptions): Promise<Result> {
   requireChoice(options, 'repair')
   return withStore(options, async (opened) => {
-    const [{ found, report, store, url }, json] = [opened, [] as object[]]
+    const { found, report, store, url } = opened
+    const json = [] as object[]
     if (!options.dryRun) await probeConditions(store, url)
     for (const folder of found) {
       try {

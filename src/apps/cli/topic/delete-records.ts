@@ -54,7 +54,8 @@ export async function expectedDeletion(
   const [starts, ends] = await Promise.all([cluster.offsets(partitions, EARLIEST), cluster.offsets(partitions, LATEST)])
   const lines: string[] = []
   const json = partitions.flatMap((each, row) => {
-    const [start, end] = [starts[row]!, ends[row]!]
+    const start = starts[row]!
+    const end = ends[row]!
     const earliestOffset = before === 'everything' ? end.offset : Math.max(before, start.offset)
     const errorCode = start.errorCode || end.errorCode || (earliestOffset > end.offset ? ErrorCode.OffsetOutOfRange : 0)
     errors.push(...errorLines(nameOf(each), errorCode, null))

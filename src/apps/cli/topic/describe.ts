@@ -38,8 +38,16 @@ export async function describeTopics(client: Client, names: readonly string[]): 
     text: [
       table(
         [
-          ...['TOPIC', 'PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'ISR', 'OFFLINE'],
-          ...['DURABLE', 'HIGH WATERMARK', 'LOG END'],
+          'TOPIC',
+          'PARTITION',
+          'LEADER',
+          'EPOCH',
+          'REPLICAS',
+          'ISR',
+          'OFFLINE',
+          'DURABLE',
+          'HIGH WATERMARK',
+          'LOG END',
           ...(hasFollowers ? ['REPLICA LAG'] : []),
         ],
         known.flatMap(({ name, partitions }) =>
@@ -122,7 +130,9 @@ async function offsetsIn(
     const of = (found: typeof latest) => (found.get(name)!.offset < 0 ? null : found.get(name)!.offset)
     const problem = causeOf(latest.get(name)!)
     return {
-      ...{ durableOffset: of(durable), highWatermark: of(latest), logEndOffset: of(logEnd) },
+      durableOffset: of(durable),
+      highWatermark: of(latest),
+      logEndOffset: of(logEnd),
       ...(problem !== null && { problem }),
     }
   }

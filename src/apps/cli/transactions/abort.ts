@@ -75,8 +75,11 @@ async function end(cluster: Cluster, { producer, owner, topic, partition }: Open
   const errorCode = await cluster.writeMarker(
     { topic, partition },
     {
-      ...{ producerId: producer.producerId, producerEpoch: producer.producerEpoch, transactionResult: isCommit },
-      ...{ coordinatorEpoch: Math.max(0, producer.coordinatorEpoch), transactionVersion: 0 },
+      producerId: producer.producerId,
+      producerEpoch: producer.producerEpoch,
+      transactionResult: isCommit,
+      coordinatorEpoch: Math.max(0, producer.coordinatorEpoch),
+      transactionVersion: 0,
     },
   )
   throwIfError(errorCode, null)

@@ -81,12 +81,18 @@ async function listIds(cluster: Cluster, { all = false }: ListOptions): Promise<
   found.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
   return {
     json: found.map(({ transactionalId, transactionState: state, producerId, coordinatorId: coordinator }) => ({
-      ...{ transactionalId, state, producerId, coordinator },
+      transactionalId,
+      state,
+      producerId,
+      coordinator,
     })),
     text: table(
       ['TRANSACTIONAL ID', 'STATE', 'PRODUCER ID', 'COORDINATOR'],
       found.map(({ transactionalId, transactionState, producerId, coordinatorId }) => [
-        ...[transactionalId, transactionState, producerId, coordinatorId],
+        transactionalId,
+        transactionState,
+        producerId,
+        coordinatorId,
       ]),
     ),
     errors: gaps.map((gap) => `transactions may be missing: ${gap}`),
@@ -109,8 +115,14 @@ async function listPartitions(cluster: Cluster, choices: readonly TopicChoice[])
     text: table(
       ['TOPIC', 'PARTITION', 'START OFFSET', 'LAST RECORD', 'PRODUCER ID', 'EPOCH', 'TRANSACTIONAL ID', 'STATE'],
       rows.map((row) => [
-        ...[row.topic, row.partition, row.startOffset, row.lastRecord, row.producerId, row.producerEpoch],
-        ...[row.transactionalId ?? NONE, row.state],
+        row.topic,
+        row.partition,
+        row.startOffset,
+        row.lastRecord,
+        row.producerId,
+        row.producerEpoch,
+        row.transactionalId ?? NONE,
+        row.state,
       ]),
     ),
     errors: [...errors, ...found.errors],

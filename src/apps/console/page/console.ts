@@ -68,7 +68,11 @@ async function show(): Promise<void> {
     const access = await get<Access>('access', {}, signal)
     showAccess(access)
     view.show({
-      ...{ main: content, values, signal, access, showError },
+      main: content,
+      values,
+      signal,
+      access,
+      showError,
       remember: (kept) => history.replaceState(null, '', linkTo(path, kept)),
     })
   } catch (error) {

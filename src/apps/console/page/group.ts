@@ -20,7 +20,8 @@ export function showGroup(context: ViewContext): void {
   const name = values.get('name') ?? ''
   const samples = samplesOf(name)
   const state = element('div')
-  const [lag, rates] = [new Plot(), new Plot()]
+  const lag = new Plot()
+  const rates = new Plot()
   const offsets = element('section')
   const members = element('section')
   const rebalances = element('section')
@@ -61,11 +62,15 @@ export function showGroup(context: ViewContext): void {
     )
     const { timesMs } = samples
     lag.draw({
-      ...{ title: 'Consumer lag', timesMs, format: rounded },
+      title: 'Consumer lag',
+      timesMs,
+      format: rounded,
       lines: [{ name: 'records', valueAt: (sample) => samples.at(sample)?.lag ?? null }],
     })
     rates.draw({
-      ...{ title: 'Records', timesMs, format: (value) => `${rounded(value)}/s` },
+      title: 'Records',
+      timesMs,
+      format: (value) => `${rounded(value)}/s`,
       lines: [
         { name: 'produced', valueAt: (sample) => samples.rateAt(sample, ({ written }) => written) },
         {
@@ -97,7 +102,9 @@ function drawOffsets(section: HTMLElement, { offsets, offsetCount, isShareGroup 
   type Row = (typeof offsets)[number]
   const left = offsetCount - offsets.length
   const counted = (title: string, name: keyof NonNullable<Row['records']>): Column<Row> => ({
-    ...{ title, isNumber: true, isMinor: name !== 'inFlight' },
+    title,
+    isNumber: true,
+    isMinor: name !== 'inFlight',
     cell: ({ records }) => count(records![name], UNKNOWN),
   })
   const lastColumns: Column<Row>[] = isShareGroup

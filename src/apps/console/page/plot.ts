@@ -17,8 +17,12 @@ export interface PlotOptions {
   readonly format: (value: number) => string
 }
 
-const [WIDTH, HEIGHT] = [560, 180]
-const [LEFT, RIGHT, TOP, BOTTOM] = [64, 10, 10, 22]
+const WIDTH = 560
+const HEIGHT = 180
+const LEFT = 64
+const RIGHT = 10
+const TOP = 10
+const BOTTOM = 22
 const SPAN_MS_MIN = 60_000
 const STEPS = [1, 2, 2.5, 5, 10]
 

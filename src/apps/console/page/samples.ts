@@ -21,9 +21,11 @@ export class Samples<Sample extends { readonly atMs: number }> {
 
   /** Returns the rate per second since the previous sample. */
   rateAt(sample: number, countOf: (sample: Sample) => number | null): number | null {
-    const [before, now] = [this.at(sample - 1), this.at(sample)]
+    const before = this.at(sample - 1)
+    const now = this.at(sample)
     if (before === null || now === null || now.atMs === before.atMs) return null
-    const [from, to] = [countOf(before), countOf(now)]
+    const from = countOf(before)
+    const to = countOf(now)
     return from === null || to === null ? null : Math.max(0, to - from) / ((now.atMs - before.atMs) / 1000)
   }
 }

@@ -41,13 +41,13 @@ export async function messagesOf(link: Link, query: Query): Promise<Messages> {
     unbegun.length === 0 ? '' : `${unbegun[0]!.partition}-`,
   ].filter((part) => part !== '')
   return {
-    ...{
-      messages,
-      next: next.length === 0 ? null : next.join(),
-      searched,
-      covered: offsetsIn(ranges) - offsetsIn(left),
-    },
-    ...{ remaining: offsetsIn([...left, ...unbegun]), leftOut: unbegun.length, problems: [...problems, ...unread] },
+    messages,
+    next: next.length === 0 ? null : next.join(),
+    searched,
+    covered: offsetsIn(ranges) - offsetsIn(left),
+    remaining: offsetsIn([...left, ...unbegun]),
+    leftOut: unbegun.length,
+    problems: [...problems, ...unread],
   }
 }
 
@@ -64,8 +64,13 @@ export async function tailOf(link: Link, query: Query): Promise<Messages> {
   // An offline partition keeps its position.
   const ends = followed.map(({ partition, to }): Position => [partition, to])
   return {
-    ...{ messages, next: positionsText([...new Map([...positions, ...ends])]), searched, covered: offsetsIn(ranges) },
-    ...{ remaining: offsetsIn(left), leftOut: logs.length - followed.length, problems: [...problems, ...unread] },
+    messages,
+    next: positionsText([...new Map([...positions, ...ends])]),
+    searched,
+    covered: offsetsIn(ranges),
+    remaining: offsetsIn(left),
+    leftOut: logs.length - followed.length,
+    problems: [...problems, ...unread],
   }
 }
 
@@ -86,12 +91,14 @@ async function logsOf(link: Link, query: Query, timestamp: number): Promise<{ lo
   const leaders = await Leaders.of(link, query.required('topic'))
   const chosen = query.count('partition')
   const wanted = (chosen === null ? leaders.partitions : [chosen]).map((partition) => ({
-    ...{ topic: leaders.topic, partition },
+    topic: leaders.topic,
+    partition,
     source: leaders.find(partition),
   }))
   const [begins, ends] = await Promise.all([timestamp, LATEST].map((each) => link.cluster.offsets(wanted, each)))
   const logs = wanted.flatMap(({ source }, row) => {
-    const [begin, to] = [begins![row]!, ends![row]!.offset]
+    const begin = begins![row]!
+    const to = ends![row]!.offset
     if (source === null || begin.errorCode !== 0 || to < 0) return []
     // A time after the last record has no offset.
     return [{ ...source, registry: link.registry, from: begin.offset < 0 ? to : begin.offset, to }]

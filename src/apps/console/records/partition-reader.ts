@@ -74,7 +74,8 @@ export class PartitionReader {
     let next = from
     for (const stored of batches) {
       if (next >= to || this.bytes >= bytesMax) break
-      const [base, end] = [batchBaseOffset(stored.view, 0), batchLastOffset(stored.view, 0) + 1]
+      const base = batchBaseOffset(stored.view, 0)
+      const end = batchLastOffset(stored.view, 0) + 1
       try {
         if (!batchIsControl(stored.view, 0)) {
           this.#bytesPerOffset = stored.batch.length / (end - base)

@@ -32,7 +32,8 @@ export function messageFrom(record: StoredRecord, { bytesMax, headersMax }: Size
 }
 
 function shownPart(record: StoredRecord, part: RecordPart, bytesMax: number): ShownBytes | null {
-  const [shown, decoded] = [shownBytes(readable(record, part), bytesMax), record.decoded?.[part]]
+  const shown = shownBytes(readable(record, part), bytesMax)
+  const decoded = record.decoded?.[part]
   if (!shown || !decoded) return shown
   return 'json' in decoded
     ? { ...shown, storedBytes: record[part]!.length, schema: { id: decoded.id } }

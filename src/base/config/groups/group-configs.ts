@@ -142,10 +142,12 @@ export function validateGroupConfig(name: string, text: string, settingOf: Setti
 export function validateGroupConfigs(configs: ReadonlyMap<string, string>, settingOf: SettingOf): string | null {
   const configOf = groupConfigsOf(configs, settingOf)
   for (const kind of ['consumer', 'streams', 'share'] as const) {
-    const [session, heartbeat] = [`${kind}.session.timeout.ms`, `${kind}.heartbeat.interval.ms`] as const
+    const session = `${kind}.session.timeout.ms` as const
+    const heartbeat = `${kind}.heartbeat.interval.ms` as const
     if (configOf(session) <= configOf(heartbeat)) return `${session} must be greater than ${heartbeat}`
   }
-  const [first, longest] = ['millrace.share.retry.backoff.ms', 'millrace.share.retry.backoff.max.ms'] as const
+  const first = 'millrace.share.retry.backoff.ms'
+  const longest = 'millrace.share.retry.backoff.max.ms'
   return (configs.has(first) || configs.has(longest)) && configOf(first) > configOf(longest)
     ? `${first} must be at most ${longest}, which is ${configOf(longest)}`
     : null

@@ -55,7 +55,8 @@ function requireListenersOfRoles(
   roles: readonly ProcessRole[],
   report: Report,
 ): void {
-  const [isBroker, isController] = [roles.includes('broker'), roles.includes('controller')]
+  const isBroker = roles.includes('broker')
+  const isController = roles.includes('controller')
   const clients = all.find(({ name }) => !controllerNames.includes(name))
   if (all.length > 0 && isBroker && clients === undefined) {
     report.problem('listeners', 'leaves no listener for clients')
@@ -166,7 +167,8 @@ export function resolveInterBrokerName(
   isSingleNode: boolean,
   report: Report,
 ): string {
-  const [byName, byProtocol] = ['inter.broker.listener.name', 'security.inter.broker.protocol'] as const
+  const byName = 'inter.broker.listener.name'
+  const byProtocol = 'security.inter.broker.protocol'
   if (report.isGiven(byName) && report.isGiven(byProtocol))
     report.problem(byProtocol, `must not be set beside ${byName}`)
   const usable = advertised.map((listener) => listener.name).filter((each) => !controllerNames.includes(each))

@@ -45,7 +45,8 @@ const KNOWN_CLASSES = {
 
 export function requireKnownClasses(scope: Scope, ...keys: (keyof typeof KNOWN_CLASSES)[]): void {
   for (const key of keys) {
-    const [name, known] = [scope.get(key), KNOWN_CLASSES[key]]
+    const name = scope.get(key)
+    const known = KNOWN_CLASSES[key]
     if (!name || known.includes(name)) continue
     const instead = known.length === 0 ? '' : `; it has ${known.join(', ')}`
     scope.problem(key, `names a Java class that millrace cannot run${instead}`)

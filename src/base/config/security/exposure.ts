@@ -6,7 +6,9 @@ import type { Report } from '../report.ts'
 import type { ResolvedValues } from '../resolve.ts'
 import type { AuthorizerSettings, ListenerSecurity } from './security-settings.ts'
 
-const [PLAINTEXT, ENCRYPTING, AUTHENTICATING] = [0, 1, 2]
+const PLAINTEXT = 0
+const ENCRYPTING = 1
+const AUTHENTICATING = 2
 
 /** Returns the names of the open listeners beyond loopback. `opened` are the listeners that the node binds. */
 export function judgeListeners(
@@ -21,10 +23,8 @@ export function judgeListeners(
   const open = opened.filter((listener) => admitsStrangers && strengthOf(listener) < AUTHENTICATING)
   const accepted = values['millrace.insecure.listeners'].map((name) => name.toUpperCase())
   for (const listener of open) {
-    const [endpoint, lack] = [
-      formatEndpoint(listener),
-      listener.tls ? 'authentication' : 'encryption or authentication',
-    ]
+    const endpoint = formatEndpoint(listener)
+    const lack = listener.tls ? 'authentication' : 'encryption or authentication'
     const stronger = opened.find((other) => strengthOf(other) > strengthOf(listener))
     if (values['millrace.security.required']) {
       report.problem(
@@ -48,7 +48,8 @@ export function judgeListeners(
 export function judgeHttp(values: ResolvedValues, report: Report): void {
   const address = values['millrace.http.listener']
   if (address === null || isLoopback(address.host)) return
-  const [hasTls, hasToken] = [values['millrace.http.ssl'], values['millrace.http.metrics.token'] !== null]
+  const hasTls = values['millrace.http.ssl']
+  const hasToken = values['millrace.http.metrics.token'] !== null
   if (hasTls && hasToken) return
   const setting = `millrace.http.listener=${formatAddress(address)}`
   if (values['millrace.security.required']) {

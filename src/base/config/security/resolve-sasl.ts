@@ -94,7 +94,8 @@ export function resolveLogin(
   const options = loginOptionsOf(scope, mechanism, sections)
   if (options === null) return null
   if (mechanism === 'OAUTHBEARER') return resolveTokenLogin(scope, options, subject)
-  const [username, password] = [options.get('username'), options.get('password')]
+  const username = options.get('username')
+  const password = options.get('password')
   if (username && password) {
     const isDelegationToken = options.get('tokenauth')?.toLowerCase() === 'true'
     return { mechanism, username, password, ...(isDelegationToken && { isDelegationToken }) }

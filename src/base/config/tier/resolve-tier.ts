@@ -51,12 +51,12 @@ function directoryOf(url: string): string | null {
 }
 
 function resolveAccess(values: Values, report: Report): Pick<S3Settings, 'region' | 'endpoint' | 'keys'> {
-  const [id, secret] = ['millrace.tier.s3.access.key.id', 'millrace.tier.s3.secret.access.key'] as const
-  const [accessKeyId, secretAccessKey] = [values[id], values[secret]?.trim()]
-  const [region, endpoint] = [
-    values['millrace.tier.s3.region'].toLowerCase(),
-    values['millrace.tier.s3.endpoint'] || null,
-  ]
+  const id = 'millrace.tier.s3.access.key.id'
+  const secret = 'millrace.tier.s3.secret.access.key'
+  const accessKeyId = values[id]
+  const secretAccessKey = values[secret]?.trim()
+  const region = values['millrace.tier.s3.region'].toLowerCase()
+  const endpoint = values['millrace.tier.s3.endpoint'] || null
   if (accessKeyId && !secretAccessKey) report.problem(id, `needs ${secret}`)
   if (secretAccessKey && !accessKeyId) report.problem(secret, `needs ${id}`)
   if (!/^[\w-]+$/.test(region)) report.problem('millrace.tier.s3.region', 'is not a region, such as eu-west-1')

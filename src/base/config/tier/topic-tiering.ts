@@ -43,7 +43,8 @@ export function isTrue(configs: Configs | undefined, name: string): boolean {
 export function validateTiering(configs: Configs): string | null {
   if (!isTrue(configs, TIERED)) return null
   for (const name of ['retention.bytes', 'retention.ms']) {
-    const [local, total] = [Number(configs.get(`local.${name}`) ?? AS_TOTAL), Number(configs.get(name) ?? -1)]
+    const local = Number(configs.get(`local.${name}`) ?? AS_TOTAL)
+    const total = Number(configs.get(name) ?? -1)
     if (local === AS_TOTAL || local === total) continue
     if (isTrue(configs, 'remote.log.copy.disable'))
       return `With remote.log.copy.disable=true, local.${name} must be -2 or equal to ${name}.`

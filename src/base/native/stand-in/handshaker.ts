@@ -52,7 +52,8 @@ export class StandInHandshaker implements Handshaker {
   }
 
   accept(ticket: number, slotNumber: number, descriptor: number): void {
-    const [socket, slot] = [takeAccepted(descriptor), this.#slots.get(slotNumber)]
+    const socket = takeAccepted(descriptor)
+    const slot = this.#slots.get(slotNumber)
     if (socket === undefined || slot === undefined) {
       socket?.destroy()
       throw systemError('handshake', 'EBADF')

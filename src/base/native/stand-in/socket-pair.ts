@@ -23,7 +23,8 @@ class End extends Duplex {
 }
 
 export function socketPair(): SocketPair {
-  const [client, server] = [new End({ allowHalfOpen: false }), new End()]
+  const client = new End({ allowHalfOpen: false })
+  const server = new End()
   client.other = server
   server.other = client
   return { client, descriptor: putAccepted(server as Duplex as Socket) }

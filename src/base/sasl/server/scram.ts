@@ -27,7 +27,8 @@ export async function* scramExchange(first: Uint8Array, context: ExchangeContext
   const { settings, credentials } = context
   const mechanism = scramMechanism(settings.name)!
   const [, header, escapedId = '', bare, escapedUser = '', clientNonce, extensions = ''] = parse(CLIENT_FIRST, first)
-  const [user, authorizationId] = [unescapeName(escapedUser), unescapeName(escapedId)]
+  const user = unescapeName(escapedUser)
+  const authorizationId = unescapeName(escapedId)
   if (user === null || authorizationId === null) throw new LoginError('a name has an invalid escape')
   requireOwnAuthorizationId(authorizationId, user)
   const isByToken = extensions.toLowerCase().split(',').includes('tokenauth=true')

@@ -80,7 +80,8 @@ export async function quorumFrom(
 
 function quorumOf(last: PartitionData, first: PartitionData): Quorum {
   const { leaderId: leader, leaderEpoch: epoch, currentVoters, observers } = last
-  const [sinceMs, nowMs] = [leaderTimeMs(first), leaderTimeMs(last)]
+  const sinceMs = leaderTimeMs(first)
+  const nowMs = leaderTimeMs(last)
   const end = Math.max(...currentVoters.map(({ logEndOffset }) => logEndOffset))
   const replicaOf = ({
     replicaId,

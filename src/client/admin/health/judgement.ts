@@ -80,7 +80,11 @@ export function judge(survey: Survey): Status {
     ...(transactions === DENIED ? [TRANSACTIONS_DENIED] : []),
   ]
   return {
-    ...{ clusterId, isWell: problems.length === 0, problems, advice, quorum },
+    clusterId,
+    isWell: problems.length === 0,
+    problems,
+    advice,
+    quorum,
     nodes: judged.map(({ status }) => status),
     brokers: brokers.map(({ facts: _, ...broker }) => broker),
     topics: topics.length,
@@ -116,7 +120,8 @@ function judgeNode(
   topics: readonly MetadataResponseTopic[],
 ): { status: NodeStatus; problem: string | null } {
   const isIt = (each: { node: number }) => each.node === node
-  const [broker, voter] = [brokers.find(isIt), quorum?.voters.find(isIt)]
+  const broker = brokers.find(isIt)
+  const voter = quorum?.voters.find(isIt)
   const replica = voter ?? quorum?.observers.find(isIt)
   const isController =
     voter !== undefined || broker === undefined || (!('unknown' in broker.facts) && broker.facts.isController)

@@ -17,16 +17,16 @@ export function mirrorStatuses({ links, topics, passes }: MirrorView): MirrorSta
   ])
   return [...names].sort().map((source) => {
     const own = topics.filter(({ state }) => state.source === source)
-    const [mirrors, pass] = [
-      own.filter(({ state }) => isReadOnly(state)),
-      passes.find((each) => each.source === source),
-    ]
+    const mirrors = own.filter(({ state }) => isReadOnly(state))
+    const pass = passes.find((each) => each.source === source)
     return {
       source,
       isFollowing: links.some(({ name, isFollowing }) => name === source && isFollowing),
       ...currentFiguresOf(mirrors),
       topics: own.map((topic) => ({
-        ...{ topic: topic.name, state: topic.state.phase, partitionCount: topic.partitionCount },
+        topic: topic.name,
+        state: topic.state.phase,
+        partitionCount: topic.partitionCount,
         ...currentFiguresOf(isReadOnly(topic.state) ? [topic] : []),
         ...(isCopying(topic.state) && problemLines([topic]).length > 0 && { isFailing: true }),
       })),

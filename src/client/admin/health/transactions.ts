@@ -34,7 +34,9 @@ export async function surveyTransactions(
     const stuck = open
       .filter((each) => each.owner === null || fencingEpochOf(each, each.owner, epochs) !== null)
       .map(({ topic, partition, startOffset, owner }) => ({
-        ...{ topic, partition, startOffset },
+        topic,
+        partition,
+        startOffset,
         transactionalId: owner?.transactionalId ?? null,
       }))
     const isAnyUnowned = stuck.some(({ transactionalId }) => transactionalId === null)

@@ -46,7 +46,8 @@ function alter(
     validateExistence(state, name)
   if (error !== null) return error
   const changed = [...configRecords(RESOURCE_TOPIC, name, before, after)]
-  const [mirror, copied] = [mirrorStateOf(state.image, name), changed.find((each) => !isLocalConfig(each.name))]
+  const mirror = mirrorStateOf(state.image, name)
+  const copied = changed.find((each) => !isLocalConfig(each.name))
   if (isReadOnly(mirror) && copied !== undefined)
     return {
       code: ErrorCode.PolicyViolation,

@@ -29,7 +29,13 @@ export class Leading {
     const endOffset = baseOffset + (named === null ? 1 : 1 + FIRST_VOTERS_RECORDS)
     const granted = voters.filter(({ id }) => granting.has(id))
     node.effects.push({
-      ...{ type: 'append-leader-change', epoch, baseOffset, endOffset, voters, granting: granted, named },
+      type: 'append-leader-change',
+      epoch,
+      baseOffset,
+      endOffset,
+      voters,
+      granting: granted,
+      named,
     })
     log.append({ epoch, baseOffset, endOffset, voters: named, content: null })
     const { fetchTimeoutMs } = options.times

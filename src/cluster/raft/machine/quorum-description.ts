@@ -33,7 +33,11 @@ export function describeQuorum(machine: QuorumMachine, self: ReplicaKey, clock: 
   const wallMs = clock.wallMs()
   const timeOf = (atMs: number) => (atMs > 0 ? Math.round(wallMs - (nowMs - atMs)) : -1)
   const described = ({ id, directoryId, endOffset, fetchedAtMs, caughtUpAtMs }: ReplicaProgress): DescribedReplica => ({
-    ...{ id, directoryId, endOffset, fetchedAtMs: timeOf(fetchedAtMs), caughtUpAtMs: timeOf(caughtUpAtMs) },
+    id,
+    directoryId,
+    endOffset,
+    fetchedAtMs: timeOf(fetchedAtMs),
+    caughtUpAtMs: timeOf(caughtUpAtMs),
   })
   const replicas = machine.replicas()
   const stateOf = (voter: Voter): DescribedReplica => {

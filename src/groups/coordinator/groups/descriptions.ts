@@ -66,7 +66,8 @@ export class Descriptions {
     request,
   }: RequestEvent<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>): void {
     const groups = request.groupIds.map((id) => {
-      const [group, consumers] = [this.#groups.find(id), this.#groups.findConsumer(id)]
+      const group = this.#groups.find(id)
+      const consumers = this.#groups.findConsumer(id)
       if (request.onlyHistory && group)
         return { ...undescribed(id, ErrorCode.None, null), history: group.home.history.all(this.#turn.nowMs) }
       if (request.onlyForecasts && group) {

@@ -43,8 +43,15 @@ export class RebalanceHistory {
   onCause({ kind, member, reason }: Cause, { nowMs, wallMs }: { nowMs: number; wallMs: number }): void {
     if (this.#open !== null) this.#open.laterCauses++
     this.#open ??= {
-      ...{ cause: kind, reason: short(reason), member, laterCauses: 0, startTimestamp: wallMs, startMs: nowMs },
-      ...{ movedPartitions: 0, longestUnownedMs: 0, slowestMember: null },
+      cause: kind,
+      reason: short(reason),
+      member,
+      laterCauses: 0,
+      startTimestamp: wallMs,
+      startMs: nowMs,
+      movedPartitions: 0,
+      longestUnownedMs: 0,
+      slowestMember: null,
     }
   }
 

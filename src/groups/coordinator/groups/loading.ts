@@ -73,7 +73,8 @@ export class Loading {
   /** The latest kind under an id stays, and the others are deleted. */
   #keepLatestKind(id: string, writes: GroupWrites, topics: GroupTopics): Group {
     const classic = this.#groups.ensure(id)
-    const [consumer, streams] = [this.#consumerGroups.get(id), this.#streamsGroups.get(id)]
+    const consumer = this.#consumerGroups.get(id)
+    const streams = this.#streamsGroups.get(id)
     const share = this.#shareGroups.get(id)
     const kinds = [
       { group: classic, position: (classic.protocolType !== null && this.#classicPositions.get(id)) || 0 },
@@ -106,7 +107,8 @@ export class Loading {
 }
 
 function consumerGroupOf(home: GroupHome, { records }: LoadedGroup<ConsumerRecord>): ConsumerGroup {
-  const [group, all] = [new ConsumerGroup(home), [...records.values()]]
+  const group = new ConsumerGroup(home)
+  const all = [...records.values()]
   for (const record of all) if (record.part === 'regex') group.setResolved(record.name, record.value!)
   return restore(
     group,
@@ -115,7 +117,8 @@ function consumerGroupOf(home: GroupHome, { records }: LoadedGroup<ConsumerRecor
 }
 
 function streamsGroupOf(home: GroupHome, { records }: LoadedGroup<StreamsRecord>): StreamsGroup {
-  const [group, all] = [new StreamsGroup(home), [...records.values()]]
+  const group = new StreamsGroup(home)
+  const all = [...records.values()]
   for (const record of all) if (record.part === 'topology') group.setTopology(record.value)
   return restore(
     group,
@@ -124,7 +127,8 @@ function streamsGroupOf(home: GroupHome, { records }: LoadedGroup<StreamsRecord>
 }
 
 function shareGroupOf(home: GroupHome, { records }: LoadedGroup<ShareRecord>, topics: GroupTopics): ShareGroup {
-  const [group, all] = [new ShareGroup(home, topics), [...records.values()]]
+  const group = new ShareGroup(home, topics)
+  const all = [...records.values()]
   for (const record of all) if (record.part === 'stateTopics') group.stateTopics = record.value!
   return restore(
     group,

@@ -10,7 +10,8 @@ import { encodeKey, UPDATE_KEY } from './state-records.ts'
 
 /** An offset or an epoch that a request or a record does not give. */
 export const UNSET = -1
-const [PACKED_RANGE_BYTES, UNPACKED_RANGE_BYTES] = [24, 96]
+const PACKED_RANGE_BYTES = 24
+const UNPACKED_RANGE_BYTES = 96
 
 export type Update = Omit<ShareUpdateValue, 'stateEpoch' | 'createTimestamp'>
 
@@ -97,8 +98,14 @@ export class PartitionState implements ShareProgress {
     this.#onSnapshot(this.snapshotEpoch + 1, offset)
     const { snapshotEpoch, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = this
     return {
-      ...{ snapshotEpoch, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount },
-      ...{ createTimestamp: this.createdMs, writeTimestamp: wallMs, stateBatches: this.batches.all() },
+      snapshotEpoch,
+      stateEpoch,
+      leaderEpoch,
+      startOffset,
+      deliveryCompleteCount,
+      createTimestamp: this.createdMs,
+      writeTimestamp: wallMs,
+      stateBatches: this.batches.all(),
     }
   }
 

@@ -84,8 +84,14 @@ export class PartitionStates {
     const { heldBytes } = state
     if (known === undefined && !memory.hasRoomFor(heldBytes)) return ErrorCode.CoordinatorNotAvailable
     const snapshot = {
-      ...{ snapshotEpoch: state.snapshotEpoch + 1, stateEpoch, leaderEpoch: 0, startOffset, stateBatches: [] },
-      ...{ deliveryCompleteCount: startOffset === UNSET ? UNSET : 0, createTimestamp: wallMs, writeTimestamp: wallMs },
+      snapshotEpoch: state.snapshotEpoch + 1,
+      stateEpoch,
+      leaderEpoch: 0,
+      startOffset,
+      stateBatches: [],
+      deliveryCompleteCount: startOffset === UNSET ? UNSET : 0,
+      createTimestamp: wallMs,
+      writeTimestamp: wallMs,
     }
     const records = [{ key: encodeKey(SNAPSHOT_KEY, key), value: encodeSnapshot(snapshot) }]
     const error = this.#writes.validate(BACKLOG, records)

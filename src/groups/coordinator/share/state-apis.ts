@@ -50,11 +50,19 @@ export const writeState = stateApi(writeShareGroupStateCodec, plain)
 export const deleteState = stateApi(deleteShareGroupStateCodec, plain)
 export const readState = stateApi(readShareGroupStateCodec, (...error) => ({
   ...plain(...error),
-  ...{ stateEpoch: 0, startOffset: 0, stateBatches: [], nextOffset: -1, createdMs: -1 },
+  stateEpoch: 0,
+  startOffset: 0,
+  stateBatches: [],
+  nextOffset: -1,
+  createdMs: -1,
 }))
 export const readStateSummary = stateApi(readShareGroupStateSummaryCodec, (...error) => ({
   ...plain(...error),
-  ...{ stateEpoch: 0, leaderEpoch: 0, startOffset: 0, deliveryCompleteCount: -1, recordsPerHour: 0 },
+  stateEpoch: 0,
+  leaderEpoch: 0,
+  startOffset: 0,
+  deliveryCompleteCount: -1,
+  recordsPerHour: 0,
 }))
 
 /** Returns the text that hashes to the partition of __share_group_state, and that FindCoordinator takes. */

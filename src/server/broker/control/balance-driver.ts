@@ -23,10 +23,8 @@ import { finishRemoval } from './finish-removal.ts'
 
 const SLICE_MS = 2
 /** The pause between rounds is at least this long, and this many times as long as the planning took. */
-const [MOVING, QUIET] = [
-  { ms: 500, factor: 4 },
-  { ms: 2000, factor: 100 },
-]
+const MOVING = { ms: 500, factor: 4 }
+const QUIET = { ms: 2000, factor: 100 }
 /** `millrace cluster remove` ends a removal by itself, if it still runs. */
 const REMOVAL_GRACE_MS = 5000
 const REPORT_WAIT_MS = 300

@@ -74,7 +74,8 @@ export class Forwarding {
       const topics = names.filter((name) => isInternalTopic(name) === isInternal).map((name) => this.#newTopic(name))
       return { topics, timeoutMs: CREATION_MS_MAX, validateOnly: false }
     }
-    const [internal, others] = [request(true), request(false)]
+    const internal = request(true)
+    const others = request(false)
     const errors = new Map<string, ErrorCode>()
     try {
       const results = [

@@ -381,8 +381,12 @@ export class BrokerMetrics {
         up.flatMap(({ state }) =>
           state.heldPartitions.map(({ topic, partition, startOffset, producerId, transactionalId, state, ms }) => ({
             labels: {
-              ...{ topic, partition, start_offset: startOffset, producer_id: producerId },
-              ...{ transactional_id: transactionalId ?? '', state },
+              topic,
+              partition,
+              start_offset: startOffset,
+              producer_id: producerId,
+              transactional_id: transactionalId ?? '',
+              state,
             },
             value: ms / 1000,
           })),

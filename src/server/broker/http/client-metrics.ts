@@ -4,7 +4,8 @@ import type { ClientMetrics } from '../../../services/telemetry/client-telemetry
 
 /** A connection may have moved, so that two shards have the same series. */
 export function clientMetrics(ofShards: readonly ClientMetrics[]): Family[] {
-  const [gauges, sums] = [new Map<string, Sample>(), new Map<string, Sample>()]
+  const gauges = new Map<string, Sample>()
+  const sums = new Map<string, Sample>()
   for (const { name, attributes, clientId, instanceId, value, isDelta } of ofShards.flatMap(({ series }) => series)) {
     const labels = { name, attributes, client_id: clientId, client_instance_id: instanceId }
     const key = JSON.stringify(labels)

@@ -161,10 +161,8 @@ export class NodeMirrors implements Service {
   }
 
   charge: ChargeMirror = async (source, bytes) => {
-    const [nowMs, rate] = [
-      realClock.nowMs(),
-      this.#stored.links.find(({ name }) => name === source)?.bytesPerSecond ?? -1,
-    ]
+    const nowMs = realClock.nowMs()
+    const rate = this.#stored.links.find(({ name }) => name === source)?.bytesPerSecond ?? -1
     if (rate <= 0) return 0
     const spent = this.#spent.get(source)
     // The time that the fetch took counts, up to a second.
@@ -201,7 +199,8 @@ export class NodeMirrors implements Service {
     const isFirst = () =>
       Math.min(...[...image.brokers.all()].flatMap(({ id, fenced }) => (fenced ? [] : id))) ===
       this.#options.settings['node.id']
-    const [was, is] = [this.#isCoordinating, this.isActive && isFirst()]
+    const was = this.#isCoordinating
+    const is = this.isActive && isFirst()
     this.#isCoordinating = is
     if (is !== was) this.#passes.clear()
     // A new mirror with the name of a removed one must not show that one's last pass.

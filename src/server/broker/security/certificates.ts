@@ -171,7 +171,8 @@ export class Certificates implements StoreCheck {
     isAheadOfPeers: boolean,
   ): Promise<void> {
     const { name, settings, options } = stores
-    const [before, after] = [chainOf(options), chainOf(renewed)]
+    const before = chainOf(options)
+    const after = chainOf(renewed)
     const isNew = after !== before && after !== ''
     const problem = isNew ? validateRenewal(before || after, after, this.#clock.wallMs(), this.#settings) : null
     if (problem !== null) throw new Error(`${describeKeystore(name, settings, stored)} ${problem}`)

@@ -22,7 +22,8 @@ export interface Renewal {
 /** Resolves to a sentence, or to null. */
 export async function peerRefusalOf(renewal: Renewal, settings: Settings): Promise<string | null> {
   const { listener, before, after, isAheadOfPeers } = renewal
-  const [inUse, renewed] = [trialsOf(before, listener, settings), trialsOf(after, listener, settings)]
+  const inUse = trialsOf(before, listener, settings)
+  const renewed = trialsOf(after, listener, settings)
   for (const [peer, trial] of renewed) {
     const old = inUse.get(peer) ?? trial
     const refusal = await refusalIn(trial)

@@ -41,7 +41,8 @@ export class ServiceThread<Api, Host = object> {
 
   stop(reason: Error): void {
     if (this.#thread === null) return
-    const [earlier, { worker, calls }] = [this.#ended, this.#thread]
+    const earlier = this.#ended
+    const { worker, calls } = this.#thread
     this.#thread = null
     this.#ended = worker.terminate().then(() => earlier)
     calls.rejectAll(reason)

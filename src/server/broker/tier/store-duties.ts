@@ -10,7 +10,8 @@ import { someOf } from '../../../services/backup/state.ts'
 import type { TierDeletionsOptions } from './tier-deletions.ts'
 
 /** Some stores take one write a second to a key. A restore watches a heartbeat for two intervals. */
-const [INTERVAL_MS_MIN, HEARTBEAT_MS_MAX] = [1000, 30_000]
+const INTERVAL_MS_MIN = 1000
+const HEARTBEAT_MS_MAX = 30_000
 /** A large state is saved so seldom that this takes at most a fifth of the time. */
 const PAUSE_FACTOR = 4
 /** A duty fails for a moment whenever a leader or a coordinator changes. */
@@ -96,7 +97,8 @@ export class StoreDuties {
 
   #repeat(what: string, pauseMsAfter: (tookMs: number) => number, write: () => Promise<unknown> | null): void {
     const { env, log } = this.#options
-    let [failures, wellMs] = [0, env.clock.nowMs()]
+    let failures = 0
+    let wellMs = env.clock.nowMs()
     const pass = async () => {
       const beganMs = env.clock.nowMs()
       const error = await write()?.then(
@@ -105,7 +107,8 @@ export class StoreDuties {
       )
       const nowMs = env.clock.nowMs()
       if (!error) {
-        ;[failures, wellMs] = [0, nowMs]
+        failures = 0
+        wellMs = nowMs
         this.#problems.delete(what)
       } else if (++failures >= FAILURES_MIN && nowMs - wellMs > FAILING_MS_MIN && !this.#isClosed) {
         const problem = `${what} is not saved: ${error.message}`

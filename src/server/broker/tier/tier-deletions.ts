@@ -64,7 +64,8 @@ export class TierDeletions {
 
   onMetadata(records: readonly AnyMetadataRecord[]): void {
     if (!this.#isOpen) return
-    const [changed, deleted] = [new Set<string>(), new Set<string>()]
+    const changed = new Set<string>()
+    const deleted = new Set<string>()
     for (const record of records) {
       if (record.type === 'ConfigRecord' && record.resourceType === RESOURCE_TOPIC) changed.add(record.resourceName)
       else if (record.type === 'EndTransactionRecord')

@@ -130,7 +130,9 @@ export class MirroredLog implements Destination {
   }
 
   apply(fetched: Fetched): Promise<void> {
-    const [{ log }, copy, { core, changes }] = [this, this.#copy!, this.#host]
+    const { log } = this
+    const copy = this.#copy!
+    const { core, changes } = this.#host
     this.hasCorruptBatch = false
     const step = copy.onFetched(fetched, core.clock.wallMs())
     this.problem =
@@ -154,15 +156,20 @@ export class MirroredLog implements Destination {
   }
 
   report(): PartitionReport {
-    const [{ log, partition, state }, copy] = [this, this.#copy]
+    const { log, partition, state } = this
+    const copy = this.#copy
     const { highWatermark, endOffset } = log
     const isDone = this.work === null && this.#mayChange && (isCopying(state) || state.version === this.#doneVersion)
     const isReplicated =
       highWatermark === endOffset && log.partition.hasEnoughInSync && log.partition.isr?.allEndAt(endOffset) !== false
 
     return {
-      ...{ topicId: log.identity.topicId, partition, version: state.version, leaderEpoch: this.#leaderEpoch },
-      ...{ startOffset: log.logStartOffset, highWatermark },
+      topicId: log.identity.topicId,
+      partition,
+      version: state.version,
+      leaderEpoch: this.#leaderEpoch,
+      startOffset: log.logStartOffset,
+      highWatermark,
       ...(copy?.lag(this.#host.core.clock.wallMs()) ?? { lagRecords: null, lagMs: null }),
       isVerified: this.isWanted && copy?.isVerified === true,
       ...(endOffset === 0 && copy?.hasSeenZeroStart && { hasSeenZeroStart: true }),
@@ -208,7 +215,8 @@ export class MirroredLog implements Destination {
   }
 
   async #load(): Promise<void> {
-    const [{ log }, { core, logs, changes, linkOf }] = [this, this.#host]
+    const { log } = this
+    const { core, logs, changes, linkOf } = this.#host
     // `headerAt` would wait for an fsync that a topic with `millrace.durability=os` does not ask for.
     if (log.drainedOffset < log.endOffset) await changes.sync(log)
     const offset = log.endOffset - 1
@@ -255,7 +263,8 @@ export class MirroredLog implements Destination {
 
   /** Appends as many batches as one block takes, with this leader's epoch. Returns the position after those that the log has taken. */
   #appendRun(records: DataView, from: number): number {
-    const [{ log }, { core, logs, pieces }] = [this, this.#host]
+    const { log } = this
+    const { core, logs, pieces } = this.#host
     const skew = (records.byteOffset + from) % ALIGNMENT_BYTES
     let end = from
     do {
@@ -268,7 +277,8 @@ export class MirroredLog implements Destination {
       logs.storage.drainer.startAll()
       return from
     }
-    const [block, { endOffset }] = [core.arena.blockOf(offset), log]
+    const block = core.arena.blockOf(offset)
+    const { endOffset } = log
     const error = logs.followed.followerAppends.append(log, offset + skew, end - from, block)
     core.arena.release(block)
     this.hasCorruptBatch = error === ErrorCode.CorruptMessage
@@ -280,7 +290,8 @@ export class MirroredLog implements Destination {
   }
 
   async #restart(offset: number): Promise<void> {
-    const [{ log, topic, partition }, { core, logs }] = [this, this.#host]
+    const { log, topic, partition } = this
+    const { core, logs } = this.#host
     const { loss } = this.#copy!
     if (loss !== null && offset > log.endOffset) core.log.warn({ topic, partition }, loss)
     if (log.tier !== null) await logs.tier.get().files.advanceStart(log, offset)
@@ -289,7 +300,9 @@ export class MirroredLog implements Destination {
   }
 
   async #settle({ phase, version, targets }: MirrorState): Promise<void> {
-    const [{ log }, { logs, changes }, target] = [this, this.#host, targets[this.partition] ?? -1]
+    const { log } = this
+    const { logs, changes } = this.#host
+    const target = targets[this.partition] ?? -1
     this.problem = null
     this.#copy?.doubt()
     if (phase === 'aborting' && !this.#abortOpen()) return
@@ -304,7 +317,8 @@ export class MirroredLog implements Destination {
 
   /** Returns false if the log did not take all markers. */
   #abortOpen(): boolean {
-    const [{ log }, { core }] = [this, this.#host]
+    const { log } = this
+    const { core } = this.#host
     const builder = new RecordBatchBuilder(core.crc32c)
     return [...(log.transactions?.open ?? [])].every(({ producerId, epoch: producerEpoch, coordinatorEpoch }) => {
       const fields = { producerId, producerEpoch, coordinatorEpoch: Math.max(0, coordinatorEpoch), isCommit: false }

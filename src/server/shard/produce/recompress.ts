@@ -98,7 +98,8 @@ function readRecords(batch: Uint8Array, recordBytesMax = batch.length): RecordsS
   const baseTimestamp = batchBaseTimestamp(view, 0)
   const cursor = new RecordCursor()
   let hasNullKey = false
-  let [timestampMax, timestampMin] = [NO_TIMESTAMP, Number.POSITIVE_INFINITY]
+  let timestampMax = NO_TIMESTAMP
+  let timestampMin = Number.POSITIVE_INFINITY
   cursor.reset(batch, view, 0, batch.length)
   for (let i = 0; cursor.next(); i++) {
     const timestamp = baseTimestamp + cursor.timestampDelta

@@ -76,7 +76,8 @@ export async function secondsToLoss(
 
 /** Resolves to the first time up to `horizonMs` at which `holds` is true, or to Infinity. */
 async function firstTime(holds: (ms: number) => Promise<boolean>, horizonMs: number): Promise<number> {
-  let [low, high] = [0, 0]
+  let low = 0
+  let high = 0
   while (!(await holds(high))) {
     if (high >= horizonMs) return NEVER
     low = high

@@ -232,7 +232,8 @@ export class BatchCursor {
 
 /** Returns the run's first batch that ends at or after `offset`. */
 function headerOf({ headers }: Run, offset: number): RunHeader | undefined {
-  let [low, high] = [0, headers.length - 1]
+  let low = 0
+  let high = headers.length - 1
   while (low < high) {
     const middle = (low + high) >>> 1
     if (headers[middle]!.lastOffset >= offset) high = middle

@@ -32,7 +32,8 @@ export class Notices {
   }
 
   raise(subject: Subject, cause: Cause, text: string, durationMs: number): void {
-    const [key, nowMs] = [keyOf(subject, cause), this.#clock.nowMs()]
+    const key = keyOf(subject, cause)
+    const nowMs = this.#clock.nowMs()
     let logged = this.#current(key)?.logged
     if (logged === undefined || (logged.text !== text && nowMs >= logged.atMs + LOG_INTERVAL_MS)) {
       logged = { text, atMs: nowMs }

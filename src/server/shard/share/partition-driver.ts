@@ -376,7 +376,9 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   #newLetterSource(machine: SharePartition): DeadLetterSource {
     const { groupId, route } = this
     return {
-      ...{ groupId, topic: route.topic.image.name, partition: route.partition },
+      groupId,
+      topic: route.topic.image.name,
+      partition: route.partition,
       failureOf: (offset) => this.#options.failures.of(this, offset),
       readBatch: (offset) => this.cursor.copyOf(offset),
       target: () => this.#options.settingsOf(groupId).deadLetters,

@@ -30,7 +30,10 @@ export function assembleShareGroups(
   })
   const shares = new Shares({
     ...core,
-    ...{ files, indexes, aborted, shareStates },
+    files,
+    indexes,
+    aborted,
+    shareStates,
     tier: tier.get,
     callOwner: ownerCalls.call,
     errorOf: (failure, log, offset) => reads.errorOf(failure, log, offset),

@@ -84,7 +84,8 @@ export class SharePartitions implements DriverOwner {
   /** Without a driver nothing is in flight, and only a load could tell what waits. */
   counts({ groupId, handle }: { groupId: string; handle: number }): ShareCounts {
     const { routes, notices } = this.#options
-    const [driver, route] = [this.#groups.get(groupId)?.get(handle), routes.byHandle(handle)]
+    const driver = this.#groups.get(groupId)?.get(handle)
+    const route = routes.byHandle(handle)
     driver?.step()
     // The totals have the losses for longer than their notices last.
     const shown =
@@ -142,7 +143,8 @@ export class SharePartitions implements DriverOwner {
 
   run(nowMs: number): void {
     if (this.#driverCount === 0 && this.#waits.size === 0) return
-    const [timers, waitTimers] = [this.#timers, this.#waitTimers]
+    const timers = this.#timers
+    const waitTimers = this.#waitTimers
     for (let due = timers.popDue(nowMs); due !== undefined; due = timers.popDue(nowMs)) this.#marked.add(due)
     for (let due = waitTimers.popDue(nowMs); due !== undefined; due = waitTimers.popDue(nowMs)) {
       due.onDeadline()

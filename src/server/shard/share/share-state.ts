@@ -30,7 +30,8 @@ export type { SharePartitionKey }
 
 /** The last attempt begins within this time, so that a client gets its response before its request times out. */
 const RETRIES_MS_MAX = 15_000
-const [BACKOFF_MS_MIN, BACKOFF_MS_MAX] = [5, 500]
+const BACKOFF_MS_MIN = 5
+const BACKOFF_MS_MAX = 500
 const RETRIED: ReadonlySet<number> = new Set([
   ErrorCode.CoordinatorNotAvailable,
   ErrorCode.CoordinatorLoadInProgress,

@@ -74,7 +74,8 @@ export class StateStore {
 
   /** Resolves to the error for a client. */
   async write({ startOffset, stateBatches, deliveryCompleteCount }: StateWrite): Promise<number> {
-    const [stateEpoch, leaderEpoch] = [this.#stateEpoch, this.#leaderEpoch]
+    const stateEpoch = this.#stateEpoch
+    const leaderEpoch = this.#leaderEpoch
     const write = {
       stateEpoch,
       leaderEpoch,

@@ -10,7 +10,8 @@ export class Outdated extends Error {}
 export type Guard = <Result>(result: Result) => Result
 
 export function guardOf(log: PartitionLog, storage: Storage): Guard {
-  const [{ leaderEpoch, isLeader }, { isCleared }] = [log.partition, log.config.tiering]
+  const { leaderEpoch, isLeader } = log.partition
+  const { isCleared } = log.config.tiering
   const still: Guard = (result) => {
     const hasSameRole =
       log.partition.leaderEpoch === leaderEpoch &&

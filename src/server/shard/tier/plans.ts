@@ -60,7 +60,8 @@ export function uploadable(log: PartitionLog, from: number): Sealed[] {
 /** Returns the parts of the sealed segments between two offsets. */
 export function sealedWithin({ segments }: PartitionLog, from: number, to: number): Sealed[] {
   return segments.slice(1).flatMap(({ baseOffset: segmentEndOffset }, i) => {
-    const [baseOffset, endOffset] = [Math.max(from, segments[i]!.baseOffset), Math.min(to, segmentEndOffset)]
+    const baseOffset = Math.max(from, segments[i]!.baseOffset)
+    const endOffset = Math.min(to, segmentEndOffset)
     return baseOffset < endOffset ? { segment: segments[i]!, baseOffset, endOffset, segmentEndOffset } : []
   })
 }

@@ -33,7 +33,9 @@ export class TierOffsets {
    * meanwhile is not missed.
    */
   async find(log: PartitionLog, timestamp: number | null, local: TimedOffset | null, timeoutMs: number): Found {
-    const [from, to, least] = [log.logStartOffset, log.localStartOffset, timestamp ?? local?.timestamp ?? -1]
+    const from = log.logStartOffset
+    const to = log.localStartOffset
+    const least = timestamp ?? local?.timestamp ?? -1
     if (from === to || log.tier!.stored!.newestMs < least) return local
     const evicted = await this.#within(timeoutMs)('findTime', placeOf(log), { from, to }, timestamp)
     return evicted !== null && evicted.timestamp >= least && evicted.offset < (local?.offset ?? log.endOffset)

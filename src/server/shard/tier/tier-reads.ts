@@ -177,7 +177,8 @@ export class TierReads {
     const { call, clock, onReadFailure, wake } = this.#options
     const sinceMs = reading.failure?.sinceMs ?? clock.nowMs()
     try {
-      const [place, evicted] = [placeOf(log), { from, to: log.localStartOffset }]
+      const place = placeOf(log)
+      const evicted = { from, to: log.localStartOffset }
       const isInOrder = reading.ends.includes(from)
       const chunk = await (isAhead ? call('nextChunk', place, evicted) : call('chunk', place, evicted, isInOrder))
       if (chunk === null) return null

@@ -130,7 +130,9 @@ export class TieredReplica {
   }
 
   async #catchUpWithStore(): Promise<boolean> {
-    const [{ log }, { call }, still] = [this, this.#options, guardOf(this.log, this.#options.storage)]
+    const { log } = this
+    const { call } = this.#options
+    const still = guardOf(this.log, this.#options.storage)
     if (log.config.tiering.isCleared) return this.#clear(still).then(() => false)
     // A round would restore from the tier what the mirror truncates, or upload it again.
     if (log.config.mirror?.phase === 'truncating') return false
@@ -152,7 +154,8 @@ export class TieredReplica {
 
   /** A leader whose log may lack what the tier has does this before it serves. */
   async claim(): Promise<void> {
-    const [{ call }, still] = [this.#options, guardOf(this.log, this.#options.storage)]
+    const { call } = this.#options
+    const still = guardOf(this.log, this.#options.storage)
     const manifest = still(await call('claim', this.#place, this.#leader, this.#isFromBackup))
     const hasDiverged = divergenceOf(manifest, this.#range) !== null
     // Records of a later epoch were acknowledged after those of the tier. They stay, and the next round reports the conflict.
@@ -176,7 +179,8 @@ export class TieredReplica {
   }
 
   async #lead(still: Guard): Promise<boolean> {
-    const [{ log }, { call, starts }] = [this, this.#options]
+    const { log } = this
+    const { call, starts } = this.#options
     const manifest = still(await call('align', this.#place, this.#leader, log.config.tiering.mayTruncate))
     const divergence = divergenceOf(manifest, this.#range)
     if (divergence !== null) throw conflict(`has other leader epochs than this log from offset ${divergence} on`)
@@ -203,7 +207,8 @@ export class TieredReplica {
 
   /** The leader starts again at the tier's end, if that loses none of its records. */
   async #yieldTo(manifest: Manifest, still: Guard): Promise<void> {
-    const [{ log }, { endOffset, localStartOffset }] = [this, this.log]
+    const { log } = this
+    const { endOffset, localStartOffset } = this.log
     const isContained =
       endOffset === localStartOffset || still(await compareAt(log, manifest, endOffset - 1, this.#options)) === 'same'
     if (!isContained || log.endOffset > endOffset)
@@ -216,13 +221,16 @@ export class TieredReplica {
 
   /** Checks the marked runs, and uploads one again whose records this log still has. Resolves to the manifest after that. */
   async #mend(manifest: Manifest, still: Guard): Promise<Manifest> {
-    const [{ log }, { call }, marked] = [this, this.#options, this.#marked]
+    const { log } = this
+    const { call } = this.#options
+    const marked = this.#marked
     this.#damages = marked.length === 0 ? new Map() : still(await call('check', this.#place, marked))
     const old = replaceable(log, manifest, ({ name, isPartial = false }) => isPartial || this.#damages.has(name))
     if (old.length === 0 || this.#isCompacting || log.damage !== null) return manifest
     // The next round looks for another.
     this.#isStale = true
-    const [from, to] = [Math.max(old[0]!.baseOffset, manifest.startOffset), old.at(-1)!.endOffset]
+    const from = Math.max(old[0]!.baseOffset, manifest.startOffset)
+    const to = old.at(-1)!.endOffset
     if (to > log.active.baseOffset) log.roll()
     const uploads = still(await prepareUploads(log, sealedWithin(log, from, to), this.#options))
     if (from < log.localStartOffset || uploads.at(-1)?.endOffset !== to) return manifest
@@ -266,7 +274,8 @@ export class TieredReplica {
   }
 
   async #evictBy(manifest: Manifest | null, still: Guard): Promise<void> {
-    const [{ log }, { call, starts, tierFiles }] = [this, this.#options]
+    const { log } = this
+    const { call, starts, tierFiles } = this.#options
     await this.#confirm(manifest, still)
     const wanted = this.#evictableEnd()
     if (wanted <= log.localStartOffset || manifest!.startOffset > log.logStartOffset) return
@@ -285,7 +294,8 @@ export class TieredReplica {
   }
 
   async #beginAt(manifest: Manifest, call: CallTier, still: Guard): Promise<void> {
-    const [{ log }, { starts, tierFiles, log: lines }] = [this, this.#options]
+    const { log } = this
+    const { starts, tierFiles, log: lines } = this.#options
     const { endOffset: offset, epochs, runs, producersAfter } = manifest
     const producers =
       runs.length > 0 && offset > producersAfter ? still(await call('producersAt', this.#place, offset)) : []
@@ -302,7 +312,8 @@ export class TieredReplica {
 
   /** A follower keeps the duty until the tier is empty, because it may lead next. */
   async #clear(still: Guard): Promise<void> {
-    const [{ log }, { call, tierFiles, manager }] = [this, this.#options]
+    const { log } = this
+    const { call, tierFiles, manager } = this.#options
     still(await tierFiles.advanceStart(log, log.localStartOffset))
     this.#adopt(null)
     const manifest = still(
@@ -329,7 +340,8 @@ export class TieredReplica {
   }
 
   #isIdle(): boolean {
-    const [{ log }, manifest] = [this, this.#manifest]
+    const { log } = this
+    const manifest = this.#manifest
     if (this.#isStale || this.#evictableEnd() > log.localStartOffset) return false
     if (log.config.tiering.copies && this.#uploadable(log.tier!.endOffset).length > 0) return false
     if (!log.partition.isLeader) return true
@@ -351,7 +363,9 @@ export class TieredReplica {
 
   /** The disk keeps the records of a marked run. A leader also keeps those that a repair has given up, until it has uploaded them again. */
   #evictableEnd(checkedEnd = Number.POSITIVE_INFINITY): number {
-    const [{ log }, { trustedMs, storage }, manifest] = [this, this.#options, this.#manifest]
+    const { log } = this
+    const { trustedMs, storage } = this.#options
+    const manifest = this.#manifest
     const marked = this.#marked.find(({ endOffset }) => endOffset > log.localStartOffset)
     const [partial] =
       log.partition.isLeader && manifest !== null
@@ -393,7 +407,8 @@ export class TieredReplica {
   }
 
   get #leader(): Leader {
-    const [{ topicId }, { partition, logStartOffset }] = [this.#place, this.log]
+    const { topicId } = this.#place
+    const { partition, logStartOffset } = this.log
     return {
       ...this.#range,
       topicId,

@@ -28,20 +28,16 @@ export async function prepareUploads(
   const uploads: Upload[] = []
   for (const { segment, baseOffset, endOffset, segmentEndOffset } of sealed) {
     uploads.push({
-      ...{
-        identity: log.identity,
-        path: segment.path,
-        bytes: segment.appendedBytes,
-        baseOffset,
-        endOffset,
-        segmentEndOffset,
-      },
-      ...{
-        hasProducers: log.producers !== null,
-        localProducersFrom: log.localProducersFrom,
-        hasGaps: log.hasGaps,
-        lastEpoch: log.leaderEpochs.at(endOffset - 1),
-      },
+      identity: log.identity,
+      path: segment.path,
+      bytes: segment.appendedBytes,
+      baseOffset,
+      endOffset,
+      segmentEndOffset,
+      hasProducers: log.producers !== null,
+      localProducersFrom: log.localProducersFrom,
+      hasGaps: log.hasGaps,
+      lastEpoch: log.leaderEpochs.at(endOffset - 1),
       aborted: await abortedWithin(log, aborted, baseOffset, endOffset),
     })
   }

@@ -100,7 +100,10 @@ export class HangingTransactions {
       .filter(({ sinceMs, owner }) => owner === null || nowMs - sinceMs >= LONG_MS)
       .slice(0, countMax)
       .map(({ log, startOffset, producerId, owner, sinceMs }) => ({
-        ...{ topic: log.identity.topic, partition: log.identity.partition, startOffset, producerId },
+        topic: log.identity.topic,
+        partition: log.identity.partition,
+        startOffset,
+        producerId,
         transactionalId: owner?.transactionalId ?? null,
         state: owner === undefined ? 'Unknown' : (owner?.transactionState ?? 'Hanging'),
         ms: nowMs - sinceMs,

@@ -9,7 +9,8 @@ const DIGITS_MAX = 2000
 
 /** `size` is that of a fixed. */
 export function decimal(properties: JsonObject, size: number | undefined): Logical<Buffer> {
-  const [precision, scale] = [integerOf(properties.precision ?? `${DIGITS_MAX}`), integerOf(properties.scale ?? '0')]
+  const precision = integerOf(properties.precision ?? `${DIGITS_MAX}`)
+  const scale = integerOf(properties.scale ?? '0')
   return {
     wanted: `a decimal of at most ${precision} digits, ${scale} of them behind the point`,
     isOnlyForm: true,

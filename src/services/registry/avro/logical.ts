@@ -23,7 +23,8 @@ export function logicalNumberOf(type: Type): Logical<bigint> | undefined {
 
 /** Returns the logical type of bytes, a fixed or a string. */
 export function logicalBytesOf(type: Type): Logical<Buffer> | undefined {
-  const [name, size] = [logicalNameOf(type), type.kind === 'fixed' ? type.size : undefined]
+  const name = logicalNameOf(type)
+  const size = type.kind === 'fixed' ? type.size : undefined
   if (name === 'decimal' && (type.kind === 'bytes' || type.kind === 'fixed')) return decimal(type.properties, size)
   if (name === 'big-decimal' && type.kind === 'bytes') return bigDecimal
   if (name === 'uuid' && (type.kind === 'string' || size === 16)) return uuid(size === 16)
@@ -35,7 +36,8 @@ function logicalNameOf(type: Type): string {
 }
 
 function moment(digits: number, hasZone: boolean): Logical<bigint, string | null> {
-  const [perSecond, zone] = [10n ** BigInt(digits), hasZone ? 'Z' : '']
+  const perSecond = 10n ** BigInt(digits)
+  const zone = hasZone ? 'Z' : ''
   return {
     wanted: `a number, or a time like "2026-01-31T12:00:00.${'0'.repeat(digits)}${zone}"`,
     show(value) {
@@ -55,7 +57,8 @@ function moment(digits: number, hasZone: boolean): Logical<bigint, string | null
 }
 
 function time(digits: number): Logical<bigint> {
-  const [{ show, read }, firstDay] = [moment(digits, false), '1970-01-01T']
+  const { show, read } = moment(digits, false)
+  const firstDay = '1970-01-01T'
   return {
     wanted: `a number, or a time like "12:00:00.${'0'.repeat(digits)}"`,
     show: (value) => show(value)?.split(firstDay)[1] ?? null,

@@ -107,7 +107,8 @@ export class Parser {
       return this.#define(json, { ...common, kind: 'fixed', size: Number(size) })
     }
     if (json.type === 'enum') {
-      const [symbols, fallback] = [textsOf(json.symbols, `"symbols" of ${name}`), textOf(json.default)]
+      const symbols = textsOf(json.symbols, `"symbols" of ${name}`)
+      const fallback = textOf(json.default)
       for (const symbol of symbols) this.#checkName(symbol, name)
       requireDistinct(symbols, name)
       if (fallback !== undefined && !symbols.includes(fallback))

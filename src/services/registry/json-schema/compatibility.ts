@@ -58,7 +58,8 @@ export class JsonCheck {
   #nested(reader: Rules, writer: Written, path: string): Problem[] {
     if (Object.keys(reader).length === 0 || writer.kinds.length === 0) return []
     const byLast = this.#assumed.get(reader) ?? new Map<Rules | undefined, Written[]>()
-    const [assumed, all] = [byLast.get(writer.all.at(-1)) ?? [], new Set(writer.all)]
+    const assumed = byLast.get(writer.all.at(-1)) ?? []
+    const all = new Set(writer.all)
     step((1 + assumed.length) * (1 + all.size))
     if (assumed.some((each) => each.all.every((rules) => all.has(rules)))) return []
     assumed.push(writer)
@@ -166,7 +167,8 @@ export class JsonCheck {
     for (const name of new Set([...members.named.keys(), ...declared])) {
       const read = rulesOfMember(members, name).filter((rules) => rules !== ANYTHING)
       if (read.length === 0) continue
-      const [path, written] = [`${outer}.${name}`, writer.member(name)]
+      const path = `${outer}.${name}`
+      const written = writer.member(name)
       const problems = read.flatMap((rules) => this.#nested(rules, written, path))
       if (problems.length === 0) continue
       if (!declared.has(name) && written.all.every((rules) => Object.keys(rules).length === 0)) {

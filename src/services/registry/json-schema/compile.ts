@@ -107,7 +107,8 @@ function scalarRules(json: JsonObject): Rules {
   const types = [json.type].flat().flatMap((type) => (type === 'number' ? ['integer', 'fraction'] : type))
   const limits = (Object.keys(LIMITS) as Limit['name'][]).flatMap((name) => {
     // In draft 4 the exclusive keyword is a flag on the other one.
-    const [value, exclusive] = [json[name], json[name.replace('m', 'exclusiveM')]]
+    const value = json[name]
+    const exclusive = json[name.replace('m', 'exclusiveM')]
     return [
       ...(typeof value === 'number' ? [{ name, value, isExclusive: exclusive === true }] : []),
       ...(typeof exclusive === 'number' ? [{ name, value: exclusive, isExclusive: true }] : []),

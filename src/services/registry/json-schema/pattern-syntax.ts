@@ -58,7 +58,8 @@ export function parsePattern(pattern: string): Term {
 function choiceOf(tokens: Iterator<RegExpMatchArray, undefined>): Term {
   const branches: Term[][] = [[]]
   for (let match = tokens.next().value; match !== undefined && match[0] !== ')'; match = tokens.next().value) {
-    const [[token, sign, least, comma, most], terms] = [match, branches.at(-1)!]
+    const [token, sign, least, comma, most] = match
+    const terms = branches.at(-1)!
     if (token === '|') branches.push([])
     else if (sign === undefined && least === undefined) terms.push(termOf(token, tokens))
     else {

@@ -67,11 +67,13 @@ export function matches(pattern: string, text: string): boolean {
 
   /** Marks each position at which a match ends, wherever it began. */
   function endsOf(term: Term, isBackward: boolean): Uint8Array {
-    const [ends, exit] = [new Uint8Array(characters.length + 1), state(() => [])]
+    const ends = new Uint8Array(characters.length + 1)
+    const exit = state(() => [])
     const entry = entryOf(term, exit, isBackward)
     for (let i = 0, reached = [entry]; i <= characters.length; i++) {
       const at = isBackward ? characters.length - i : i
-      const [character, following] = [characters[isBackward ? at - 1 : at], [entry]]
+      const character = characters[isBackward ? at - 1 : at]
+      const following = [entry]
       for (const each of reached) {
         if (each.seenAt === at) continue
         each.seenAt = at

@@ -29,7 +29,8 @@ export class Sameness {
   #compareMembers(one: object, other: object): boolean {
     if (Array.isArray(one) && Array.isArray(other))
       return one.length === other.length && one.every((each, i) => this.#compare(each, other[i]))
-    const [ones, others] = [entriesOf(one), entriesOf(other)]
+    const ones = entriesOf(one)
+    const others = entriesOf(other)
     if (ones.size !== others.size || Array.isArray(one) !== Array.isArray(other)) return false
     for (const [key, value] of ones) if (!this.#compare(value, others.get(key))) return false
     return true

@@ -29,15 +29,19 @@ export function* protobufProblems(reader: LinkedFile, writer: LinkedFile): Gener
   const compareLater = (...names: [string, string]) => pairs.set(names.join(' '), names)
   for (const { name, message } of messagesOf(writer.file)) if (!message.options?.mapEntry) compareLater(name, name)
   for (const [name, writtenName] of pairs.values()) {
-    const [read, path] = [reader.types.get(name), name.slice(1)]
+    const read = reader.types.get(name)
+    const path = name.slice(1)
     if (read !== undefined && 'field' in read) yield* ofMessage(read, writer.types.get(writtenName) as Message, path)
     else yield { path, rule: 'MESSAGE_REMOVED', cause: 'only the writer has it', remedy: 'have the message in both' }
   }
 
   function* ofMessage(read: Message, written: Message, outer: string): Generator<Problem> {
-    const [reads, writes] = [byNumber(read), byNumber(written)]
+    const reads = byNumber(read)
+    const writes = byNumber(written)
     for (const [number, { name }] of new Map([...writes, ...reads])) {
-      const [path, one, other] = [`${outer}.${name}`, reads.get(number), writes.get(number)]
+      const path = `${outer}.${name}`
+      const one = reads.get(number)
+      const other = writes.get(number)
       const remedy = 'add or remove only optional fields'
       if (isRequired(one) && !isRequired(other))
         yield { path, rule: 'REQUIRED_FIELD_ADDED', cause: `only the reader requires field ${number}`, remedy }
@@ -80,7 +84,8 @@ export function* protobufProblems(reader: LinkedFile, writer: LinkedFile): Gener
 }
 
 function* ofOneofs(read: Message, written: Message, outer: string): Generator<Problem> {
-  const [reads, writes] = [byNumber(read), byNumber(written)]
+  const reads = byNumber(read)
+  const writes = byNumber(written)
   const removed = written.field.filter((field) => oneofOf(field) >= 0 && !reads.has(field.number))
   for (const [index, fields] of groupBy(read.field, oneofOf)) {
     if (index < 0) continue

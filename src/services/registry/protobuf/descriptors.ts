@@ -14,8 +14,25 @@ export type Enum = EnumDescriptorProto
 
 /** The index of a name is its number in a descriptor. */
 export const SCALARS = [
-  ...['', 'double', 'float', 'int64', 'uint64', 'int32', 'fixed64', 'fixed32', 'bool', 'string', '', '', 'bytes'],
-  ...['uint32', '', 'sfixed32', 'sfixed64', 'sint32', 'sint64'],
+  '',
+  'double',
+  'float',
+  'int64',
+  'uint64',
+  'int32',
+  'fixed64',
+  'fixed32',
+  'bool',
+  'string',
+  '',
+  '',
+  'bytes',
+  'uint32',
+  '',
+  'sfixed32',
+  'sfixed64',
+  'sint32',
+  'sint64',
 ]
 export const Type = { String: 9, Group: 10, Message: 11, Bytes: 12, Enum: 14 } as const
 export const LABELS = ['', 'optional', 'required', 'repeated']
@@ -52,7 +69,8 @@ export interface Placed {
 export function messagesOf(file: File): Placed[] {
   const within = (messages: readonly Message[], scope: string, outer: readonly number[]): Placed[] =>
     messages.flatMap((message, i) => {
-      const [name, positions] = [counted(`${scope}.${message.name}`), [...outer, i]]
+      const name = counted(`${scope}.${message.name}`)
+      const positions = [...outer, i]
       return [{ name, message, positions }, ...within(message.nestedType, name, positions)]
     })
   return within(file.messageType, packageScope(file), [])

@@ -37,7 +37,8 @@ export class Parser {
   #scope = ''
 
   constructor(text: string) {
-    const [tokens, file] = [new Tokens(text), this.file]
+    const tokens = new Tokens(text)
+    const file = this.file
     this.#tokens = tokens
     if (tokens.next === 'syntax' || tokens.next === 'edition') this.#syntax()
     while (tokens.next !== '') {
@@ -65,7 +66,8 @@ export class Parser {
   }
 
   #import(): void {
-    const [tokens, { dependency, publicDependency, weakDependency }] = [this.#tokens, this.file]
+    const tokens = this.#tokens
+    const { dependency, publicDependency, weakDependency } = this.file
     if (tokens.accept('public')) publicDependency.push(dependency.length)
     else if (tokens.accept('weak')) weakDependency.push(dependency.length)
     dependency.push(tokens.bytes().toString())
@@ -100,7 +102,8 @@ export class Parser {
   }
 
   #message(name: string): Message {
-    const [tokens, outer] = [this.#tokens, this.#scope]
+    const tokens = this.#tokens
+    const outer = this.#scope
     const message = this.#create(this.#schemas.DescriptorProtoSchema, { name })
     this.#scope += `.${name}`
     this.#block(message, () => {
@@ -234,7 +237,8 @@ export class Parser {
   }
 
   #extensionRanges({ extensionRange }: Message): void {
-    const [ranges, options] = [this.#list(() => this.#range(FIELD_NUMBER_MAX)), this.#bracketed()]
+    const ranges = this.#list(() => this.#range(FIELD_NUMBER_MAX))
+    const options = this.#bracketed()
     for (const { start, end } of ranges) {
       extensionRange.push(this.#create(this.#schemas.DescriptorProto_ExtensionRangeSchema, { start, end: end + 1 }))
       this.#keep(extensionRange.at(-1)!, options)

@@ -52,7 +52,8 @@ export class Printer {
     const file = this.#file
     const edition = [...EDITIONS].find(([, number]) => number === file.edition)?.[0]
     const syntax = file.syntax === 'editions' ? `edition = "${edition}";` : `syntax = "${file.syntax || 'proto2'}";`
-    const [publics, weaks] = [new Set(file.publicDependency), new Set(file.weakDependency)]
+    const publics = new Set(file.publicDependency)
+    const weaks = new Set(file.weakDependency)
     const imports = file.dependency.map((name, i) => {
       const kind = publics.has(i) ? 'public ' : weaks.has(i) ? 'weak ' : ''
       return `import ${kind}${quoted(name)};`
@@ -130,7 +131,8 @@ export class Printer {
       options.push({ name: 'default', value })
     }
     const hasLabel = field.label !== Label.Optional || field.proto3Optional || (this.#isProto2 && oneofOf(field) < 0)
-    const [label, tail] = [hasLabel ? `${LABELS[field.label]} ` : '', `= ${field.number}${bracketed(options)}`]
+    const label = hasLabel ? `${LABELS[field.label]} ` : ''
+    const tail = `= ${field.number}${bracketed(options)}`
     if (implied === undefined) return [`${label}${typeOf(field)} ${name} ${tail};`]
     if (type === Type.Group) return block(`${label}group ${implied.name} ${tail}`, this.#body(implied, scope))
     return [`map<${implied.field.map(typeOf).join(', ')}> ${name} ${tail};`]
@@ -154,7 +156,8 @@ export class Printer {
     const methods = service.method.flatMap((method) => {
       const input = `${method.clientStreaming ? 'stream ' : ''}${method.inputType}`
       const output = `${method.serverStreaming ? 'stream ' : ''}${method.outputType}`
-      const [head, options] = [`rpc ${method.name} (${input}) returns (${output})`, this.#statements(method)]
+      const head = `rpc ${method.name} (${input}) returns (${output})`
+      const options = this.#statements(method)
       return options.length === 0 ? `${head};` : block(head, options)
     })
     return block(`service ${service.name}`, [...this.#statements(service), ...methods])

@@ -60,7 +60,8 @@ export class ProtobufRecords {
   }
 
   #write(wanted: string | undefined, jsonFor: (type: DescMessage) => JsonValue): Buffer {
-    const [all, registry] = [this.#messages, this.#registry]
+    const all = this.#messages
+    const registry = this.#registry
     const names = [`.${wanted}`, `${packageScope(this.#file)}.${wanted}`]
     const { name, positions } =
       all.find((each) => wanted === undefined || names.includes(each.name)) ??
@@ -89,7 +90,8 @@ export class ProtobufRecords {
 
   /** Returns whether the fields of this message account for all the bytes. */
   #fits(name: string, bytes: Buffer): boolean {
-    const [{ fromBinary, toBinary }, type] = [protobuf(), this.#registry.getMessage(name)!]
+    const { fromBinary, toBinary } = protobuf()
+    const type = this.#registry.getMessage(name)!
     try {
       return toBinary(type, fromBinary(type, bytes, { readUnknownFields: false })).length === bytes.length
     } catch {
@@ -100,7 +102,8 @@ export class ProtobufRecords {
   /** Returns the message at these positions of the descriptor, and that among the blocks of the text if it is another. */
   #namesAt(positions: readonly number[]): string[] {
     const names = [true, false].flatMap((countsAll) => {
-      let [name, messages] = [packageScope(this.#file), this.#file.messageType]
+      let name = packageScope(this.#file)
+      let messages = this.#file.messageType
       for (const position of positions) {
         const message = messages[position]
         if (message === undefined || isEntry(message)) return []

@@ -19,7 +19,8 @@ export async function listSubjects({ request, rights, state }: Call, usualPrefix
     prefix.startsWith(ANY_CONTEXT)
       ? withoutContext(subject).startsWith(prefix.slice(ANY_CONTEXT.length))
       : subject.startsWith(prefix) && contextOf(subject) === contextOf(prefix)
-  const [withDeleted, onlyDeleted] = [request.flag('deleted'), request.flag('deletedOnly')]
+  const withDeleted = request.flag('deleted')
+  const onlyDeleted = request.flag('deletedOnly')
   const names = state.bySubject.keys().filter((subject) => {
     const isDeleted = state.bySubject.of(subject).every(({ deleted }) => deleted)
     return hasPrefix(subject) && (onlyDeleted ? isDeleted : withDeleted || !isDeleted)
@@ -28,7 +29,8 @@ export async function listSubjects({ request, rights, state }: Call, usualPrefix
 }
 
 export function listVersions({ request, state }: Call, subject: string): number[] {
-  const [onlyDeleted, sign] = [request.flag('deletedOnly'), request.flag('deletedAsNegative') ? -1 : 1]
+  const onlyDeleted = request.flag('deletedOnly')
+  const sign = request.flag('deletedAsNegative') ? -1 : 1
   const versions = versionsOf(state, subject, onlyDeleted || request.flag('deleted'))
   return request.page(
     versions.flatMap(({ version, deleted }) => (deleted ? sign * version : onlyDeleted ? [] : version)),
@@ -37,7 +39,8 @@ export function listVersions({ request, state }: Call, subject: string): number[
 
 export async function listSchemas(call: Call) {
   const { request, state } = call
-  const [withDeleted, from] = [request.flag('deleted'), request.flag('latestOnly') ? -1 : 0]
+  const withDeleted = request.flag('deleted')
+  const from = request.flag('latestOnly') ? -1 : 0
   const all = (await listSubjects(call, '')).flatMap((each) => live(state.bySubject.of(each), withDeleted).slice(from))
   const ruleType = request.query.get('ruleType')
   const hasRule = ({ ruleSet = {} }: Version) =>

@@ -71,7 +71,8 @@ export class Request {
       const text = this.query.get(name) || '-1'
       return /^-?\d+$/.test(text) ? Number(text) : refuse(Code.BadRequest, `The ${name} is not a number.`)
     }
-    const [offset, limit] = [Math.max(0, numberOf('offset')), numberOf('limit')]
+    const offset = Math.max(0, numberOf('offset'))
+    const limit = numberOf('limit')
     return items.slice(offset, limit <= 0 ? undefined : offset + limit)
   }
 
@@ -110,13 +111,16 @@ export class Request {
     if (!Array.isArray(references) || references.length > REFERENCES_MAX || ![...references].every(isReference))
       invalid(`"references" must be a list of at most ${REFERENCES_MAX}, each with a name, a subject and a version`)
     return {
-      ...{ subject, normalize: this.flag('normalize'), schema, schemaType, references },
-      ...{ metadata: extraOf(metadata, 'metadata'), ruleSet: extraOf(ruleSet, 'ruleSet') },
-      ...{
-        id: chosen(id, 'id'),
-        version: chosen(version, 'version'),
-        propagatesTags: rest.propagateSchemaTags === true,
-      },
+      subject,
+      normalize: this.flag('normalize'),
+      schema,
+      schemaType,
+      references,
+      metadata: extraOf(metadata, 'metadata'),
+      ruleSet: extraOf(ruleSet, 'ruleSet'),
+      id: chosen(id, 'id'),
+      version: chosen(version, 'version'),
+      propagatesTags: rest.propagateSchemaTags === true,
     }
   }
 }

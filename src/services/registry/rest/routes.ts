@@ -197,7 +197,8 @@ async function usesOf(call: Call) {
 
 function latestWithMetadata(call: Call, subject: string) {
   const { request, state } = call
-  const [keys, values] = [request.query.getAll('key'), request.query.getAll('value')]
+  const keys = request.query.getAll('key')
+  const values = request.query.getAll('value')
   const found = versionsOf(state, subject, request.flag('deleted')).findLast(({ metadata }) =>
     keys.every((key, i) => metadata?.properties?.[key] === values[i]),
   )

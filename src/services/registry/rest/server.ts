@@ -37,7 +37,8 @@ export interface Service {
 export function listen(start: RegistryStart, service: Service): Promise<HttpServer> {
   const { listener, https, token, needsLogin, needsCertificate } = start
   const hosts = needsLogin || !isLoopback(listener.host) ? null : loopbackHosts(listener.host)
-  let [heldBytes, requestCount] = [0, 0]
+  let heldBytes = 0
+  let requestCount = 0
 
   async function serve(request: IncomingMessage, hold: (bytes: number) => void): Promise<RegistryResponse> {
     const { method = '', url = '', headers, socket } = request

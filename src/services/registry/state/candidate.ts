@@ -43,7 +43,8 @@ export class Candidate {
   /** The schema is not validated yet, so that a client finds one that today's checks would refuse. */
   constructor(offer: Offer, config: Config, state: State, schemas: ParsedSchemas) {
     const { subject, metadata, ruleSet } = offer
-    const [isImport, isReused] = [modeOf(state, subject) === 'IMPORT', offer.schema === '']
+    const isImport = modeOf(state, subject) === 'IMPORT'
+    const isReused = offer.schema === ''
     this.#offer = offer
     this.#config = config
     this.#schemas = schemas
@@ -85,7 +86,9 @@ export class Candidate {
 
   /** Unless the config says otherwise, a subject whose latest version was taken without validation goes on so. */
   validate(): void {
-    const [{ validateNewSchemas }, { schema }, latest] = [this.#config, this.#offer, this.#latest]
+    const { validateNewSchemas } = this.#config
+    const { schema } = this.#offer
+    const latest = this.#latest
     if (validateNewSchemas === false || schema === '') return
     const result = orError(() => this.#schemas.parse({ ...this.definition, schema }, 'new'))
     if (!(result instanceof SchemaError)) return
@@ -96,12 +99,14 @@ export class Candidate {
   /** Returns why the schema is incompatible with those of the versions that the level reaches. */
   problemsWith(versions: readonly Version[]): string[] {
     const { compatibilityLevel, compatibilityPolicy, compatibilityGroup } = this.#config
-    const [level, isLenient] = [String(compatibilityLevel), compatibilityPolicy === 'LENIENT']
+    const level = String(compatibilityLevel)
+    const isLenient = compatibilityPolicy === 'LENIENT'
     if (level === 'NONE') return []
     const groupOf = ({ metadata }: Definition) =>
       compatibilityGroup && metadata?.properties?.[String(compatibilityGroup)]
     const grouped = versions.filter((each) => !groupOf(this.definition) || groupOf(each) === groupOf(this.definition))
-    const [passed, guid] = [passedBy.get(this.#offer) ?? new Set<string>(), guidOf(this.definition)]
+    const passed = passedBy.get(this.#offer) ?? new Set<string>()
+    const guid = guidOf(this.definition)
     passedBy.set(this.#offer, passed)
     for (const old of grouped.slice(level.endsWith('_TRANSITIVE') ? 0 : -1).reverse()) {
       const comparison = `${guid} ${old.guid} ${old.id} ${level} ${isLenient}`
@@ -154,7 +159,8 @@ function resolved(
 function hasReferences(stored: Version, { references }: Definition): boolean {
   const targetsOf = (list: readonly Reference[]) =>
     new Map(list.map(({ name, subject, version }) => [name, `${version} ${qualified(subject, stored.subject)}`]))
-  const [ones, others] = [targetsOf(stored.references), targetsOf(references)]
+  const ones = targetsOf(stored.references)
+  const others = targetsOf(references)
   return [...ones.keys(), ...others.keys()].every(
     (name) => ones.get(name) === others.get(name) || (!others.has(name) && BUILT_IN_PATH.test(name)),
   )

@@ -36,7 +36,8 @@ export function withVersion(metadata: Extras['metadata'], version: number | unde
 export function havingExtras(wanted: Extras): (stored: Version) => boolean {
   const textOf = ({ metadata, ruleSet }: Extras) =>
     JSON.stringify(withSortedKeys([pruned(withVersion(metadata, undefined)), ruleSet && (pruned(ruleSet) ?? {})]))
-  const [text, number] = [textOf(wanted), wanted.metadata?.properties?.[VERSION]]
+  const text = textOf(wanted)
+  const number = wanted.metadata?.properties?.[VERSION]
   return (stored) =>
     textOf(stored) === text &&
     (number === undefined ||

@@ -108,7 +108,8 @@ export class State {
 
   /** Returns false for a record that is skipped because it is broken. */
   apply(record: StoredRecord): boolean {
-    const [key, value] = [objectOf(record.key), record.value === null ? null : objectOf(record.value)]
+    const key = objectOf(record.key)
+    const value = record.value === null ? null : objectOf(record.value)
     if (key === undefined || value === undefined) return false
     const { keytype, subject: written = null } = key
     if (written !== null && typeof written !== 'string') return false
@@ -194,11 +195,9 @@ function versionOf(subject: string, version: number, value: Partial<Version>): V
   const references = value.references ?? NONE
   if (!isCount(id) || typeof schema !== 'string' || !Array.isArray(references) || !references.every(isReference))
     return undefined
-  const [schemaType, metadata, ruleSet] = [
-    value.schemaType ?? 'AVRO',
-    value.metadata ?? undefined,
-    value.ruleSet ?? undefined,
-  ]
+  const schemaType = value.schemaType ?? 'AVRO'
+  const metadata = value.metadata ?? undefined
+  const ruleSet = value.ruleSet ?? undefined
   const made = {
     subject,
     version,

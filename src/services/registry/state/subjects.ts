@@ -72,8 +72,11 @@ export class Subjects {
   }
 
   register(offer: Offer): Decision<Version> {
-    const [state, { subject, id, version }] = [this.#state, offer]
-    const [versions, config, context] = [live(state.bySubject.of(subject)), this.configOf(subject), contextOf(subject)]
+    const state = this.#state
+    const { subject, id, version } = offer
+    const versions = live(state.bySubject.of(subject))
+    const config = this.configOf(subject)
+    const context = contextOf(subject)
     const eligible = versions.filter(
       (each) => (id ?? each.id) === each.id && (version ?? each.version) === each.version,
     )
@@ -109,7 +112,8 @@ export class Subjects {
 
   #next(candidate: Candidate, offer: Offer, versions: readonly Version[]): Version {
     requireSupported(this.configOf(offer.subject))
-    const [{ definition }, version] = [candidate, this.#nextVersion(offer.subject)]
+    const { definition } = candidate
+    const version = this.#nextVersion(offer.subject)
     if (offer.id !== undefined || (offer.version ?? version) !== version)
       refuse(
         Code.NotPermitted,

@@ -46,7 +46,8 @@ export class SavedStates {
 
   /** The newest comes first. */
   async list(): Promise<{ states: NamedState[]; damages: string[] }> {
-    const [states, damages] = [[] as NamedState[], [] as string[]]
+    const states = [] as NamedState[]
+    const damages = [] as string[]
     // A directory's unfinished files have a dot.
     for (const name of (await this.#store.list(FOLDER)).filter((each) => !each.includes('.')))
       await this.#read(name).then(
@@ -57,7 +58,8 @@ export class SavedStates {
   }
 
   async #read(name: string): Promise<ClusterState | null> {
-    const [key, found] = [FOLDER + name, await this.#store.get(FOLDER + name)]
+    const key = FOLDER + name
+    const found = await this.#store.get(FOLDER + name)
     if (found === null) return null
     const bytes = await promisify(gunzip)(found.bytes, { maxOutputLength: STATE_BYTES_MAX }).catch(() =>
       Promise.reject(new Damaged(key, 'is corrupt')),

@@ -98,7 +98,8 @@ export function endingAt(manifest: Manifest, offset: number): Manifest {
 
 /** `epochs` are those of the log that the runs come from. */
 export function extended(manifest: Manifest, runs: readonly Run[], epochs: EpochStarts): Manifest {
-  const [from, endOffset] = [manifest.endOffset, runs.at(-1)?.endOffset ?? manifest.endOffset]
+  const from = manifest.endOffset
+  const endOffset = runs.at(-1)?.endOffset ?? manifest.endOffset
   const added: EpochStarts = [[epochAt(epochs, from), from], ...epochs.filter(([, start]) => start > from)]
   const later = added.filter(([epoch, start]) => start < endOffset && epoch > epochAt(manifest.epochs, from))
   return { ...manifest, endOffset, runs: [...manifest.runs, ...runs], epochs: [...manifest.epochs, ...later] }
@@ -119,7 +120,8 @@ export function replacing(manifest: Manifest, old: readonly Run[], runs: readonl
 
 /** Returns the batch's CRC, which is the same on all replicas. Returns null if the batch lacks the offset, or if compaction has changed it. */
 export function fingerprintOf(header: DataView, offset: number): number | null {
-  const [first, last] = [batchBaseOffset(header, 0), batchLastOffset(header, 0)]
+  const first = batchBaseOffset(header, 0)
+  const last = batchLastOffset(header, 0)
   const isUnchanged =
     batchRecordCount(header, 0) === last - first + 1 && (batchAttributes(header, 0) & DELETE_HORIZON) === 0
   return isUnchanged && first <= offset && offset <= last ? batchCrc(header, 0) : null
@@ -154,7 +156,8 @@ export function confirmedEnd(manifest: Manifest, log: LocalRange): number {
 
 /** Returns the index of the first item that ends after the offset, or their number. */
 export function indexAfter(count: number, endOf: (index: number) => number, offset: number): number {
-  let [low, high] = [0, count]
+  let low = 0
+  let high = count
   while (low < high) {
     const middle = (low + high) >>> 1
     if (endOf(middle) > offset) high = middle

@@ -50,7 +50,11 @@ export async function compactRuns(leader: Leader, job: Compaction, world: Compac
   )
   let current: RunIndex
   const rules: CleaningRules = {
-    ...{ ...job, map, mappedEndOffset, keepsTombstones: false, crc32c: transfers.crc32c },
+    ...job,
+    map,
+    mappedEndOffset,
+    keepsTombstones: false,
+    crc32c: transfers.crc32c,
     // The indexes have the producers, so no empty batch has to stay for one.
     producers: new Map(),
     aborted: { has: (producerId, offset) => isAborted(current, producerId, offset) },
@@ -60,7 +64,8 @@ export async function compactRuns(leader: Leader, job: Compaction, world: Compac
 
   /** Resolves to null if a single run stays as it is. */
   async function rewrite(group: readonly Run[], newName: (baseOffset: number) => string): Promise<Run | null> {
-    const [{ baseOffset }, last] = [group[0]!, group.at(-1)!]
+    const { baseOffset } = group[0]!
+    const last = group.at(-1)!
     const begin = () => new RunWriter(writer.object, newName(baseOffset), transfers, job.groupBytes)
     let output = group.length > 1 ? begin() : null
     for await (const { batch, view, index } of reader.batches(group, 0)) {

@@ -69,7 +69,8 @@ export function intactBatchesIn(bytes: Uint8Array, crc32c: Crc32c) {
   let rest = bytes
   while (rest.length >= BATCH_HEADER_BYTES) {
     const view = new DataView(rest.buffer, rest.byteOffset, rest.length)
-    const [length, batch] = [batchBytes(view, 0), rest.subarray(0, batchBytes(view, 0))]
+    const length = batchBytes(view, 0)
+    const batch = rest.subarray(0, batchBytes(view, 0))
     if (length < BATCH_HEADER_BYTES || length > rest.length || !isBatchIntact(batch, crc32c)) break
     batches.push({ batch, view })
     rest = rest.subarray(length)

@@ -68,7 +68,8 @@ export class RunReader {
   /** Yields the chunks that end after the offset. In a gap, those are of later runs. */
   async *chunks(runs: readonly Run[], offset: number): AsyncGenerator<Located, void> {
     for (let i = indexAfter(runs.length, (at) => runs[at]!.endOffset, offset); i < runs.length; i++) {
-      const [run, index] = [runs[i]!, await this.indexOf(runs[i]!)]
+      const run = runs[i]!
+      const index = await this.indexOf(runs[i]!)
       for (const chunk of index.chunks) {
         if (chunk.endOffset > offset) yield { run, index, chunk, endOffset: Math.min(chunk.endOffset, run.endOffset) }
         if (chunk.endOffset >= run.endOffset) break
@@ -134,7 +135,10 @@ export class RunReader {
     for (let tried = high, low = -1; high > low; tried = Math.ceil(low / 2 + high / 2)) {
       const found = await this.findTime(runs, from, Math.min(tried, Number.MAX_SAFE_INTEGER))
       if (found === null) high = Math.min(tried, Number.MAX_SAFE_INTEGER) - 1
-      else [best, low] = [found, Math.max(tried, found.timestamp)]
+      else {
+        best = found
+        low = Math.max(tried, found.timestamp)
+      }
     }
     return best
   }

@@ -56,7 +56,8 @@ export class RunWriter {
         largestTimestamp: -1,
         crc: 0,
       })
-    const [chunk, view] = [this.#chunks.at(-1)!, new DataView(batch.buffer, batch.byteOffset, batch.length)]
+    const chunk = this.#chunks.at(-1)!
+    const view = new DataView(batch.buffer, batch.byteOffset, batch.length)
     this.#buffer.set(batch, this.#length)
     this.#length += batch.length
     chunk.length += batch.length
@@ -69,7 +70,8 @@ export class RunWriter {
     { baseOffset, endOffset, writtenMs }: Pick<Run, 'baseOffset' | 'endOffset' | 'writtenMs'>,
     index: Omit<RunIndex, 'chunks'>,
   ): Promise<Run> {
-    const [chunks, name] = [this.#chunks, this.#name]
+    const chunks = this.#chunks
+    const name = this.#name
     await this.#flush()
     freeNow(this.#buffer)
     await this.#put('index', encodeDocument({ chunks, ...index, endOffset, writtenMs }))

@@ -119,7 +119,8 @@ export class TierWriter {
 
   /** `derive` may upload objects. Rejects if the leader is fenced. */
   change(leader: Leader, derive: (manifest: Manifest) => Promise<Manifest>): Promise<Manifest> {
-    const [{ object, sweeper }, { leaderEpoch, topic }] = [this, leader]
+    const { object, sweeper } = this
+    const { leaderEpoch, topic } = leader
     return this.turns.run(async () => {
       const before = await object.readOrRequireEmpty()
       const old = before?.manifest ?? emptyManifest(leader.topicId, topic)

@@ -42,14 +42,16 @@ export async function uploadSegment(
   const state = upload.hasProducers
     ? await producersAt({ disk, directory, crc32c, nowMs: clock.wallMs(), localProducersFrom }, endOffset, null)
     : null
-  const [file, buffer] = [await disk.open(path, 'read'), new Uint8Array(READ_BYTES)]
+  const file = await disk.open(path, 'read')
+  const buffer = new Uint8Array(READ_BYTES)
   try {
     // The path may be that of a new topic of the same name by now.
     const isOwn = (await readSmallFile(disk, `${directory}/partition.metadata`))?.includes(identity.topicId)
     if (!isOwn) throw new Error(`${path} has been replaced`)
     for (let position = 0; position < bytes; ) {
       for (const { batch, view } of batchesIn(await readWholeBatches(file, position, bytes, buffer))) {
-        const [first, last] = [batchBaseOffset(view, 0), batchLastOffset(view, 0)]
+        const first = batchBaseOffset(view, 0)
+        const last = batchLastOffset(view, 0)
         const isInOrder =
           first >= writer.endOffset &&
           last < upload.segmentEndOffset &&

@@ -29,7 +29,8 @@ export function choosePieces(
   requiredEnd: number,
 ): { pieces: Piece[]; epochs: EpochStarts } {
   const ahead = candidates.toSorted((a, b) => b.baseOffset - a.baseOffset)
-  const [pieces, epochs] = [[] as Piece[], [...manifest.epochs]]
+  const pieces = [] as Piece[]
+  const epochs = [...manifest.epochs]
   let covering: Piece[] = []
   for (let at = manifest.startOffset; ; at = pieces.at(-1)!.endOffset) {
     while (ahead.length > 0 && ahead.at(-1)!.baseOffset <= at) covering.push(ahead.pop()!)

@@ -73,7 +73,9 @@ function runOf({ listed, scan, baseOffset, endOffset }: Piece): Run {
     return listed.endOffset === endOffset ? listed : { ...listed, endOffset, lastFingerprint: null }
   const chunks = scan?.index?.chunks ?? []
   return {
-    ...{ name: scan?.name ?? '', baseOffset, endOffset },
+    name: scan?.name ?? '',
+    baseOffset,
+    endOffset,
     bytes: chunks.reduce((sum, { length }) => sum + length, 0),
     largestTimestamp: Math.max(-1, ...chunks.map((each) => each.largestTimestamp)),
     // A gap must not hold up retention.
@@ -82,7 +84,8 @@ function runOf({ listed, scan, baseOffset, endOffset }: Piece): Run {
 }
 
 async function rebuilt(survey: Survey, target: ManifestObject, take: (intact: Run) => Promise<Run>): Promise<Manifest> {
-  const [manifest, runs] = [planned(survey), [] as Run[]]
+  const manifest = planned(survey)
+  const runs = [] as Run[]
   await forEachLimited(survey.pieces.entries(), AT_ONCE, async ([i, piece]) => {
     runs[i] = await (isIntact(piece) ? take(runOf(piece)) : salvage(piece, manifest, survey, target))
   })
@@ -96,7 +99,8 @@ async function salvage(
   { source }: Survey,
   target: ManifestObject,
 ): Promise<Run> {
-  const [{ baseOffset, endOffset, scan, listed }, { crc32c }] = [piece, source]
+  const { baseOffset, endOffset, scan, listed } = piece
+  const { crc32c } = source
   const writer = new RunWriter(
     target,
     target.newName(baseOffset, leaderEpoch),
@@ -107,7 +111,8 @@ async function salvage(
   for await (const item of scan === undefined ? [] : batchesLeft(scan, scan.index, source)) {
     if (item instanceof Damaged) continue
     batches++
-    const [{ batch, view }, last] = [item, batchLastOffset(item.view, 0)]
+    const { batch, view } = item
+    const last = batchLastOffset(item.view, 0)
     const isHidden =
       batchIsTransactional(view, 0) &&
       !batchIsControl(view, 0) &&

@@ -49,10 +49,14 @@ export interface Scan extends Named {
 export async function scanRun(named: Named, source: Source): Promise<Scan> {
   const found = await source.object.document<RunIndex>(named.name, 'index').catch(damageOf)
   const [index, indexDamage] = found instanceof Damaged ? [null, found] : [found, null]
-  const [epochs, losses, hidden] = [[] as [number, number][], [] as Loss[], [...(index?.aborted ?? [])]]
+  const epochs = [] as [number, number][]
+  const losses = [] as Loss[]
+  const hidden = [...(index?.aborted ?? [])]
   /** Without the index only markers tell an outcome. This has the first offset of each open transaction, by producer. */
   const open = new Map<number, number>()
-  let [next, damage, pending] = [named.baseOffset, indexDamage, null as Damaged | null]
+  let next = named.baseOffset
+  let damage = indexDamage
+  let pending = null as Damaged | null
   let batches = 0
   const giveUpOpen = () => {
     for (const [producerId, from] of open) {
@@ -73,7 +77,9 @@ export async function scanRun(named: Named, source: Source): Promise<Scan> {
       continue
     }
     const { batch, view } = item
-    const [first, epoch, producerId] = [batchBaseOffset(view, 0), batchLeaderEpoch(view, 0), batchProducerId(view, 0)]
+    const first = batchBaseOffset(view, 0)
+    const epoch = batchLeaderEpoch(view, 0)
+    const producerId = batchProducerId(view, 0)
     if (pending !== null) losses.push({ from: next, to: first, cause: pending.message })
     if (epoch > (epochs.at(-1)?.[0] ?? -1)) epochs.push([epoch, first])
     pending = null
@@ -106,7 +112,8 @@ async function* batchesWithoutIndex(
   { name, logs, baseOffset, leaderEpoch }: Named,
   { object, crc32c, hasGaps }: Source,
 ) {
-  let [next, mayJump] = [baseOffset, hasGaps]
+  let next = baseOffset
+  let mayJump = hasGaps
   for (const [i, key] of logs.entries()) {
     const expected = object.keyOf(name, `${i === 0 ? 0 : logNumberOf(logs[i - 1]!) + 1}.log`)
     if (key !== expected) {

@@ -43,7 +43,8 @@ export interface Survey {
 /** A leader may remove objects meanwhile, so damage counts only in a run that the manifest still lists afterwards. */
 export async function surveyPartition(options: SurveyOptions): Promise<Survey> {
   const { object, crc32c, depth } = options
-  const [checker, damaged] = [new RunChecker(object, crc32c), new Map<string, boolean>()]
+  const checker = new RunChecker(object, crc32c)
+  const damaged = new Map<string, boolean>()
   let found = await object.read().catch(damageOf)
   for (let attempt = 1; attempt <= ATTEMPTS_MAX && found !== null && !(found instanceof Damaged); attempt++) {
     const runs = found.manifest.runs.filter(({ name }) => !damaged.has(name))

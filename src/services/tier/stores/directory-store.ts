@@ -12,7 +12,8 @@ import { OBJECT_BYTES_MAX, type Range, type Store, type StoredObject } from './s
 /** These are ext4, XFS, Btrfs, ZFS and tmpfs. A shard must never send from a network file system, which may hang. */
 const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0x01021994]
 const LOCK_FILE = '.lock'
-const [LOCK_RETRY_MS, LOCK_TRIES_MAX] = [5, 2000]
+const LOCK_RETRY_MS = 5
+const LOCK_TRIES_MAX = 2000
 
 export class DirectoryStore implements Store {
   readonly #root: string

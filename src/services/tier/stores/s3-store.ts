@@ -22,7 +22,8 @@ export class S3Store implements Store {
   }
 
   async put(key: string, body: Uint8Array, expected?: string | null): Promise<string | null> {
-    const [checksum, hasChecksum] = [Buffer.alloc(4), this.#takesChecksums]
+    const checksum = Buffer.alloc(4)
+    const hasChecksum = this.#takesChecksums
     checksum.writeUInt32BE(this.#crc32c(body, 0, body.length, 0) >>> 0)
     const headers = {
       'content-length': `${body.length}`,
@@ -57,7 +58,9 @@ export class S3Store implements Store {
   }
 
   async list(folder: string): Promise<string[]> {
-    const [{ base }, prefix, names] = [this.#requests, this.#prefix + folder, [] as string[]]
+    const { base } = this.#requests
+    const prefix = this.#prefix + folder
+    const names = [] as string[]
     for (let page: Record<string, string> = {}; ; ) {
       const path = `?${new URLSearchParams({ 'list-type': '2', delimiter: '/', prefix, ...page })}`
       const xml = `${this.#successful('LIST', await this.#requests.send({ method: 'GET', path, bytesMax: OBJECT_BYTES_MAX })).bytes}`
@@ -65,7 +68,8 @@ export class S3Store implements Store {
       const keys = [...elements(xml, 'Key'), ...elements(xml, 'Prefix')].filter((key) => key.length > prefix.length)
       for (const key of keys) names.push(key.slice(prefix.length))
       if (names.length > NAMES_MAX) throw new Error(`${base}${prefix} has more than ${NAMES_MAX} objects`)
-      const [[token], [isTruncated]] = [elements(xml, 'NextContinuationToken'), elements(xml, 'IsTruncated')]
+      const [token] = elements(xml, 'NextContinuationToken')
+      const [isTruncated] = elements(xml, 'IsTruncated')
       if (isTruncated === 'false' || (isTruncated ?? token) === undefined) return names
       // A store that knows only the first version of ListObjects pages by a marker.
       const next = token ?? elements(xml, 'NextMarker')[0] ?? keys.sort().at(-1)

@@ -98,7 +98,12 @@ function withTransactions(rows: readonly SnapshotProducer[], { producers }: Tran
   const all = new Map(rows.map((row) => [row.producerId, row]))
   for (const { producerId, epoch, coordinatorEpoch, firstOffset, timestampMs } of producers) {
     const known = all.get(producerId) ?? {
-      ...{ producerId, epoch, lastSequence: -1, lastOffset: -1, offsetDelta: 0, timestamp: timestampMs },
+      producerId,
+      epoch,
+      lastSequence: -1,
+      lastOffset: -1,
+      offsetDelta: 0,
+      timestamp: timestampMs,
     }
     const timestamp = firstOffset < 0 ? timestampMs : known.timestamp
     all.set(producerId, { ...known, timestamp, coordinatorEpoch, transactionFirstOffset: firstOffset })

@@ -123,7 +123,8 @@ async function recoverFullyTruncated(
   tier: StoredTier | undefined,
 ): Promise<RecoveredLog> {
   await removeAllSegments(disk, identity.directory, names)
-  const [empty, seed] = [{ ...emptyLogAt(identity, offset, leaderEpoch), ...(tier && { tier }) }, seedAt(tier, offset)]
+  const empty = { ...emptyLogAt(identity, offset, leaderEpoch), ...(tier && { tier }) }
+  const seed = seedAt(tier, offset)
   if (seed === null) return empty
   empty.segments[0]!.producers = [...seed.producers]
   return { ...empty, leaderEpochs: LeaderEpochs.of(seed.epochs), producers: stateOf(seed.producers, nowMs) }

@@ -72,7 +72,8 @@ test('a renewal changes keys, and keeps names, the authority and edits', async (
   expect(await tls('renew --days 30')).toContain('exit 0')
   const changed = Object.entries(contents()).filter(([file, text]) => text !== before[file])
   expect(changed.map(([file]) => file).sort()).toEqual(['admin.pem', 'admin.properties', 'node-1/node.pem'])
-  const [old, renewed] = [new X509Certificate(before['node-1/node.pem']!), new X509Certificate(read('node-1/node.pem'))]
+  const old = new X509Certificate(before['node-1/node.pem']!)
+  const renewed = new X509Certificate(read('node-1/node.pem'))
   expect([renewed.subject, renewed.subjectAltName]).toEqual([old.subject, old.subjectAltName])
   expect(renewed.verify(new X509Certificate(read('ca.pem')).publicKey)).toBe(true)
   expect(read('admin.properties')).toContain('client.id=mine')

@@ -10,7 +10,8 @@ import {
 } from '../../../../src/groups/coordinator/groups/modern/partitions.ts'
 import { Random } from '../../../kit/random.ts'
 
-const [uniform, range] = [ASSIGNORS.get('uniform')!, ASSIGNORS.get('range')!]
+const uniform = ASSIGNORS.get('uniform')!
+const range = ASSIGNORS.get('range')!
 const SEED = 848
 const newcomer = (id: number, topics: Candidate['topics']): Candidate => ({
   id: `${id}`,

@@ -145,7 +145,8 @@ test('an empty group takes either protocol, and keeps its offsets', () => {
 })
 
 test('of two kinds in the log the later stays, and the other is deleted', () => {
-  const [ofConsumers, ofClassic] = [benchWith(), benchWith()]
+  const ofConsumers = benchWith()
+  const ofClassic = benchWith()
   new Consumer(ofConsumers, 'a')
   classic(ofClassic)
   for (const [first, second, tombstone] of [

@@ -6,7 +6,8 @@ import { benchWith, Consumer, describeGroup, heartbeat, JOINING, owning, recordT
 const ALL = [0, 1, 2, 3, 4, 5]
 
 function pair(bench = benchWith()) {
-  const [a, b] = [new Consumer(bench, 'a'), new Consumer(bench, 'b')]
+  const a = new Consumer(bench, 'a')
+  const b = new Consumer(bench, 'b')
   settle(a, b)
   return { bench, a, b }
 }
@@ -25,7 +26,8 @@ test("the first member gets epoch 2 and all partitions, in Kafka's records", () 
 
 test('a partition reaches a newcomer only after its owner has confirmed the revocation', () => {
   const bench = benchWith()
-  const [a, b] = [new Consumer(bench, 'a'), new Consumer(bench, 'b')]
+  const a = new Consumer(bench, 'a')
+  const b = new Consumer(bench, 'b')
   expect([b.epoch, b.partitions]).toEqual([3, []])
   a.beat()
   expect([a.epoch, a.partitions.length]).toEqual([2, 3])
@@ -152,7 +154,8 @@ test('an older epoch may commit the partitions that the member has held since th
     bench.commitErrors(
       bench.commit({ [partition]: 1 }, { memberId: 'a', generationIdOrMemberEpoch: epoch }, version),
     )![0]
-  const [own, other] = [a.partitions[0]!, b.partitions[0]!]
+  const own = a.partitions[0]!
+  const other = b.partitions[0]!
   const stale = ErrorCode.StaleMemberEpoch
   expect([commit(other, 3), commit(own, 2), commit(other, 2), commit(own, 1), commit(own, 4)]).toEqual([
     0,
@@ -230,7 +233,8 @@ describe('the log', () => {
 
   test('gives the same group in any order, and a session and a revocation begin anew', () => {
     const bench = benchWith()
-    const [a, b] = [new Consumer(bench, 'a'), new Consumer(bench, 'b')]
+    const a = new Consumer(bench, 'a')
+    const b = new Consumer(bench, 'b')
     a.beat()
     const before = describeGroup(bench)
     const last = new Map(bench.log.map((record) => [`${record.key}`, record]))

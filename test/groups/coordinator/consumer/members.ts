@@ -16,14 +16,17 @@ export function benchWith(
 
 export function heartbeat(bench: Bench, fields: object, version = 1): number {
   return bench.send(68, version, {
-    ...{ groupId: 'g', memberId: 'a', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: -1 },
-    ...{
-      subscribedTopicNames: null,
-      subscribedTopicRegex: null,
-      serverAssignor: null,
-      topicPartitions: null,
-      ...fields,
-    },
+    groupId: 'g',
+    memberId: 'a',
+    memberEpoch: 0,
+    instanceId: null,
+    rackId: null,
+    rebalanceTimeoutMs: -1,
+    subscribedTopicNames: null,
+    subscribedTopicRegex: null,
+    serverAssignor: null,
+    topicPartitions: null,
+    ...fields,
   })
 }
 

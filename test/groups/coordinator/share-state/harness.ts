@@ -48,8 +48,11 @@ export class Stage implements ShareStateEffects {
     this.memory = new CoordinatorMemory(bytesMax)
     this.#machine = new ShareStateMachine({
       settings: {
-        ...{ updatesPerSnapshot: 500, snapshotIntervalMs: INTERVAL_MS, pruneIntervalMs: INTERVAL_MS },
-        ...{ batchBytesMax: 1_048_588, ...settings },
+        updatesPerSnapshot: 500,
+        snapshotIntervalMs: INTERVAL_MS,
+        pruneIntervalMs: INTERVAL_MS,
+        batchBytesMax: 1_048_588,
+        ...settings,
       },
       memory: this.memory,
       partitionCountOf: (topicId) => this.partitionCounts.get(topicId) ?? 0,

@@ -201,7 +201,9 @@ test.each([1, 2, 3])('every prefix of the log loads what was served, whatever wa
     [0, 1, 2].map((partition) => [each.read(partition), { ...each.summary(partition), recordsPerHour: 0 }])
   let view = viewOf(stage)
   for (let round = 0; round < 200; round++) {
-    const [partition, offset, end] = [random.below(3), round + random.below(20), stage.log.length]
+    const partition = random.below(3)
+    const offset = round + random.below(20)
+    const end = stage.log.length
     const batch = range(offset, offset + random.below(6), random.oneOf([0, 2, 4]), random.below(3))
     if (random.chance(15)) {
       const { logStart } = stage

@@ -18,7 +18,8 @@ test.each([1, 2, 3])('random writes over many pages give what merging each offse
   const random = new Random(seed)
   const batches = new StateBatches()
   const ranks = new Int16Array(8000).fill(-1)
-  let [start, countMax] = [0, 0]
+  let start = 0
+  let countMax = 0
   for (let round = 1; round <= 4000; round++) {
     if (random.chance(200)) start += random.below(200)
     const first = random.below(7000)

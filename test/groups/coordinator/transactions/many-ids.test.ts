@@ -76,7 +76,8 @@ test('a list of many ids is built in slices, and is abandoned when its connectio
   use(bench, 2000, 'a producer with a long name of its own ')
   const pattern = { transactionalIdPattern: '.*(name|own){1,100} .*7' }
   const request = { ...ALL, ...pattern }
-  const [first, second] = [bench.send(66, 2, request), bench.send(66, 2, request)]
+  const first = bench.send(66, 2, request)
+  const second = bench.send(66, 2, request)
   expect(bench.response(first)).toBeUndefined()
   bench.step({ type: 'gone', token: first })
   bench.pass(1000)

@@ -14,15 +14,16 @@ const turn = () => new Promise(setImmediate)
 /** The source has the offsets 10 to 19, of which 15 is large. */
 function setUp(changes: object = {}) {
   const state = {
-    ...{
-      topic: 'dlq.jobs' as string | null,
-      copiesRecords: true,
-      sourceTopic: 'jobs',
-      exists: true,
-      takesDeadLetters: true,
-      createsTopics: false,
-    },
-    ...{ maxMessageBytes: 1_000_000, error: ErrorCode.None as number, isDropped: false, ...changes },
+    topic: 'dlq.jobs' as string | null,
+    copiesRecords: true,
+    sourceTopic: 'jobs',
+    exists: true,
+    takesDeadLetters: true,
+    createsTopics: false,
+    maxMessageBytes: 1_000_000,
+    error: ErrorCode.None as number,
+    isDropped: false,
+    ...changes,
   }
   const seen = {
     batches: [] as (readonly RecordToAppend[])[],
@@ -36,7 +37,8 @@ function setUp(changes: object = {}) {
     { baseOffset: 10 },
   )
   const source: DeadLetterSource = {
-    ...{ groupId: 'workers', partition: 3 },
+    groupId: 'workers',
+    partition: 3,
     get topic() {
       return state.sourceTopic
     },

@@ -32,7 +32,10 @@ export function produce(topic: string, onDone: Report): void {
     submitText: 'Produce',
     async onDone({ key, kind, value, headers = '', partition }) {
       const written = await change<Written>('produce', {
-        ...{ topic, key: key || null, headers: headersIn(headers), partition: partitionOf(partition) },
+        topic,
+        key: key || null,
+        headers: headersIn(headers),
+        partition: partitionOf(partition),
         ...(kind === KINDS[0] ? { value } : { value: value || null, tombstone: 'yes' }),
       })
       onDone(`Produced offset ${count(written.offset)} of partition ${written.partition}.`)

@@ -7,7 +7,10 @@ import { MessageTable } from './message-table.ts'
 import { search, tail } from './reading.ts'
 
 const STARTS = {
-  ...{ newest: 'Newest first', oldest: 'Oldest first', offset: 'From offset', time: 'From time' },
+  newest: 'Newest first',
+  oldest: 'Oldest first',
+  offset: 'From offset',
+  time: 'From time',
   live: 'Live tail',
 }
 const PLACES = { any: 'Everything', key: 'Key', value: 'Value', headers: 'Headers' }
@@ -17,7 +20,8 @@ export function showMessages(context: ViewContext, section: HTMLElement, topic: 
   const { form, read } = filterForm(context.values)
   const note = element('p', { class: 'done', 'aria-live': 'polite' })
   const report = (text: string) => fill(note, text)
-  const [bar, below] = [element('div', { class: 'pager' }), element('div', { class: 'pager' })]
+  const bar = element('div', { class: 'pager' })
+  const below = element('div', { class: 'pager' })
   const table = new MessageTable(topic, context.signal, () => showActions())
   let current = new AbortController()
   const start = () => {
@@ -97,8 +101,14 @@ function filterForm(values: URLSearchParams) {
   const form = element(
     'form',
     { class: 'tools' },
-    ...[labelled('Show', fields.from), position, moment, labelled('Partition', fields.partition)],
-    ...[labelled('Contains', fields.text), labelled('Look in', fields.in), labelled('Case', fields.case), submit],
+    labelled('Show', fields.from),
+    position,
+    moment,
+    labelled('Partition', fields.partition),
+    labelled('Contains', fields.text),
+    labelled('Look in', fields.in),
+    labelled('Case', fields.case),
+    submit,
   )
   const read = () =>
     Object.fromEntries(Object.entries(fields).map(([name, { value }]) => [name, value])) as Record<

@@ -33,8 +33,10 @@ export function showSubjects(context: ViewContext): void {
 
 export function showSubject(context: ViewContext): void {
   const name = context.values.get('name') ?? ''
-  const [summary, text] = [element('div'), element('div')]
-  const [version, against] = [element('select'), element('select')]
+  const summary = element('div')
+  const text = element('div')
+  const version = element('select')
+  const against = element('select')
   let requestCount = 0
   const load = (values: Readonly<Record<string, string>>) =>
     loadOnce(context, async () => {

@@ -110,7 +110,8 @@ class Shares {
       -1,
     )
     for (let hasMoved = false; ; hasMoved = true) {
-      const [from, to] = [heaviest.pop(), lightest.pop()!]
+      const from = heaviest.pop()
+      const to = lightest.pop()!
       if (from === undefined || this.#loads[from]! - this.#loads[to]! < 2) return hasMoved
       // A member gives away partitions from all over its list, so that it keeps a part of each topic.
       const partitions = this.held.get(from)!

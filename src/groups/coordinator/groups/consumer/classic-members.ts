@@ -68,17 +68,13 @@ export class ClassicMembers {
     if (predecessor !== undefined) edit.succeed(predecessor, id)
     const old = (group.members.get(id) ?? newMember(id)).subscription
     membership.subscribe(edit, id, {
-      ...{
-        instanceId: instanceId ?? old.instanceId,
-        rackId: subscribed.rackId || old.rackId,
-        clientId: caller.clientId,
-        clientHost: caller.clientHost,
-      },
-      ...{
-        subscribedTopicNames: distinct(subscribed.topics),
-        subscribedTopicRegex: '',
-        serverAssignor: old.serverAssignor,
-      },
+      instanceId: instanceId ?? old.instanceId,
+      rackId: subscribed.rackId || old.rackId,
+      clientId: caller.clientId,
+      clientHost: caller.clientHost,
+      subscribedTopicNames: distinct(subscribed.topics),
+      subscribedTopicRegex: '',
+      serverAssignor: old.serverAssignor,
       rebalanceTimeoutMs: apiVersion === 0 ? sessionTimeoutMs : request.rebalanceTimeoutMs,
       classicMemberMetadata: { sessionTimeoutMs, supportedProtocols: protocols },
     })

@@ -58,14 +58,12 @@ export class Conversions {
       const member = {
         ...blank,
         subscription: {
-          ...{
-            ...blank.subscription,
-            instanceId,
-            clientId,
-            clientHost,
-            rebalanceTimeoutMs,
-            rackId: subscription.rackId || null,
-          },
+          ...blank.subscription,
+          instanceId,
+          clientId,
+          clientHost,
+          rebalanceTimeoutMs,
+          rackId: subscription.rackId || null,
           subscribedTopicNames: distinct(subscription.topics),
           classicMemberMetadata: { sessionTimeoutMs, supportedProtocols: [...protocols] },
         },

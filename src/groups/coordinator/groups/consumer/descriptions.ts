@@ -10,7 +10,8 @@ import { type Partitions, toNamedList, union } from '../modern/partitions.ts'
 import type { ConsumerGroup } from './group.ts'
 import { isClassic } from './member.ts'
 
-const [CLASSIC_MEMBER, CONSUMER_MEMBER] = [0, 1]
+const CLASSIC_MEMBER = 0
+const CONSUMER_MEMBER = 1
 
 export function describeConsumerGroup(
   group: ConsumerGroup,
@@ -27,15 +28,13 @@ export function describeConsumerGroup(
       const { instanceId, rackId, clientId, clientHost, subscribedTopicNames, subscribedTopicRegex } =
         member.subscription
       return {
-        ...{
-          memberId: member.id,
-          instanceId,
-          rackId,
-          clientId,
-          clientHost,
-          subscribedTopicNames,
-          subscribedTopicRegex,
-        },
+        memberId: member.id,
+        instanceId,
+        rackId,
+        clientId,
+        clientHost,
+        subscribedTopicNames,
+        subscribedTopicRegex,
         memberEpoch: member.current.epoch,
         assignment: described(union(member.current.assigned, member.current.revoking)),
         targetAssignment: described(member.target),
@@ -47,16 +46,16 @@ export function describeConsumerGroup(
 
 export function undescribed(groupId: string, errorCode: number, errorMessage: string | null): DescribedConsumerGroup {
   return {
-    ...{
-      errorCode,
-      errorMessage,
-      groupId,
-      groupState: '',
-      groupEpoch: 0,
-      assignmentEpoch: 0,
-      assignorName: '',
-      members: [],
-    },
-    ...{ authorizedOperations: OPERATIONS_OMITTED, history: null, forecasts: null },
+    errorCode,
+    errorMessage,
+    groupId,
+    groupState: '',
+    groupEpoch: 0,
+    assignmentEpoch: 0,
+    assignorName: '',
+    members: [],
+    authorizedOperations: OPERATIONS_OMITTED,
+    history: null,
+    forecasts: null,
   }
 }

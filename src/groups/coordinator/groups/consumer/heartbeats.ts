@@ -117,7 +117,10 @@ export class ConsumerHeartbeats {
       owned !== null
     const hasAssignment = memberEpoch !== old.current.epoch || isFull || !areSame(old.current.assigned, assigned)
     return {
-      ...{ errorCode: ErrorCode.None, errorMessage: null, memberId: id, memberEpoch: epoch },
+      errorCode: ErrorCode.None,
+      errorMessage: null,
+      memberId: id,
+      memberEpoch: epoch,
       heartbeatIntervalMs: membership.nextHeartbeatMs(group, member!, regexes.onHeartbeat(group, member!, caller)),
       assignment: hasAssignment ? { topicPartitions: toList(assigned) } : null,
     }

@@ -117,8 +117,11 @@ export function currentRecord(groupId: string, { id, current }: Member): Coordin
       assignmentEpochs: [...partitions.values()],
     }))
   return recordOf(keyOf(CURRENT, groupId, id), values.writeConsumerGroupCurrentMemberAssignmentValue, {
-    ...{ memberEpoch: current.epoch, previousMemberEpoch: current.previousEpoch, state: current.state },
-    ...{ assignedPartitions: held(current.assigned), partitionsPendingRevocation: held(current.revoking) },
+    memberEpoch: current.epoch,
+    previousMemberEpoch: current.previousEpoch,
+    state: current.state,
+    assignedPartitions: held(current.assigned),
+    partitionsPendingRevocation: held(current.revoking),
   })
 }
 
@@ -148,12 +151,12 @@ export function memberTombstones(groupId: string, memberId: string): Coordinator
 export function groupTombstones({ id, members, resolved }: ConsumerGroup): CoordinatorRecord[] {
   const keysOf = (type: number, names: Iterable<string>) => Array.from(names, (name) => keyOf(type, id, name))
   return [
-    ...[...keysOf(CURRENT, members.keys()), ...keysOf(TARGET, members.keys()), keyOf(TARGET_EPOCH, id)],
-    ...[
-      ...keysOf(SUBSCRIPTION, members.keys()),
-      ...keysOf(REGEX, resolved.keys()),
-      keyOf(OLD_METADATA, id),
-      keyOf(EPOCH, id),
-    ],
+    ...keysOf(CURRENT, members.keys()),
+    ...keysOf(TARGET, members.keys()),
+    keyOf(TARGET_EPOCH, id),
+    ...keysOf(SUBSCRIPTION, members.keys()),
+    ...keysOf(REGEX, resolved.keys()),
+    keyOf(OLD_METADATA, id),
+    keyOf(EPOCH, id),
   ].map((key) => ({ key, value: null }))
 }

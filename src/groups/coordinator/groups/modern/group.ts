@@ -108,7 +108,8 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     const old = this.#members.get(id)
     if (member === undefined) this.#members.delete(id)
     else this.#members.set(id, member)
-    const [oldInstance, instance] = [old?.subscription.instanceId, member?.subscription.instanceId]
+    const oldInstance = old?.subscription.instanceId
+    const instance = member?.subscription.instanceId
     const isResubscribed = old?.subscription !== member?.subscription
     if (oldInstance && oldInstance !== instance && this.#idOfInstance.get(oldInstance) === id)
       this.#idOfInstance.delete(oldInstance)

@@ -21,7 +21,12 @@ export function describeShareGroup(group: ShareGroup, topics: GroupTopics): Desc
     members: Array.from(group.members.values(), ({ id, subscription, current }) => {
       const { rackId, clientId, clientHost, subscribedTopicNames } = subscription
       return {
-        ...{ memberId: id, rackId, memberEpoch: current.epoch, clientId, clientHost, subscribedTopicNames },
+        memberId: id,
+        rackId,
+        memberEpoch: current.epoch,
+        clientId,
+        clientHost,
+        subscribedTopicNames,
         assignment: { topicPartitions: toNamedList(current.assigned, topics) },
       }
     }),
@@ -30,8 +35,15 @@ export function describeShareGroup(group: ShareGroup, topics: GroupTopics): Desc
 
 export function undescribedShare(groupId: string, errorCode: number, errorMessage: string | null): DescribedGroup {
   return {
-    ...{ errorCode, errorMessage, groupId, groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '' },
-    ...{ members: [], authorizedOperations: OPERATIONS_OMITTED },
+    errorCode,
+    errorMessage,
+    groupId,
+    groupState: '',
+    groupEpoch: 0,
+    assignmentEpoch: 0,
+    assignorName: '',
+    members: [],
+    authorizedOperations: OPERATIONS_OMITTED,
   }
 }
 

@@ -64,7 +64,9 @@ export class ShareHeartbeats {
     const edit = membership.edit(group, change)
     membership.subscribe(edit, memberId, {
       ...subscription,
-      ...{ rackId: rackId ?? subscription.rackId, clientId: caller.clientId, clientHost: caller.clientHost },
+      rackId: rackId ?? subscription.rackId,
+      clientId: caller.clientId,
+      clientHost: caller.clientHost,
       subscribedTopicNames: names === null ? subscription.subscribedTopicNames : distinct(names),
     })
     membership.advance(edit, memberId)
@@ -78,7 +80,10 @@ export class ShareHeartbeats {
     const { epoch, assigned } = member!.current
     const hasAssignment = names !== null || memberEpoch !== old.epoch || !areSame(old.assigned, assigned)
     return {
-      ...{ errorCode: ErrorCode.None, errorMessage: null, memberId, memberEpoch: epoch },
+      errorCode: ErrorCode.None,
+      errorMessage: null,
+      memberId,
+      memberEpoch: epoch,
       heartbeatIntervalMs: membership.nextHeartbeatMs(group, member!, group.isWaitingForState),
       assignment: hasAssignment ? { topicPartitions: toList(assigned) } : null,
     }

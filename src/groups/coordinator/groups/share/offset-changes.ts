@@ -55,7 +55,8 @@ export class OffsetChanges {
           const resultOf = (index: number) =>
             has(starts, topicId, index) ? resultWith(failed.get(topicId)?.get(index)) : UNKNOWN_PARTITION
           return {
-            ...{ topicName, topicId },
+            topicName,
+            topicId,
             partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...resultOf(partitionIndex) })),
           }
         })

@@ -26,16 +26,19 @@ export function describeStreamsGroup(group: StreamsGroup, topics: GroupTopics): 
   }))
   return {
     ...undescribedStreams(group.id, ErrorCode.None, null),
-    ...{
-      groupState: group.state,
-      groupEpoch: epochs.epoch,
-      assignmentEpoch: epochs.targetEpoch,
-      assignorName: 'sticky',
-    },
+    groupState: group.state,
+    groupEpoch: epochs.epoch,
+    assignmentEpoch: epochs.targetEpoch,
+    assignorName: 'sticky',
     topology: topology && { epoch: topology.epoch, subtopologies: subtopologies! },
     members: Array.from(group.members.values(), ({ id, subscription, current, target }) => ({
-      ...{ ...subscription, memberId: id, memberEpoch: current.epoch, ...group.taskOffsetsOf(id) },
-      ...{ assignment: toLists(current.assigned), targetAssignment: toLists(target), isClassic: false },
+      ...subscription,
+      memberId: id,
+      memberEpoch: current.epoch,
+      ...group.taskOffsetsOf(id),
+      assignment: toLists(current.assigned),
+      targetAssignment: toLists(target),
+      isClassic: false,
     })),
   }
 }
@@ -46,9 +49,18 @@ export function undescribedStreams(
   errorMessage: string | null,
 ): DescribedStreamsGroup {
   return {
-    ...{ errorCode, errorMessage, groupId, groupState: '', groupEpoch: 0, assignmentEpoch: 0 },
-    ...{ topology: null, members: [], authorizedOperations: OPERATIONS_OMITTED },
-    ...{ topologyDescription: null, topologyDescriptionStatus: 0, assignorName: null },
+    errorCode,
+    errorMessage,
+    groupId,
+    groupState: '',
+    groupEpoch: 0,
+    assignmentEpoch: 0,
+    topology: null,
+    members: [],
+    authorizedOperations: OPERATIONS_OMITTED,
+    topologyDescription: null,
+    topologyDescriptionStatus: 0,
+    assignorName: null,
   }
 }
 

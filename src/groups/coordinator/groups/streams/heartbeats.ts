@@ -185,13 +185,11 @@ export class StreamsHeartbeats {
     const { problem, missingTopics } = group.sized(options.topics, group.epochs.metadataHash)
     return {
       ...streamsFailure({ code: ErrorCode.None, message: null }),
-      ...{
-        memberId: member.id,
-        memberEpoch: epoch,
-        heartbeatIntervalMs: membership.nextHeartbeatMs(group, member, false),
-        taskOffsetIntervalMs,
-        acceptableRecoveryLag,
-      },
+      memberId: member.id,
+      memberEpoch: epoch,
+      heartbeatIntervalMs: membership.nextHeartbeatMs(group, member, false),
+      taskOffsetIntervalMs,
+      acceptableRecoveryLag,
       ...((isChanged || isBehind) && toLists(assigned)),
       status: statusOf(group, member, problem, apiVersion >= MISSING_TAGS_FROM ? requiredTags : []),
       endpointInformationEpoch: group.endpointEpoch,
@@ -268,7 +266,8 @@ function statusOf(
   const status = (holds: boolean, statusCode: number, statusDetail: string) =>
     holds ? [{ statusCode, statusDetail }] : []
   const missingTags = requiredTags.filter((tag) => !subscription.clientTags.some(({ key }) => key === tag))
-  const [own, current] = [subscription.topologyEpoch, topology!.epoch]
+  const own = subscription.topologyEpoch
+  const current = topology!.epoch
   return [
     ...status(
       own < current,
@@ -296,9 +295,21 @@ function statusOf(
 
 export function streamsFailure({ code, message }: Rejection): Response {
   return {
-    ...{ errorCode: code, errorMessage: message, memberId: '', memberEpoch: 0, heartbeatIntervalMs: 0, status: [] },
-    ...{ acceptableRecoveryLagLegacy: 0, acceptableRecoveryLag: -1, taskOffsetIntervalMs: 0 },
-    ...{ topologyDescriptionRequired: false, activeTasks: null, standbyTasks: null, warmupTasks: null },
-    ...{ endpointInformationEpoch: 0, partitionsByUserEndpoint: null, missingTopics: [] },
+    errorCode: code,
+    errorMessage: message,
+    memberId: '',
+    memberEpoch: 0,
+    heartbeatIntervalMs: 0,
+    status: [],
+    acceptableRecoveryLagLegacy: 0,
+    acceptableRecoveryLag: -1,
+    taskOffsetIntervalMs: 0,
+    topologyDescriptionRequired: false,
+    activeTasks: null,
+    standbyTasks: null,
+    warmupTasks: null,
+    endpointInformationEpoch: 0,
+    partitionsByUserEndpoint: null,
+    missingTopics: [],
   }
 }

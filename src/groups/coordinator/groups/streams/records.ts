@@ -105,7 +105,9 @@ export function targetRecord(groupId: string, { id, target }: Member): Coordinat
 export function currentRecord(groupId: string, { id, current }: Member): CoordinatorRecord {
   const pending = held(current.revoking)
   return recordOf(keyOf(CURRENT, groupId, id), values.writeStreamsGroupCurrentMemberAssignmentValue, {
-    ...{ memberEpoch: current.epoch, previousMemberEpoch: current.previousEpoch, state: current.state + FIRST_STATE },
+    memberEpoch: current.epoch,
+    previousMemberEpoch: current.previousEpoch,
+    state: current.state + FIRST_STATE,
     ...held(current.assigned),
     activeTasksPendingRevocation: pending.activeTasks,
     standbyTasksPendingRevocation: pending.standbyTasks,
