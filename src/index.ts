@@ -9,7 +9,7 @@ export { Cluster, type ClusterOptions, type Coordinated } from './apps/testing/c
 export type { FailingApi, Fault, FaultOptions } from './apps/testing/fault.ts'
 export { SettingsError } from './base/config/settings.ts'
 export { DirectoryInUseError, DiskFullError, LogDirectoryError, NotDurableError } from './client/log/errors.ts'
-export type { RecordHeader } from './client/log/records.ts'
+export type { HeaderInput as RecordHeader } from './client/log/records.ts'
 export { Broker, type BrokerOptions } from './server/broker/embedded-broker.ts'
 export type { GivenSettings } from './server/broker/embedded-settings.ts'
 export type { GivenTopic, TopicSpec } from './server/broker/given-topics.ts'

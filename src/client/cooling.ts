@@ -2,6 +2,8 @@
 // place for the next record, and the whole backlog would fail within moments.
 //
 // A failed handler's place stays empty for a time that doubles with each round of failures. One success ends that.
+
+import { backoffMsAfter } from '../base/lib/backoff.ts'
 import { setTimeout } from '../base/lib/timers.ts'
 import { BACKOFF_MS } from './routing/retries.ts'
 
@@ -29,6 +31,6 @@ export class Cooling {
       this.count--
       this.#onCooled()
     }
-    setTimeout(cooled, Math.min(BACKOFF_MS * 2 ** (round - 1), COOLING_MS_MAX)).unref()
+    setTimeout(cooled, backoffMsAfter(round - 1, BACKOFF_MS, COOLING_MS_MAX)).unref()
   }
 }

@@ -1,11 +1,11 @@
 // The framing of requests and responses on a client's connection: a 4-byte length, followed by that many bytes.
 import { joinAndFree } from '../base/lib/free-now.ts'
+import { FRAME_SIZE_BYTES } from '../base/model/protocol-values.ts'
 import { requestHeaderVersion, responseHeaderVersion } from '../base/wire/generated/apis.ts'
 import { Reader } from '../base/wire/reader.ts'
 import { RequestHeader, ResponseHeader, readResponseHeader, writeRequestHeader } from '../base/wire/request-header.ts'
 import { type RecordsSource, Writer } from '../base/wire/writer.ts'
 
-export const SIZE_BYTES = 4
 /** The limit for a response frame, and for its decoded size. */
 const RESPONSE_BYTES_MAX = 256 << 20
 
@@ -58,7 +58,7 @@ export function requestPieces(
   writeBody(writer)
   const pieces: Uint8Array[] = []
   let from = 0
-  let length = writer.mark - SIZE_BYTES
+  let length = writer.mark - FRAME_SIZE_BYTES
   for (const { mark, bytes } of writer.lent) {
     pieces.push(writer.bytes.subarray(from, mark), bytes)
     from = mark
@@ -87,25 +87,25 @@ export class Frames {
   take(bytes: Buffer, onFrame: (frame: Buffer) => void): void {
     this.#chunks.push(bytes)
     this.#byteLength += bytes.length
-    while (this.#byteLength >= SIZE_BYTES) {
-      if (this.#chunks[0]!.length < SIZE_BYTES) this.#join()
+    while (this.#byteLength >= FRAME_SIZE_BYTES) {
+      if (this.#chunks[0]!.length < FRAME_SIZE_BYTES) this.#join()
       const length = this.#chunks[0]!.readInt32BE(0)
       if (length < 0 || length > this.bytesMax) throw new Error(`${length} is not a valid frame length`)
-      const frameEnd = SIZE_BYTES + length
+      const frameEnd = FRAME_SIZE_BYTES + length
       if (this.#byteLength < frameEnd) return
       const all = this.#join()
       this.#chunks = frameEnd === all.length ? [] : [all.subarray(frameEnd)]
       this.#byteLength -= frameEnd
-      onFrame(all.subarray(SIZE_BYTES, frameEnd))
+      onFrame(all.subarray(FRAME_SIZE_BYTES, frameEnd))
     }
   }
 
   /** Works like `take`, for bytes that the caller uses again. A long frame is copied once, and makes no garbage. */
   takeLent(bytes: Buffer, onFrame: (frame: Buffer) => void): void {
     if (this.#filling === null) {
-      const length = this.#byteLength === 0 && bytes.length >= SIZE_BYTES ? bytes.readInt32BE(0) : 0
+      const length = this.#byteLength === 0 && bytes.length >= FRAME_SIZE_BYTES ? bytes.readInt32BE(0) : 0
       if (length > bytes.length && length <= this.bytesMax)
-        this.#filling = { frame: Buffer.allocUnsafe(SIZE_BYTES + length), length: 0 }
+        this.#filling = { frame: Buffer.allocUnsafe(FRAME_SIZE_BYTES + length), length: 0 }
     }
     let copied = 0
     if (this.#filling !== null) {
@@ -114,7 +114,7 @@ export class Frames {
       this.#filling.length += copied
       if (length + copied < frame.length) return
       this.#filling = null
-      onFrame(frame.subarray(SIZE_BYTES))
+      onFrame(frame.subarray(FRAME_SIZE_BYTES))
     }
     if (copied < bytes.length) this.take(Buffer.from(bytes.subarray(copied)), onFrame)
   }

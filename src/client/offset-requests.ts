@@ -1,12 +1,10 @@
 import { ErrorCode } from '../base/model/error-codes.ts'
+import { CONSUMER_REPLICA_ID } from '../base/model/protocol-values.ts'
 import { ZERO_UUID } from '../base/model/uuid.ts'
 import { listOffsets, offsetCommit, offsetFetch } from './apis.ts'
 import { type Client, throwIfError } from './client.ts'
 import { byTopic, type TopicPartition, topicRows } from './partitions.ts'
 
-/** The replica ids in ListOffsets: a consumer gets the leader's offsets, and a debugging tool those of any replica. */
-const CONSUMER = -1
-export const ANY_REPLICA = -2
 const TIMEOUT_MS = 30_000
 
 /** `timestamp` is a time, or a special value such as LATEST. */
@@ -14,7 +12,7 @@ export async function offsetsAt(
   broker: Client,
   wanted: readonly (TopicPartition & { readonly currentLeaderEpoch?: number })[],
   timestamp: number,
-  { replicaId = CONSUMER, isolationLevel = 0, timeoutMs = TIMEOUT_MS } = {},
+  { replicaId = CONSUMER_REPLICA_ID, isolationLevel = 0, timeoutMs = TIMEOUT_MS } = {},
 ) {
   const topics = topicRows(wanted, ({ currentLeaderEpoch = -1 }) => ({ currentLeaderEpoch, timestamp }))
   const response = await broker.request(listOffsets, { replicaId, isolationLevel, topics, timeoutMs })

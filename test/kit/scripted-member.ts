@@ -119,7 +119,7 @@ export class ScriptedMember {
         this.failure = `${identity.memberId}: ${errorName(response.errorCode)}`
         break
       } else {
-        const assigned = response.assignment?.topicPartitions ?? this.owned
+        const assigned: typeof this.owned = response.assignment?.topicPartitions ?? this.owned
         hasNews = JSON.stringify(assigned) !== JSON.stringify(this.owned)
         this.heartbeats++
         this.epoch = response.memberEpoch

@@ -12,8 +12,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientDriver, InstalledClient } from '../../scripts/clients/lib/client.ts'
 import { installClient } from '../../scripts/clients/lib/client.ts'
+import { OPEN_TRANSACTION_STATES } from '../../src/base/model/protocol-values.ts'
 import { listTransactionsApi } from '../../src/base/wire/generated/66-list-transactions.ts'
-import { OPEN_STATES } from '../../src/client/admin/open-transactions.ts'
 import type { Cluster } from '../kit/cluster.ts'
 import { seededFractions } from '../kit/random.ts'
 import { STRESS_SETTINGS } from '../kit/settings.ts'
@@ -41,7 +41,7 @@ const SHARED_TRANSACTIONS = 1600
 /** The clients' transactions time out after 60 s at most, and a coordinator checks every 10 s. */
 const OPEN_TIMEOUT_MS = 90_000
 const OPEN_TRANSACTIONS = {
-  stateFilters: OPEN_STATES,
+  stateFilters: OPEN_TRANSACTION_STATES,
   producerIdFilters: [],
   durationFilter: -1,
   transactionalIdPattern: null,

@@ -9,6 +9,7 @@ import { fromWords } from '../../base/lib/int64.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { releaseSlices, SLICE_MEMORY, SLICE_ROW_WORDS } from '../../base/memory/slices.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_EPOCH } from '../../base/model/ids.ts'
 import { LATEST, verifyMark } from '../../base/model/offset-marks.ts'
 import { type EngineError, LogReadError, readError } from '../../client/log/errors.ts'
 import { batchesOf } from '../../client/log/log-batch.ts'
@@ -21,7 +22,6 @@ import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import type { PartitionReads } from '../node-api/partition-reads.ts'
 import type { CallerChannels } from './caller-channels.ts'
 
-const NO_EPOCH = -1
 /** A fetch is retried after this backoff if the shard had no memory for the response. */
 const MEMORY_RETRY_MS = 5
 

@@ -2,6 +2,7 @@
 
 import { checkWholeNumber } from '../../base/config/options.ts'
 import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
+import { SHARE_OFFSET_RESET } from '../../base/model/protocol-values.ts'
 import { RefusedError } from '../../client/client.ts'
 import { isTransient } from '../../client/routing/retries.ts'
 import type { Topics } from '../../client/routing/topic-leaders.ts'
@@ -25,7 +26,6 @@ export interface WorkOptions extends MemberOptions {
 }
 
 const WORK_OPTIONS = { prefetch: null, backoffMs: null, config: ['object'] } as const
-const OFFSET_RESET = 'share.auto.offset.reset'
 const DELIVERY_LIMIT = 'share.delivery.count.limit'
 
 /** @internal */
@@ -57,7 +57,7 @@ export function work<Value>(context: ConsumerContext, options: WorkOptions, hand
       const configs = await readConfigs()
       // The broker that has responded may not have the worker's own configs yet, and `latest` would then skip the backlog.
       for (const { name, value } of namedValues(config ?? {})) configs?.set(name, value)
-      const start = await beginWithCall(configs?.get(OFFSET_RESET), topics, opening, reports)
+      const start = await beginWithCall(configs?.get(SHARE_OFFSET_RESET), topics, opening, reports)
       const deliveryLimit = new DeliveryLimit(limitIn(configs), async () => limitIn(await readConfigs()))
       const all = { ...settings, prefetch, backoffMs, deliveryLimit, queueStart: start }
       return new Worker(context, all, topics, reports, handler as Handler<Job<unknown>>)

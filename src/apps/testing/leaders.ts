@@ -2,6 +2,7 @@
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { LATEST } from '../../base/model/offset-marks.ts'
+import { PREFERRED_ELECTION } from '../../base/model/protocol-values.ts'
 import type { MetadataResponsePartition } from '../../base/wire/generated/03-metadata.ts'
 import { electLeadersApi } from '../../base/wire/generated/43-elect-leaders.ts'
 import { alterPartitionReassignmentsApi } from '../../base/wire/generated/45-alter-partition-reassignments.ts'
@@ -19,7 +20,6 @@ import { HOST, type PlannedNode } from './node-settings.ts'
 const PATIENCE_MS = 20_000
 const POLL_MS = 10
 const timeoutMs = 3000
-const PREFERRED_ELECTION = 0
 
 type Clients = ReadonlyMap<number, Client>
 

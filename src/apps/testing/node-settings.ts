@@ -4,6 +4,7 @@ import { randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { pathToFileURL } from 'node:url'
+import { SECURITY_PROTOCOLS } from '../../base/model/protocol-values.ts'
 import type { PasswordLogin } from '../../client/security.ts'
 import { type GivenSettings, memorySettings } from '../../server/broker/embedded-settings.ts'
 
@@ -14,7 +15,6 @@ export const HOST = '127.0.0.1'
 /** A stopped node gets its ports back, so they lie below the ephemeral ones, which any connection could take meanwhile. */
 const PORT_MIN = 10_000
 const PORT_MAX = 32_000
-const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 /** The cluster gives each node its own value of these settings. */
 const OWN = [
   'node.id',
@@ -127,7 +127,8 @@ function listenerNames(listeners: string): string[] {
 
 function securitySettings(given: GivenSettings, login: PasswordLogin | undefined): GivenSettings {
   const protocol = login === undefined ? 'PLAINTEXT' : 'SASL_PLAINTEXT'
-  const protocols = given['listener.security.protocol.map'] ?? PROTOCOLS.map((name) => `${name}:${name}`).join()
+  const protocols =
+    given['listener.security.protocol.map'] ?? SECURITY_PROTOCOLS.map((name) => `${name}:${name}`).join()
   const map = {
     'listener.security.protocol.map': `${protocols},${NODES_LISTENER}:${protocol},${CONTROLLER}:${protocol}`,
   }

@@ -3,6 +3,7 @@
 //
 // Pure. Under load a shard fills its arena. Its memory besides the arena was measured.
 import type { Machine } from '../lib/machine.ts'
+import { MIB } from '../lib/units.ts'
 import { DEFINITIONS, type Values } from './definitions.ts'
 import { arenaBytesFor, LIMITS } from './limits.ts'
 import type { Report } from './report.ts'
@@ -12,7 +13,6 @@ import type { Report } from './report.ts'
  * more than two do, for a quarter less CPU.
  */
 const CORES_LEFT = 1
-const MIB = 2 ** 20
 /** An idle process was measured at 54 MB, plus 18 MB for each shard. */
 const PROCESS_BYTES = 64 * MIB
 const SHARD_BYTES = 32 * MIB

@@ -3,9 +3,7 @@
 // Whatever a client or another broker can make this one hold is bounded here or by a setting. The relations are checked
 // at the start, so that no combination of settings starts a broker that deadlocks later.
 import { assert } from '../lib/assert.ts'
-
-const KIB = 1024
-const MIB = 1024 * KIB
+import { KIB, MIB } from '../lib/units.ts'
 
 /** With up to this many threads, rings have their full length. */
 const THREADS_USUAL = 17

@@ -2,11 +2,10 @@
 // no hold, so that a reused file descriptor never serves the wrong file.
 //
 // Thread: any. Each slot is one shared word, and `holder` is shard * slotsPerShard + slot.
+import { MINUTE_MS } from '../lib/units.ts'
 
 /** The slots of the tier's cache follow those of the shards. One more word comes last: see `onSendFailed`. */
 export const CACHE_FILES_MAX = 512
-
-const MINUTE_MS = 60_000
 
 export function createDescriptorHoldsMemory(shards: number, slotsPerShard: number): SharedArrayBuffer {
   return new SharedArrayBuffer((shards * slotsPerShard + CACHE_FILES_MAX + 1) * 4)

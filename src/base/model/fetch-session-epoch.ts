@@ -3,8 +3,8 @@
 // The leader remembers what is fetched, so a request lists only the partitions that have changed. A full request, with epoch 0,
 // lists them all, opens a new session, and closes the one whose id it has.
 import { ErrorCode } from './error-codes.ts'
+import { NO_SESSION } from './protocol-values.ts'
 
-const NO_SESSION = 0
 const EPOCH_MAX = 0x7fffffff
 
 export class FetchSessionEpoch {

@@ -3,9 +3,10 @@
 //
 // Each thread has one. Each level has its own limit, so that a flood of info lines hides no warning. The number of dropped
 // lines is logged at their level once the second is over, with the next line or by `logLeftOut`.
+
+import { SECOND_MS } from '../lib/units.ts'
 import type { Log } from './log.ts'
 
-const SECOND_MS = 1000
 const SELDOM_MS = 60_000
 
 type Level = 'debug' | 'info' | 'warn' | 'error'

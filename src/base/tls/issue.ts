@@ -3,6 +3,7 @@ import { createHash, createPrivateKey, generateKeyPairSync, type KeyObject, sign
 import { isIPv4, isIPv6 } from 'node:net'
 import { domainToASCII } from 'node:url'
 import { realClock, realRandom } from '../lib/real-env.ts'
+import { HOUR_MS } from '../lib/units.ts'
 import { type Asn1, bytesOf, decode, encode, oid, partsOf, sequence, Tag, tagged, universal } from './asn1.ts'
 import { parseName, subjectOf } from './names.ts'
 
@@ -22,7 +23,6 @@ export interface CertificateRequest {
   readonly notBefore?: Date | number
 }
 
-const HOUR_MS = 3_600_000
 const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
 const SERVER_USE = '1.3.6.1.5.5.7.3.1'
 const CLIENT_USE = '1.3.6.1.5.5.7.3.2'

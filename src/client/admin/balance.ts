@@ -1,5 +1,6 @@
 // Reads the balancer's report, pauses the balancer, and marks brokers as drained or leaving.
 import { BALANCE_PAUSED, BROKER_STATE, brokerStates } from '../../base/config/balance-definitions.ts'
+import { CONFIG_DELETE, CONFIG_SET } from '../../base/model/protocol-values.ts'
 import {
   type BalancedBroker,
   type BalanceMove,
@@ -8,7 +9,7 @@ import {
 } from '../../base/wire/generated/46-list-partition-reassignments.ts'
 import { incrementalAlterConfigs } from '../apis.ts'
 import { type Client, throwIfError } from '../client.ts'
-import { BROKER, DELETE, SET } from './configs.ts'
+import { BROKER } from './configs.ts'
 import type { Balance, BrokerLoad, Move } from './health/report.ts'
 
 const TIMEOUT_MS = 30_000
@@ -83,7 +84,7 @@ async function setBrokerConfigs(
   const configs = Array.from(values, ([name, value]) => ({
     name,
     value,
-    configOperation: value === null ? DELETE : SET,
+    configOperation: value === null ? CONFIG_DELETE : CONFIG_SET,
   }))
   const { responses } = await client.request(incrementalAlterConfigs, {
     resources: [{ resourceType: BROKER, resourceName, configs }],

@@ -3,11 +3,12 @@
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../base/model/offset-marks.ts'
+import { DEBUGGING_REPLICA_ID } from '../../base/model/protocol-values.ts'
 import { type WritableTxnMarker, writeTxnMarkersApi } from '../../base/wire/generated/27-write-txn-markers.ts'
 import { describeProducersApi, type ProducerState } from '../../base/wire/generated/61-describe-producers.ts'
 import { deleteRecords } from '../apis.ts'
 import type { Client } from '../client.ts'
-import { ANY_REPLICA, offsetsAt } from '../offset-requests.ts'
+import { offsetsAt } from '../offset-requests.ts'
 import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import { Brokers, NO_TIMEOUT, PARTITIONS_PER_REQUEST, type PartitionResult, unknownOf } from '../routing/brokers.ts'
 import type { Connections } from '../routing/connections.ts'
@@ -68,7 +69,8 @@ export class Cluster extends Brokers {
         wanted.filter(({ replicas }) => replicas.includes(id)),
         PARTITIONS_PER_REQUEST,
       )) {
-        const send = (broker: Client) => offsetsAt(broker, chunk, LOG_END_TIMESTAMP, { replicaId: ANY_REPLICA })
+        const send = (broker: Client) =>
+          offsetsAt(broker, chunk, LOG_END_TIMESTAMP, { replicaId: DEBUGGING_REPLICA_ID })
         const found = await this.call(id, send)
         responding.add(id)
         for (const each of found) if (each.timestamp === LOG_END_TIMESTAMP) ends.set(keyOf(each, id), each.offset)

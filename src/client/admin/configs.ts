@@ -1,5 +1,6 @@
 // Describes and alters the configs of topics, brokers and groups.
 import { factsOf } from '../../base/config/given.ts'
+import { CONFIG_DELETE, CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
 import type { Client } from '../client.ts'
@@ -21,10 +22,6 @@ const SOURCES: Readonly<Record<number, string>> = {
   7: 'client metrics',
   8: 'group',
 }
-
-/** The operations of IncrementalAlterConfigs. */
-export const SET = 0
-export const DELETE = 1
 
 /** Exactly one of these is set. */
 export interface Resource {
@@ -64,7 +61,7 @@ export function withSources({ configs }: DescribeConfigsResult) {
 
 /** The outcome has null for the value of a secret. */
 export function setConfigs(client: Client, resource: Resource, configs: readonly NamedValue[], validateOnly = false) {
-  const changes = configs.map((config) => ({ ...config, configOperation: SET }))
+  const changes = configs.map((config) => ({ ...config, configOperation: CONFIG_SET }))
   return alter(
     client,
     resource,
@@ -81,7 +78,7 @@ export function withoutSecret(resource: Resource, { name, value }: NamedValue): 
 }
 
 export function deleteConfigs(client: Client, resource: Resource, names: readonly string[], validateOnly = false) {
-  const changes = names.map((name) => ({ name, value: null, configOperation: DELETE }))
+  const changes = names.map((name) => ({ name, value: null, configOperation: CONFIG_DELETE }))
   return alter(client, resource, changes, { deleted: names }, validateOnly)
 }
 

@@ -2,6 +2,7 @@
 import { coordinatorPartition } from '../../base/model/coordinator-partition.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
+import { OPEN_TRANSACTION_STATES } from '../../base/model/protocol-values.ts'
 import type { ProducerState } from '../../base/wire/generated/61-describe-producers.ts'
 import { describeTransactionsApi, type TransactionState } from '../../base/wire/generated/65-describe-transactions.ts'
 import {
@@ -12,9 +13,6 @@ import { RefusedError, throwIfError } from '../client.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { Cluster, FoundProducers } from './cluster.ts'
 import { errorLines } from './errors.ts'
-
-/** In these states a transaction is ongoing, or decided with markers still to be written. */
-export const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
 
 export interface OpenTransaction extends TopicPartition {
   readonly startOffset: number
@@ -80,7 +78,7 @@ function isOwnerOf(
 /** Resolves to the producers' open transactions. Throws a `RefusedError` unless every coordinator responds: a missing one may own any. */
 async function ownersOf(cluster: Cluster, producerIds: ReadonlySet<number>): Promise<TransactionState[]> {
   if (producerIds.size === 0) return []
-  const { listed, gaps } = await listedTransactions(cluster, { states: OPEN_STATES, producerIds })
+  const { listed, gaps } = await listedTransactions(cluster, { states: OPEN_TRANSACTION_STATES, producerIds })
   if (gaps.length > 0) throw new RefusedError(ErrorCode.CoordinatorNotAvailable, gaps.join('; '))
   const described = listed.map(async ({ coordinatorId, transactionalId }) => {
     const { transactionStates } = await cluster.call(coordinatorId, (coordinator) =>

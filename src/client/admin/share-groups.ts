@@ -1,5 +1,6 @@
 // Reads and changes the start offsets of share groups (KIP-932), and gets the counts of their records from the partitions' leaders.
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { OPENING_EPOCH } from '../../base/model/protocol-values.ts'
 import { type Uuid, ZERO_UUID } from '../../base/model/uuid.ts'
 import { describeShareGroupOffsetsApi } from '../../base/wire/generated/90-describe-share-group-offsets.ts'
 import { alterShareGroupOffsetsApi } from '../../base/wire/generated/91-alter-share-group-offsets.ts'
@@ -10,9 +11,6 @@ import type { PartitionResult } from '../routing/brokers.ts'
 import { shareAcknowledge } from '../share-requests.ts'
 import type { Cluster } from './cluster.ts'
 import { errorLines, throwIfGroupError } from './errors.ts'
-
-/** Apache Kafka ignores `onlyCounts`, and rejects this epoch in ShareAcknowledge without touching a session. */
-const OPENING_EPOCH = 0
 
 export interface ShareOffset extends TopicPartition {
   readonly topicId: Uuid
@@ -92,6 +90,7 @@ export async function shareCountsOf(
     async (leader, wanted) => {
       if (!leader.serves(shareAcknowledge)) return []
       const partitions = wanted.map(({ topic, partition }) => ({ topicId: topicIds.get(topic)!, partition }))
+      // Apache Kafka ignores `onlyCounts`, and rejects this epoch in ShareAcknowledge without touching a session.
       const request = { groupId, memberId: ZERO_UUID, epoch: OPENING_EPOCH, partitions, onlyCounts: true }
       return (await leader.request(shareAcknowledge, request)).partitions.map((row) => ({
         topic: topics.get(row.topicId) ?? '',

@@ -1,6 +1,7 @@
 // Describes, creates and deletes topics.
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { BROKER_DEFAULT } from '../../base/model/protocol-values.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import type { MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
 import { createPartitions, createTopics, deleteTopics, metadata } from '../apis.ts'
@@ -11,8 +12,6 @@ import type { NamedValue } from './configs.ts'
 import { errorLines } from './errors.ts'
 
 export const TIMEOUT_MS = 30_000
-/** This value selects the broker's num.partitions or default.replication.factor. */
-const BROKER_DEFAULT = -1
 
 export interface NewTopic {
   readonly partitions?: number | undefined

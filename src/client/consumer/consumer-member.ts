@@ -2,6 +2,7 @@
 import { groupBy } from '../../base/lib/group-by.ts'
 import { realRandom } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { JOINING_EPOCH, LEAVING_EPOCH, STATIC_LEAVING_EPOCH } from '../../base/model/protocol-values.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import { consumerGroupHeartbeatApi } from '../../base/wire/generated/68-consumer-group-heartbeat.ts'
 import { consumerGroupDescribeApi } from '../../base/wire/generated/69-consumer-group-describe.ts'
@@ -11,10 +12,6 @@ import type { Member, MemberOptions, MemberPartition } from './member.ts'
 
 /** From version 1 on the member chooses its id, so a lost response leaves no second member behind (KIP-1082). */
 const HEARTBEAT = { ...consumerGroupHeartbeatApi, minVersion: 1 }
-const JOINING = 0
-const LEAVING = -1
-/** A static member leaves with this epoch, and the group keeps its partitions until its session would end. */
-const LEAVING_FOR_NOW = -2
 /** A new member waits for the others to give up partitions, so its first heartbeats come sooner. */
 const EARLY_COUNT = 30
 const EARLY_MS = 250
@@ -31,7 +28,7 @@ const UNCHANGED = {
 export class ConsumerMember implements Member {
   readonly memberId = randomUuid(realRandom.bytes)
   readonly isJoining = false
-  epoch = JOINING
+  epoch = JOINING_EPOCH
   target: readonly MemberPartition[] | null = null
   intervalMs = 0
   readonly #options: MemberOptions
@@ -66,8 +63,8 @@ export class ConsumerMember implements Member {
       if (errorCode === ErrorCode.UnreleasedInstanceId) {
         throw new ConnectionError(`another member still has the instance id ${instanceId}`)
       }
-      if (this.epoch !== JOINING && FENCED.has(errorCode)) {
-        this.epoch = JOINING
+      if (this.epoch !== JOINING_EPOCH && FENCED.has(errorCode)) {
+        this.epoch = JOINING_EPOCH
         this.target = null
         this.intervalMs = this.#heartbeatCount = 0
         return false
@@ -97,7 +94,8 @@ export class ConsumerMember implements Member {
 
   async leave(): Promise<void> {
     const { coordinator, groupId, instanceId } = this.#options
-    if (this.epoch !== JOINING) await coordinator.request((at) => removeMember(at, groupId, this.memberId, instanceId))
+    if (this.epoch !== JOINING_EPOCH)
+      await coordinator.request((at) => removeMember(at, groupId, this.memberId, instanceId))
   }
 }
 
@@ -115,7 +113,7 @@ export async function removeMember(
   memberId: string,
   instanceId: string | null = null,
 ): Promise<void> {
-  const memberEpoch = instanceId === null ? LEAVING : LEAVING_FOR_NOW
+  const memberEpoch = instanceId === null ? LEAVING_EPOCH : STATIC_LEAVING_EPOCH
   const { errorCode } = await coordinator.request(HEARTBEAT, {
     ...UNCHANGED,
     groupId,

@@ -3,6 +3,7 @@ import { freeIfAlone } from '../../base/lib/free-now.ts'
 import { groupBy } from '../../base/lib/group-by.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { FRAME_SIZE_BYTES } from '../../base/model/protocol-values.ts'
 import type { PartitionData } from '../../base/wire/generated/01-fetch.ts'
 import { batchBaseOffset, batchLastOffset } from '../../base/wire/record-batch.ts'
 import { listOf } from '../../base/wire/rows.ts'
@@ -11,7 +12,6 @@ import { type FetchLane, FetchLoop } from '../fetch/fetch-loop.ts'
 import type { Wanted } from '../fetch/fetch-session.ts'
 import { keepHeapSlackFor } from '../fetch/heap-slack.ts'
 import { scanBatches } from '../fetched-batches.ts'
-import { SIZE_BYTES } from '../frames.ts'
 import { NO_LEADER } from '../routing/metadata.ts'
 import { BACKOFF_MS, Failures, isTransient } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
@@ -208,7 +208,7 @@ export class Fetcher<Each extends Item> {
       this.#take(source, isAlone ? records : copyOf(records), data)
       isKept ||= isAlone
     }
-    if (!isKept) freeIfAlone(bytes, SIZE_BYTES)
+    if (!isKept) freeIfAlone(bytes, FRAME_SIZE_BYTES)
   }
 
   #hasRecords(source: Source<Each>, { errorCode, divergingEpoch, recordsLength }: PartitionData): boolean {

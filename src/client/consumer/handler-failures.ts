@@ -1,9 +1,11 @@
 // Decides what follows when a handler throws: another attempt after a backoff, a new start of its partition, or giving its record up.
+
+import { backoffMsAfter } from '../../base/lib/backoff.ts'
+import { NO_EPOCH } from '../../base/model/ids.ts'
 import type { Cooling } from '../cooling.ts'
 import { type EngineError, RegistryUnavailableError, UndecodableError } from '../log/errors.ts'
 import { BACKOFF_MS, pause } from '../routing/retries.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
-import { NO_EPOCH } from './partition-position.ts'
 import type { Item, Task } from './partition-work.ts'
 
 const BACKOFF_MS_MAX = 10_000
@@ -69,10 +71,7 @@ export class HandlerFailures<Each extends Item> {
     const { failureCount, records, index } = task
     // The handler may have stored its offset before it failed, so such a partition begins again at what is stored.
     const isRestart = partition.isTransactional || partition.stored !== null
-    await pause(
-      isRestart ? RESTART_MS : Math.min(BACKOFF_MS * 2 ** (failureCount - 1), BACKOFF_MS_MAX),
-      partition.signal,
-    )
+    await pause(isRestart ? RESTART_MS : backoffMsAfter(failureCount - 1, BACKOFF_MS, BACKOFF_MS_MAX), partition.signal)
     if (!isRestart) return
     this.#restarts.set(partition.name, {
       offset: records[index]!.offset,

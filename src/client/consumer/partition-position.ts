@@ -1,6 +1,8 @@
 // The position of a reader in one partition. Pure: the reader passes in the leader's responses.
 //
 // Invariant: every record before `offset` was fetched, was not requested, or was reported to the user as gone.
+
+import { NO_EPOCH } from '../../base/model/ids.ts'
 import type { BatchesEnd } from '../fetched-batches.ts'
 import { OffsetOutOfRangeError } from '../log/errors.ts'
 import type { Notify } from '../routing/retries.ts'
@@ -20,8 +22,6 @@ export type Origin =
       /** The partition's name, if the program has stored the offset. Such an offset is never reset. */
       readonly storedFor?: string
     }
-
-export const NO_EPOCH = -1
 
 export class PartitionPosition {
   /** It takes the place of the range's start. */

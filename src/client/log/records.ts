@@ -1,7 +1,7 @@
 // Defines the records that a program appends and reads. Plain data of the calling thread.
 
 /** A record header. Keys may repeat, and the order is kept. */
-export interface RecordHeader {
+export interface HeaderInput {
   /** The header's name. */
   readonly key: string
   /** @internal The name as it is stored, only if that is not UTF-8. */
@@ -17,7 +17,7 @@ export interface RecordInput<Value = Uint8Array | string> {
   /** The value. The default is null, which in a compacted topic is a tombstone for the key. */
   readonly value?: Value | null | undefined
   /** The headers, in order; none by default. */
-  readonly headers?: readonly RecordHeader[] | undefined
+  readonly headers?: readonly HeaderInput[] | undefined
   /** The timestamp in milliseconds since 1970. The default is a time in the call's turn of the event loop. */
   readonly timestamp?: number | undefined
 }

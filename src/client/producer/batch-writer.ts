@@ -11,7 +11,7 @@ import { isUint8Array } from 'node:util/types'
 import { checkValueless } from '../../base/config/options.ts'
 import { assert } from '../../base/lib/assert.ts'
 import { BATCH_HEADER_BYTES, emptyBatchHeader, NO_TIMESTAMP, setBatchHeader } from '../../base/wire/record-batch.ts'
-import type { RecordHeader, RecordInput } from '../log/records.ts'
+import type { HeaderInput, RecordInput } from '../log/records.ts'
 
 type Field = Uint8Array | string | null | undefined
 
@@ -105,7 +105,7 @@ export class BatchWriter {
     keyBytes: number,
     value: Field,
     valueBytes: number,
-    headers: readonly RecordHeader[] | undefined,
+    headers: readonly HeaderInput[] | undefined,
     headersBytes: number,
     timestampDelta: number,
   ): number {
@@ -161,7 +161,7 @@ function exactLength(field: Field): number {
   return typeof field === 'string' ? Buffer.byteLength(field) : guessedLength(field)
 }
 
-function headersLength(headers: readonly RecordHeader[]): number {
+function headersLength(headers: readonly HeaderInput[]): number {
   if (!Array.isArray(headers)) throw new TypeError('headers are an array of objects with key and value')
   let length = varintLength(headers.length)
   for (const header of headers) {
@@ -175,7 +175,7 @@ function headersLength(headers: readonly RecordHeader[]): number {
   return length
 }
 
-function putHeaders(bytes: Buffer, start: number, headers: readonly RecordHeader[]): number {
+function putHeaders(bytes: Buffer, start: number, headers: readonly HeaderInput[]): number {
   let at = putVarint(bytes, start, headers.length)
   for (const { key: name, keyBytes: key = name, value } of headers) {
     const keyBytes = exactLength(key)

@@ -5,6 +5,7 @@
 // waits once for an unresponsive broker, and reports that broker's part as unknown, with the cause.
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { BROKER_ENDPOINTS } from '../../base/model/protocol-values.ts'
 import type { MetadataResponsePartition } from '../../base/wire/generated/03-metadata.ts'
 import type { DescribeClusterResponse } from '../../base/wire/generated/60-describe-cluster.ts'
 import { describeCluster } from '../apis.ts'
@@ -15,8 +16,6 @@ import { type Connections, VIEW_TIMEOUT_MS } from './connections.ts'
 import { KeyType, leadersIn, lookUpCoordinator, metadataOf, partitionsOf } from './metadata.ts'
 
 export const NO_TIMEOUT = Number.POSITIVE_INFINITY
-/** The endpoint type of DescribeCluster that lists brokers, not controllers. */
-const BROKERS = 1
 /** A broker responds for this many partitions well within a view's timeout. */
 export const PARTITIONS_PER_REQUEST = 2000
 
@@ -240,7 +239,11 @@ function failureOf(nodeId: number, error: unknown): string {
 
 /** Fenced brokers are included, unlike in a Metadata response. */
 export async function describeBrokers(client: Pick<Client, 'request'>): Promise<DescribeClusterResponse> {
-  const request = { includeClusterAuthorizedOperations: false, endpointType: BROKERS, includeFencedBrokers: true }
+  const request = {
+    includeClusterAuthorizedOperations: false,
+    endpointType: BROKER_ENDPOINTS,
+    includeFencedBrokers: true,
+  }
   const response = await client.request(describeCluster, request)
   throwIfError(response.errorCode, response.errorMessage)
   return response

@@ -1,6 +1,7 @@
 // A member of a share group (KIP-932): its heartbeats bring its assignment, which it shares with other members.
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { JOINING_EPOCH, LEAVING_EPOCH } from '../../base/model/protocol-values.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import { shareGroupHeartbeatApi, type TopicPartitions } from '../../base/wire/generated/76-share-group-heartbeat.ts'
 import { type ShareOffset, shareOffsetsOf } from '../admin/share-groups.ts'
@@ -9,8 +10,6 @@ import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import type { Router } from '../routing/router.ts'
 import type { Topics } from '../routing/topic-leaders.ts'
 
-const JOINING = 0
-const LEAVING = -1
 /** Every member gets partitions, as soon as the group's state is initialized. */
 const UNASSIGNED_MS = 250
 
@@ -23,7 +22,7 @@ export class ShareMember {
   /** The names that the coordinator was last told. */
   #subscribed = ''
   readonly #coordinator: CoordinatorConnection
-  #epoch = JOINING
+  #epoch = JOINING_EPOCH
   /** The last response may be lost, so the next request is a full one, which always gets the assignment. */
   #isInDoubt = true
 
@@ -37,12 +36,12 @@ export class ShareMember {
   async heartbeat(): Promise<number> {
     const names = [...this.#topics.keys()]
     // A group takes no member without topics, and a pattern may match none yet.
-    if (names.length === 0 && this.#epoch === JOINING) return UNASSIGNED_MS
+    if (names.length === 0 && this.#epoch === JOINING_EPOCH) return UNASSIGNED_MS
     const topics = this.#isInDoubt || this.#subscribed !== `${names}` ? names : null
     this.#subscribed = `${names}`
     this.#isInDoubt = true
     const response = await this.#send(this.#epoch, topics)
-    this.#epoch = response?.memberEpoch ?? JOINING
+    this.#epoch = response?.memberEpoch ?? JOINING_EPOCH
     this.#isInDoubt = response === null
     this.assignment = response?.assignment?.topicPartitions ?? this.assignment
     const intervalMs = response?.heartbeatIntervalMs ?? 0
@@ -50,7 +49,7 @@ export class ShareMember {
   }
 
   async leave(): Promise<void> {
-    if (this.#epoch !== JOINING) await this.#send(LEAVING, null)
+    if (this.#epoch !== JOINING_EPOCH) await this.#send(LEAVING_EPOCH, null)
     this.#coordinator.abandon()
   }
 
@@ -74,7 +73,7 @@ export class ShareMember {
       const response = await coordinator.request(shareGroupHeartbeatApi, request)
       const { errorCode, errorMessage } = response
       const isForgotten = errorCode === ErrorCode.UnknownMemberId || errorCode === ErrorCode.FencedMemberEpoch
-      if (isForgotten && memberEpoch !== JOINING) return null
+      if (isForgotten && memberEpoch !== JOINING_EPOCH) return null
       throwIfError(errorCode, errorMessage)
       return response
     })

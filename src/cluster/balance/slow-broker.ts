@@ -2,6 +2,7 @@
 //
 // Invariant: one broker at most is slow. Leaders go on watching it, and it returns when none has reported it for its backoff.
 
+import { nextBackoffMs } from '../../base/lib/backoff.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
 import { slowBrokerOf } from '../metadata/balance-state.ts'
 import type { MetadataImage } from '../metadata/image.ts'
@@ -60,6 +61,6 @@ export class SlowBroker {
   }
 
   #noteReturn(id: number, nowMs: number): void {
-    this.#returns.set(id, { atMs: nowMs, nextBackoffMs: Math.min(2 * this.#backoffMs, BACKOFF_MS_MAX) })
+    this.#returns.set(id, { atMs: nowMs, nextBackoffMs: nextBackoffMs(this.#backoffMs, BACKOFF_MS_MAX) })
   }
 }

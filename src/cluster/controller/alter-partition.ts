@@ -4,6 +4,8 @@
 // Only INELIGIBLE_REPLICA proves to the leader that an earlier attempt at the same change was not applied either.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_EPOCH } from '../../base/model/ids.ts'
+import { RECOVERED, RECOVERING } from '../../base/model/protocol-values.ts'
 import type {
   RequestPartition,
   ResponsePartition,
@@ -13,12 +15,9 @@ import type { PartitionChangeRecord } from '../../base/wire/generated/metadata-r
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
-import { changePartition, RECOVERED, RECOVERING } from './partition-change.ts'
+import { changePartition } from './partition-change.ts'
 import { circumstancesOf, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
-
-/** The leader sends this broker epoch for a replica if it does not know the real one. */
-const ANY_EPOCH = -1
 
 export function alterPartition(
   state: ControllerState,
@@ -105,7 +104,8 @@ function errorOf(
   const isEligible = newIsrWithEpochs.every((member) => {
     const broker = state.image.brokers.get(member.brokerId)
     if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false
-    return member.brokerEpoch === ANY_EPOCH || member.brokerEpoch === broker.epoch
+    // The leader sends no broker epoch for a replica if it does not know the real one.
+    return member.brokerEpoch === NO_EPOCH || member.brokerEpoch === broker.epoch
   })
   return isEligible ? null : ErrorCode.IneligibleReplica
 }

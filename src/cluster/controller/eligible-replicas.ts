@@ -5,13 +5,12 @@
 // replica as eligible while the leader commits without it.
 
 import { ELR_FEATURE } from '../../base/model/ids.ts'
+import { MIN_INSYNC_REPLICAS } from '../../base/model/protocol-values.ts'
 import type { ConfigRecord, MetadataRecord, PartitionChangeRecord } from '../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import { noChange } from './partition-change.ts'
 import type { ControllerState } from './state.ts'
-
-export const IN_SYNC_MIN = 'min.insync.replicas'
 
 export function isElrEnabled({ image }: Pick<ControllerState, 'image'>): boolean {
   return (image.features.get(ELR_FEATURE) ?? 0) > 0
@@ -22,7 +21,7 @@ export function* clearedBy(state: ControllerState, records: Iterable<MetadataRec
   if (!isElrEnabled(state)) return
   const { topics } = state.image
   for (const record of records) {
-    if (record.type !== 'ConfigRecord' || record.name !== IN_SYNC_MIN) continue
+    if (record.type !== 'ConfigRecord' || record.name !== MIN_INSYNC_REPLICAS) continue
     const topicName = record.resourceType === RESOURCE_TOPIC ? record.resourceName : ''
     yield { type: 'ClearElrRecord', topicName }
     for (const topic of topicName === '' ? topics.all() : [topics.byName(topicName)]) {
@@ -49,13 +48,14 @@ function* keptWhileOffline({ topicId, partitions }: TopicImage): Generator<Parti
 export function* commonInSyncMin({ image: { configs }, settings }: ControllerState): Generator<ConfigRecord> {
   const cluster = settings.cluster ?? null
   if (cluster === null) return
-  const setting = { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, name: IN_SYNC_MIN } as const
-  const value = configs.of(RESOURCE_BROKER, `${cluster.nodeId}`)?.get(IN_SYNC_MIN) ?? `${cluster.inSyncMinDefault}`
-  if (Number(value) > 1 && !configs.of(RESOURCE_BROKER, '')?.has(IN_SYNC_MIN)) {
+  const setting = { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, name: MIN_INSYNC_REPLICAS } as const
+  const value =
+    configs.of(RESOURCE_BROKER, `${cluster.nodeId}`)?.get(MIN_INSYNC_REPLICAS) ?? `${cluster.inSyncMinDefault}`
+  if (Number(value) > 1 && !configs.of(RESOURCE_BROKER, '')?.has(MIN_INSYNC_REPLICAS)) {
     yield { ...setting, resourceName: '', value }
   }
   for (const { type, name: resourceName, configs: stored } of configs.all()) {
-    if (type !== RESOURCE_BROKER || resourceName === '' || !stored.has(IN_SYNC_MIN)) continue
+    if (type !== RESOURCE_BROKER || resourceName === '' || !stored.has(MIN_INSYNC_REPLICAS)) continue
     yield { ...setting, resourceName, value: null }
   }
 }

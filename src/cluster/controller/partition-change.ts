@@ -5,6 +5,7 @@
 // it the last member stays in the ISR, and the partition has no leader until that member is back.
 
 import { NO_BROKER } from '../../base/model/ids.ts'
+import { LEADER_UNCHANGED, RECOVERING, RECOVERY_STATE_UNCHANGED } from '../../base/model/protocol-values.ts'
 import { type Uuid, ZERO_UUID } from '../../base/model/uuid.ts'
 import type { PartitionChangeRecord } from '../../base/wire/generated/metadata-records.ts'
 import { isSameList, type PartitionImage } from '../metadata/topics.ts'
@@ -42,11 +43,6 @@ export interface Circumstances {
   /** Returns the log directory for a new replica on this broker. */
   directoryFor(brokerId: number): Uuid
 }
-
-export const RECOVERED = 0
-export const RECOVERING = 1
-const LEADER_UNCHANGED = -2
-const RECOVERY_STATE_UNCHANGED = -1
 
 export type Assignment = Pick<PartitionImage, 'replicas' | 'addingReplicas' | 'removingReplicas' | 'isr'>
 

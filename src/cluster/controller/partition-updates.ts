@@ -2,6 +2,7 @@
 
 import { isMarkedDamaged } from '../../base/model/directory-ids.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
+import { MIN_INSYNC_REPLICAS } from '../../base/model/protocol-values.ts'
 import { sameChange } from '../../base/wire/alike-records.ts'
 import type { PartitionChangeRecord } from '../../base/wire/generated/metadata-records.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
@@ -10,7 +11,7 @@ import { holdsLease } from '../metadata/leader-leases.ts'
 import { moveNoteOf } from '../metadata/move-notes.ts'
 import { isReassigned, type PartitionImage, type TopicImage } from '../metadata/topics.ts'
 import { DirectoryChoice } from './directory-choice.ts'
-import { IN_SYNC_MIN, isElrEnabled } from './eligible-replicas.ts'
+import { isElrEnabled } from './eligible-replicas.ts'
 import { type Circumstances, changePartition, type Election, type RequestedChange } from './partition-change.ts'
 import { type ControllerState, PART_RECORDS, PAUSE } from './state.ts'
 
@@ -132,7 +133,7 @@ export function onlineElection(state: ControllerState, topic: TopicImage): Elect
 
 /** The effective `min.insync.replicas` is at most the replication factor. */
 function inSyncMinOf(state: ControllerState, topic: TopicImage): number {
-  const config = effectiveConfig(state, topic, IN_SYNC_MIN)
+  const config = effectiveConfig(state, topic, MIN_INSYNC_REPLICAS)
   const inSyncMin = config === undefined ? (state.settings.cluster?.inSyncMinDefault ?? 1) : Number(config)
   return Math.min(inSyncMin, topic.partitions[0]!.replicas.length)
 }

@@ -2,6 +2,7 @@
 //
 // Invariants: a topic's partitions are numbered 0..n-1 without a hole; a name and an id lead to the same object.
 
+import { LEADER_UNCHANGED, RECOVERY_STATE_UNCHANGED } from '../../base/model/protocol-values.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { AboutPartition } from '../../base/wire/alike-records.ts'
 import type { PartitionChangeRecord, PartitionRecord, TopicRecord } from '../../base/wire/generated/metadata-records.ts'
@@ -35,9 +36,6 @@ interface MutableTopicImage extends TopicImage {
 }
 
 const NONE: readonly number[] = Object.freeze([])
-/** With this value a PartitionChangeRecord keeps the leader and its epoch. */
-const LEADER_UNCHANGED = -2
-const RECOVERY_STATE_UNCHANGED = -1
 /** This must be a power of two. */
 const STATE_SLOTS = 4096
 /**

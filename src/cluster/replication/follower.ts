@@ -1,4 +1,6 @@
 // Decides how a follower reacts to its leader's responses: where it truncates, and how long it backs off. Pure.
+
+import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { EpochEnd, LeaderEpochs } from './leader-epochs.ts'
 
@@ -50,5 +52,5 @@ export function isStaleMetadataError(error: number): boolean {
 
 /** Returns a partition's backoff after an error. `failures` is the number of consecutive errors before it. */
 export function backoffMs(error: number, failures: number, msMax: number): number {
-  return isStaleMetadataError(error) ? Math.min(BACKOFF_MS_MIN * 2 ** failures, msMax) : msMax
+  return isStaleMetadataError(error) ? backoffMsAfter(failures, BACKOFF_MS_MIN, msMax) : msMax
 }

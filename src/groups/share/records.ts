@@ -2,6 +2,8 @@
 //
 // After a load the window is empty, and the stored ranges lie ahead of its end. They apply as the records enter again, so a stored state of any
 // width costs only its ranges, and keys and delays are read anew.
+
+import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import {
   type DeadLetter,
   DeliveryState,
@@ -123,7 +125,7 @@ export class Records {
 
   backoffMsOf(deliveryCount: number): number {
     const { retryBackoffMs, retryBackoffMsMax } = this.settings
-    return retryBackoffMs === 0 ? 0 : Math.min(retryBackoffMsMax, retryBackoffMs * 2 ** (deliveryCount - 1))
+    return backoffMsAfter(deliveryCount - 1, retryBackoffMs, retryBackoffMsMax)
   }
 
   /** A delivered record comes back. */

@@ -21,6 +21,7 @@ import {
   REPLICA_SYNCED,
   SYNCED,
 } from '../../base/model/offset-marks.ts'
+import { CONSUMER_REPLICA_ID, READ_COMMITTED } from '../../base/model/protocol-values.ts'
 import {
   type ListOffsetsPartition,
   type ListOffsetsPartitionResponse,
@@ -36,12 +37,9 @@ import {
   TXN_COMMITTED,
 } from '../../storage/log/read/commit-limit.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { READ_COMMITTED } from './isolation-level.ts'
 import { validateLeader } from './leader-error.ts'
 import { isTopicAllowed } from './permissions.ts'
 
-/** The replica id of a client. */
-const CONSUMER = -1
 /** The version that added OFFSET_NOT_AVAILABLE. Older clients get another retriable error. */
 const NOT_AVAILABLE_FROM = 5
 
@@ -72,7 +70,7 @@ export const listOffsets = defineShardApi(listOffsetsCodec, async (request, cont
 
 /** Followers and Apache Kafka's debugging tools get the log end offset. */
 function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {
-  if (replicaId !== CONSUMER) return LOG_END
+  if (replicaId !== CONSUMER_REPLICA_ID) return LOG_END
   return isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
 }
 

@@ -4,12 +4,12 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_EPOCH } from '../../base/model/ids.ts'
 import { type AlterPartitionRequest, alterPartitionCodec } from '../../base/wire/generated/56-alter-partition.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { defineControlApi } from './define-api.ts'
 
 const BROKER_EPOCHS_VERSION = 3
-const ANY_EPOCH = -1
 
 export const alterPartition = defineControlApi(
   alterPartitionCodec,
@@ -29,7 +29,7 @@ function errorResponse({ code }: ApiError) {
 function addEpochs({ topics }: AlterPartitionRequest): void {
   for (const { partitions } of topics) {
     for (const partition of partitions) {
-      partition.newIsrWithEpochs = partition.newIsr.map((brokerId) => ({ brokerId, brokerEpoch: ANY_EPOCH }))
+      partition.newIsrWithEpochs = partition.newIsr.map((brokerId) => ({ brokerId, brokerEpoch: NO_EPOCH }))
     }
   }
 }

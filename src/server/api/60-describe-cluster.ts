@@ -7,6 +7,7 @@
 import { OPERATIONS_OMITTED, Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
+import { BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS } from '../../base/model/protocol-values.ts'
 import { describeClusterCodec } from '../../base/wire/generated/60-describe-cluster.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { clusterOperations } from './authorized-operations.ts'
@@ -14,17 +15,14 @@ import { controllerForClients } from './controller-for-clients.ts'
 import { defineControlApi, defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 
-const BROKERS = 1
-const CONTROLLERS = 2
-
 export const describeCluster = defineShardApi(describeClusterCodec, (request, context) => {
-  const error = validateEndpointType(request.endpointType, BROKERS)
-  if (error !== null) return errorResponse(error, BROKERS)
+  const error = validateEndpointType(request.endpointType, BROKER_ENDPOINTS)
+  if (error !== null) return errorResponse(error, BROKER_ENDPOINTS)
   const { brokers } = context.image
   const shown = [...brokers.all()].filter(({ fenced }) => !fenced || request.includeFencedBrokers)
   return {
     ...errorFields(null),
-    endpointType: BROKERS,
+    endpointType: BROKER_ENDPOINTS,
     clusterId: context.clusterId,
     controllerId: controllerForClients(context),
     brokers: shown.flatMap(({ id, rack, fenced }) => {
@@ -40,12 +38,12 @@ export const describeCluster = defineShardApi(describeClusterCodec, (request, co
 export const describeControllers = defineControlApi(
   describeClusterCodec,
   (request, context) => {
-    const error = validateEndpointType(request.endpointType, CONTROLLERS)
-    if (error !== null) return errorResponse(error, CONTROLLERS)
+    const error = validateEndpointType(request.endpointType, CONTROLLER_ENDPOINTS)
+    if (error !== null) return errorResponse(error, CONTROLLER_ENDPOINTS)
     const { image, caller, clusterId } = context
     return {
       ...errorFields(null),
-      endpointType: CONTROLLERS,
+      endpointType: CONTROLLER_ENDPOINTS,
       clusterId,
       controllerId: context.quorum().leaderId,
       brokers: [...image.controllers.values()].flatMap(({ controllerId, endPoints }) => {
@@ -56,7 +54,7 @@ export const describeControllers = defineControlApi(
       clusterAuthorizedOperations: clusterOperations(request, context),
     }
   },
-  { clusterOperation: Operation.Alter, errorResponse: (error) => errorResponse(error, CONTROLLERS) },
+  { clusterOperation: Operation.Alter, errorResponse: (error) => errorResponse(error, CONTROLLER_ENDPOINTS) },
 )
 
 function errorResponse(error: ApiError, endpointType: number) {
@@ -66,8 +64,8 @@ function errorResponse(error: ApiError, endpointType: number) {
 
 function validateEndpointType(requested: number, served: number): ApiError | null {
   if (requested === served) return null
-  const nameOf = (type: number) => (type === BROKERS ? 'BROKER' : 'CONTROLLER')
-  if (requested === BROKERS || requested === CONTROLLERS) {
+  const nameOf = (type: number) => (type === BROKER_ENDPOINTS ? 'BROKER' : 'CONTROLLER')
+  if (requested === BROKER_ENDPOINTS || requested === CONTROLLER_ENDPOINTS) {
     return {
       code: ErrorCode.MismatchedEndpointType,
       message:

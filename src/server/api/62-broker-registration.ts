@@ -4,12 +4,12 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_EPOCH } from '../../base/model/ids.ts'
 import { brokerRegistrationCodec } from '../../base/wire/generated/62-broker-registration.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { defineControlApi } from './define-api.ts'
 
 const PREVIOUS_EPOCH_VERSION = 3
-const NO_EPOCH = -1
 
 export const brokerRegistration = defineControlApi(
   brokerRegistrationCodec,

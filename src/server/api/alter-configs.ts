@@ -16,6 +16,7 @@ import {
 } from '../../base/config/security/stored-stores.ts'
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { ApiError, ConfigChange, ConfigChanges } from '../../cluster/controller/commands.ts'
 import {
   RESOURCE_BROKER,
@@ -33,7 +34,6 @@ import { authorizeReserved } from './reserved-configs.ts'
 
 /** Kafka's numbers for operations. */
 const OPERATIONS: readonly ConfigChange['operation'][] = ['set', 'delete', 'append', 'subtract']
-export const SET = 0
 
 export interface AlteredResource {
   readonly resourceType: number
@@ -202,7 +202,7 @@ function authorizeBroker(name: string, context: ForwardingContext): ApiError | n
   return authorizeConfigs(context, Operation.AlterConfigs, RESOURCE_BROKER, name)
 }
 
-function isSet({ value, configOperation = SET }: NamedConfigs['configs'][number]): boolean {
+function isSet({ value, configOperation = CONFIG_SET }: NamedConfigs['configs'][number]): boolean {
   return value !== null && OPERATIONS[configOperation] !== 'delete'
 }
 

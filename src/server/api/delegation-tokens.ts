@@ -12,11 +12,10 @@ import { renewDelegationTokenCodec } from '../../base/wire/generated/39-renew-de
 import { expireDelegationTokenCodec } from '../../base/wire/generated/40-expire-delegation-token.ts'
 import { describeDelegationTokenCodec } from '../../base/wire/generated/41-describe-delegation-token.ts'
 import type { DelegationTokenRecord } from '../../base/wire/generated/metadata-records.ts'
+import { NO_TIMESTAMP } from '../../base/wire/record-batch.ts'
 import { shown, tokenItem } from '../../cluster/security/audit-log.ts'
 import { type ControlContext, defineControlApi, type ForwardingContext } from './define-api.ts'
 import { silently } from './permissions.ts'
-
-const NO_TIMESTAMP = -1
 
 interface Principal {
   readonly principalType: string

@@ -3,12 +3,13 @@
 // Owner: its call. The parts are reused by the next request.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_SESSION } from '../../base/model/protocol-values.ts'
 import type { FetchPartition } from '../../base/wire/generated/01-fetch.ts'
 import { ROWS_KEPT_MAX } from '../../base/wire/rows.ts'
 import { type FetchIsolation, LOG_END, LOG_END_PROMPT } from '../../storage/log/read/commit-limit.ts'
 import { FetchPart, type PartOwner } from './fetch-part.ts'
 import type { FetchSession, SessionPartition } from './fetch-session.ts'
-import { type FetchSessions, FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from './fetch-sessions.ts'
+import { type FetchSessions, FINAL_EPOCH, INITIAL_EPOCH } from './fetch-sessions.ts'
 import type { PartitionWatcher } from './partition-watcher.ts'
 import { LEADER } from './replica-selector.ts'
 

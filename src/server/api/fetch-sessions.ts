@@ -3,9 +3,9 @@
 // Owner: the shard. A session is not found on any other shard, and its client then creates a new one. Sessions are
 // bounded in number and in memory.
 import type { Random } from '../../base/lib/env.ts'
+import { NO_SESSION } from '../../base/model/protocol-values.ts'
 import { FetchSession } from './fetch-session.ts'
 
-export const NO_SESSION = 0
 /** As in Kafka, a session that has been unused for this long may be evicted. */
 const UNUSED_MS = 120_000
 /** The session epochs of a full fetch that closes its session, and of one that creates a session. */

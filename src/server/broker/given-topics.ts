@@ -1,7 +1,6 @@
 // The topics that `Broker.start` and `Cluster.start` create.
 import { checkOptions } from '../../base/config/options.ts'
-
-const BROKER_DEFAULT = -1
+import { BROKER_DEFAULT } from '../../base/model/protocol-values.ts'
 
 /** A topic with more than a name. What it leaves out has the broker's default. */
 export interface TopicSpec {

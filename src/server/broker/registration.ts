@@ -1,15 +1,13 @@
 // Builds the contents of BrokerRegistration and ControllerRegistration requests.
 import type { Settings } from '../../base/config/settings.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
+import { SECURITY_PROTOCOLS } from '../../base/model/protocol-values.ts'
 import type { BrokerRegistrationRequest } from '../../base/wire/generated/62-broker-registration.ts'
 import { GENERATION, registeredFeatures } from '../../cluster/controller/features.ts'
 import type { LastRun } from '../../storage/shard-storage/recovery/last-run.ts'
 import { advertisedOf, type BoundListener } from './listeners.ts'
 
 export type Registration = Omit<BrokerRegistrationRequest, 'isMigratingZkBroker'>
-
-/** A registration names a security protocol by its index here. */
-const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 
 export function registrationOf(
   settings: Settings,
@@ -48,7 +46,9 @@ export function registeredListeners(
 ): Registration['listeners'] {
   return advertisedOf(settings, listeners).map((listener) => ({
     ...listener,
-    securityProtocol: PROTOCOLS.indexOf(settings['listener.security.protocol.map'][listener.name] ?? 'PLAINTEXT'),
+    securityProtocol: SECURITY_PROTOCOLS.indexOf(
+      settings['listener.security.protocol.map'][listener.name] ?? 'PLAINTEXT',
+    ),
   }))
 }
 

@@ -1,7 +1,8 @@
 // Counts and logs unclean leader elections, after which a partition may lack acknowledged records. Thread: control.
+
+import { RECOVERING } from '../../base/model/protocol-values.ts'
 import type { MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
 
-const RECOVERING = 1
 const NAMED_MAX = 10
 
 export class UncleanElections {

@@ -1,7 +1,6 @@
 // Limits the rate of new connections (max.connection.creation.rate) with a token bucket that holds one second's worth.
 // Pure: time is passed in.
-
-const SECOND_MS = 1000
+import { SECOND_MS } from '../../base/lib/units.ts'
 
 export class AcceptRate {
   readonly #perSecond: number

@@ -2,6 +2,8 @@
 //
 // A connection is opened to the last known address, which may belong to a different node by now. That node has the same
 // port and speaks the protocol, so nothing else would end the connection. The checks back off, to spare the DNS server.
+
+import { nextBackoffMs } from '../../base/lib/backoff.ts'
 import { NAME_REFRESH_MS, type ResolveName } from '../../base/native/contract.ts'
 
 const BACKOFF_MS_MAX = 30_000
@@ -23,7 +25,7 @@ export class AddressWatch {
 
   hasMoved(nowMs: number): boolean {
     if (nowMs < this.dueMs) return false
-    this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS_MAX)
+    this.#backoffMs = nextBackoffMs(this.#backoffMs, BACKOFF_MS_MAX)
     this.dueMs = nowMs + this.#backoffMs
     const { addresses } = this.#resolveName(this.#host)
     return addresses.length > 0 && !addresses.includes(this.#address)

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { LoginSettings } from '../../base/config/security/security-settings.ts'
+import { nextBackoffMs } from '../../base/lib/backoff.ts'
 import type { Arena } from '../../base/memory/arena.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import type { ResolveName } from '../../base/native/contract.ts'
@@ -354,7 +355,7 @@ export class BrokerConnection implements BrokerLink {
   #backOff(): void {
     this.#state = 'backoff'
     this.deadlineMs = this.#connections.nowMs() + this.#backoffMs
-    this.#backoffMs = Math.min(this.#backoffMs * 2, BACKOFF_MS_MAX)
+    this.#backoffMs = nextBackoffMs(this.#backoffMs, BACKOFF_MS_MAX)
   }
 
   #dropSocket(): void {

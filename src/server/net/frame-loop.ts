@@ -59,7 +59,7 @@ const SHORT_FRAME_BYTES_MAX = 16 << 10
 const SHORT_RETRY_MS = 5
 const EVICT_RETRY_MS = 100
 /** The longest delay of the reactor's timer. For a longer one it is set again. */
-const TIMER_MS_MAX = 2 ** 31 - 1
+const REACTOR_TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface FrameLoopOptions {
   shardIndex: number
@@ -579,8 +579,8 @@ export class FrameLoop {
     this.#armedMs = deadlineMs
     if (deadlineMs === Number.POSITIVE_INFINITY) return WAIT_NONE
     const waitMs = Math.max(0, Math.ceil(deadlineMs - this.#options.clock.nowMs()))
-    if (waitMs <= TIMER_MS_MAX) return waitMs
+    if (waitMs <= REACTOR_TIMER_MS_MAX) return waitMs
     this.#armedMs = Number.NaN
-    return TIMER_MS_MAX
+    return REACTOR_TIMER_MS_MAX
   }
 }

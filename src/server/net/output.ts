@@ -8,6 +8,7 @@
 import { assert } from '../../base/lib/assert.ts'
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import { SLICE_MEMORY, SLICE_ROW_WORDS } from '../../base/memory/slices.ts'
+import { FRAME_SIZE_BYTES } from '../../base/model/protocol-values.ts'
 import {
   SEND_ASSIGN,
   SEND_BYTES,
@@ -30,7 +31,6 @@ import type { FetchPart } from '../api/fetch-part.ts'
 /** The token of `Output.reportAllSent`. No lease has it. */
 export const ALL_SENT_TOKEN = 2 ** 31 - 1
 const NO_TOKEN = -1
-const SIZE_BYTES = 4
 /** A frame begins only with this much room, so that most are never relocated. */
 const ROOM_MIN = 64 << 10
 /** The rows that one response may take: a fetch's slices (server/api/01-fetch.ts), and the bytes between them. */
@@ -100,13 +100,13 @@ export class Output extends Writer {
     this.#pieceStart = this.position
     this.#sliceBytes = 0
     this.#lastSliceRow = -1
-    this.reserve(SIZE_BYTES)
+    this.reserve(FRAME_SIZE_BYTES)
   }
 
   /** Returns true if the frame has slices. `token` then comes back when they have been sent. */
   finish(token: number): boolean {
     const bytes = this.position - this.start
-    this.frameBytes = bytes - SIZE_BYTES + this.#sliceBytes
+    this.frameBytes = bytes - FRAME_SIZE_BYTES + this.#sliceBytes
     this.view.setInt32(this.#frameStart, this.frameBytes)
     this.#endPiece()
     if (this.#lastSliceRow < 0) return false

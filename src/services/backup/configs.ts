@@ -8,9 +8,9 @@ import { SETTER_CONFIGS } from '../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS } from '../../base/config/groups/group-configs.ts'
 import type { ServerProperty } from '../../base/config/topic-configs.ts'
 import { chunksOf } from '../../base/lib/chunks.ts'
+import { CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { listConfigResourcesApi } from '../../base/wire/generated/74-list-config-resources.ts'
-import { SET } from '../../client/admin/configs.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
@@ -119,7 +119,7 @@ export async function restoreResources(
     }
     const configs = Object.entries(wanted).flatMap(([name, value]) => {
       if (old[name] === value) return []
-      if (obstacleTo(name) === null) return { name, value, configOperation: SET }
+      if (obstacleTo(name) === null) return { name, value, configOperation: CONFIG_SET }
       report.warnings.push(`${name} of ${subject} is not restored: ${obstacleTo(name)}`)
       return []
     })

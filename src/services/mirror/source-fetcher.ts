@@ -10,12 +10,12 @@ import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import type { MirrorLink, MirrorState } from '../../base/model/mirror.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
+import { FRAME_SIZE_BYTES } from '../../base/model/protocol-values.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import type { MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client/client.ts'
 import { type FetchLane, FetchLoop } from '../../client/fetch/fetch-loop.ts'
 import type { PartitionResult, Wanted } from '../../client/fetch/fetch-session.ts'
-import { SIZE_BYTES } from '../../client/frames.ts'
 import { offsetsAt } from '../../client/offset-requests.ts'
 import { nameOf, type TopicPartition } from '../../client/partitions.ts'
 import { metadataOf, NO_LEADER } from '../../client/routing/metadata.ts'
@@ -217,7 +217,7 @@ export class SourceFetcher {
     }
     size.onResponse(recordBytes, elapsedMs)
     await Promise.all(applied)
-    freeIfAlone(bytes, SIZE_BYTES)
+    freeIfAlone(bytes, FRAME_SIZE_BYTES)
 
     const isServed = ready.some(({ servedMs }) => servedMs >= sentMs)
     await this.#rest(

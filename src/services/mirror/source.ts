@@ -8,6 +8,7 @@ import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { SurveyedTopic } from '../../base/model/mirror.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
+import { READ_COMMITTED } from '../../base/model/protocol-values.ts'
 import type { MetadataResponse, MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
 import { describeConfigs } from '../../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
@@ -26,7 +27,6 @@ import { fetchWithinQuota } from '../../client/within-quota.ts'
 const ELECTION_MS = 5000
 /** New connections read the stores again after this time, so renewed certificates need no restart. */
 const STORES_AGE_MS_MAX = 60_000
-const READ_COMMITTED = 1
 
 export interface SourceMetadata {
   readonly clusterId: string

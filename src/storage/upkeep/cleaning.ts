@@ -8,6 +8,7 @@
 // are gone. A failed pass is retried a few times with backoff. After that the log counts as uncleanable, and is retried
 // once an hour.
 
+import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import type { Disk } from '../../base/lib/env.ts'
 import { untilAborted } from '../../base/lib/until-aborted.ts'
 import type { DescriptorHolds } from '../../base/memory/descriptor-holds.ts'
@@ -349,7 +350,7 @@ export class Cleaning {
     this.#backoffs.set(log, backoff)
     backoff.failures = Math.min(backoff.failures + 1, FAILURES_MAX)
     const isLast = backoff.failures === FAILURES_MAX
-    const waitMs = isLast ? UNCLEANABLE_MS : RETRY_MS * 2 ** (backoff.failures - 1)
+    const waitMs = isLast ? UNCLEANABLE_MS : backoffMsAfter(backoff.failures - 1, RETRY_MS)
     backoff.retryAtMs = this.#nowMs + waitMs
     const what = isLast ? 'it is marked uncleanable for an hour' : `retrying in ${waitMs / 1000} s`
     this.#options.log.error({ err: error }, `${name} could not be compacted: ${what}`)

@@ -11,8 +11,8 @@
 //
 // Invariant: once the clock was trusted in this run, `now` is never more than `jumpMaxMs` ahead of the elapsed time,
 // unless the clock has run steadily since its jump.
+import { DAY_MS } from '../../base/lib/units.ts'
 
-const DAY_MS = 86_400_000
 /** Few machines that come back were off for longer. */
 const OFF_MAX_MS = 365 * DAY_MS
 /** Clocks drift, and are slewed at half this rate at most. The trusted difference follows the clock at this rate. */

@@ -2,10 +2,10 @@
 // metadata.
 import { expect, test } from 'vitest'
 import { ELR_FEATURE } from '../../../src/base/model/ids.ts'
+import { MIN_INSYNC_REPLICAS } from '../../../src/base/model/protocol-values.ts'
 import type { RegisterControllerRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
-import { IN_SYNC_MIN } from '../../../src/cluster/controller/eligible-replicas.ts'
 import { PRODUCER_ID_GAP } from '../../../src/cluster/controller/producer-ids.ts'
 import { RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
@@ -23,7 +23,7 @@ const CONTROLLER: RegisterControllerRecord = {
   endPoints: [],
   features: [],
 }
-const OWN = { type: 'ConfigRecord', resourceType: 4, resourceName: '1', name: IN_SYNC_MIN, value: '3' } as const
+const OWN = { type: 'ConfigRecord', resourceType: 4, resourceName: '1', name: MIN_INSYNC_REPLICAS, value: '3' } as const
 
 interface Start {
   /** The metadata has these already. */
@@ -41,7 +41,7 @@ function after({ stored = [], formatted = [], inSyncMinDefault = 2, isLone = fal
   const controller = new Controller(isLone ? { ...settings, cluster: null } : settings, 2, committed.copy(), 21, 0)
   controller.execute('bootstrap', { records: formatted }, 0)
   const { features, configs } = controller.image
-  return [features.get(ELR_FEATURE) ?? 0, configs.of(RESOURCE_BROKER, '')?.get(IN_SYNC_MIN)]
+  return [features.get(ELR_FEATURE) ?? 0, configs.of(RESOURCE_BROKER, '')?.get(MIN_INSYNC_REPLICAS)]
 }
 
 test.each<[string, Start, number, string | undefined]>([

@@ -1,16 +1,22 @@
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { ELR_FEATURE } from '../../../src/base/model/ids.ts'
+import { MIN_INSYNC_REPLICAS } from '../../../src/base/model/protocol-values.ts'
 import type { IncrementalAlterConfigsRequest } from '../../../src/base/wire/generated/44-incremental-alter-configs.ts'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
-import { IN_SYNC_MIN } from '../../../src/cluster/controller/eligible-replicas.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import type { ControllerChannel } from '../../../src/server/broker/control/controller-channel.ts'
 import { setClusterMinIsr } from '../../../src/server/broker/lifecycle/cluster-min-isr.ts'
 import { topicRecord } from '../../cluster/metadata/records.ts'
 
 const ELR = { type: 'FeatureLevelRecord', name: ELR_FEATURE, featureLevel: 1 } as const
-const COMMON = { type: 'ConfigRecord', resourceType: 4, resourceName: '', name: IN_SYNC_MIN, value: '1' } as const
+const COMMON = {
+  type: 'ConfigRecord',
+  resourceType: 4,
+  resourceName: '',
+  name: MIN_INSYNC_REPLICAS,
+  value: '1',
+} as const
 
 /** Returns a step that applies records, and resolves to the values that the controller has been sent so far. */
 function brokerWith(inSyncMin: number, errors: ErrorCode[] = []) {

@@ -5,8 +5,8 @@
 // `../replication` and `../quorum` play the pure machines alone, and far more histories of them.
 
 import { isMarkedDamaged } from '../../../src/base/model/directory-ids.ts'
+import { RECOVERING } from '../../../src/base/model/protocol-values.ts'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
-import { RECOVERING } from '../../../src/cluster/controller/partition-change.ts'
 import { RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { uuid } from '../../cluster/metadata/records.ts'

@@ -2,8 +2,9 @@
 
 import { topicConfigs } from '../../../base/config/topic-configs.ts'
 import { canonicalText } from '../../../base/config/values.ts'
+import { CONFIG_DELETE, CONFIG_SET } from '../../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../../base/wire/generated/32-describe-configs.ts'
-import { DELETE, SET, TOPIC } from '../../../client/admin/configs.ts'
+import { TOPIC } from '../../../client/admin/configs.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
 import { incrementalAlterConfigs } from '../../../client/apis.ts'
 import { deletedBy } from './deleted-data.ts'
@@ -50,8 +51,8 @@ export function configStep(
     .filter((old) => prunes && old.configSource === OWN && !configs.has(old.name) && !THROTTLES.test(old.name))
     .map((old) => changeOf('delete', old.name, old.value ?? undefined, inheritedOf(old)))
   const operations = [
-    ...set.map(({ key, to }) => ({ name: key!, value: to!, configOperation: SET })),
-    ...deleted.map(({ key }) => ({ name: key!, value: null, configOperation: DELETE })),
+    ...set.map(({ key, to }) => ({ name: key!, value: to!, configOperation: CONFIG_SET })),
+    ...deleted.map(({ key }) => ({ name: key!, value: null, configOperation: CONFIG_DELETE })),
   ]
   return {
     source,

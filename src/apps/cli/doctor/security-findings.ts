@@ -3,10 +3,10 @@ import { X509Certificate } from 'node:crypto'
 import { formatAddress, isLoopback } from '../../../base/config/listeners.ts'
 import type { TlsSettings } from '../../../base/config/security/security-settings.ts'
 import type { Settings } from '../../../base/config/settings.ts'
+import { DAY_MS } from '../../../base/lib/units.ts'
 import { loadTlsOptions } from '../../../base/tls/options.ts'
 import type { Finding } from './findings.ts'
 
-const DAY_MS = 86_400_000
 const DAYS_LEFT_MIN = 30
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 

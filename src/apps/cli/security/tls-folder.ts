@@ -10,6 +10,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseProperties } from '../../../base/config/properties.ts'
+import { DAY_MS } from '../../../base/lib/units.ts'
 import { createAuthority, type Issued, issueCertificate } from '../../../base/tls/issue.ts'
 import { InputError } from '../terminal.ts'
 import {
@@ -32,7 +33,6 @@ export const CLIENT_FILE = 'client.properties'
 export const SETTINGS_FILE = 'server.properties'
 const AUTHORITY_KEY_FILE = 'ca.key'
 const NODE_FOLDER = /^node-(\d{1,9})$/
-const DAY_MS = 86_400_000
 
 /** The contents of files, by their paths in the folder. */
 type Files = Record<string, string>

@@ -4,6 +4,7 @@
 // marker to the partition itself (KIP-664). If the coordinator has already decided the outcome, the marker carries that outcome.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { NO_TRANSACTION_TIMEOUT_MS } from '../../../base/model/protocol-values.ts'
 import type { TransactionState } from '../../../base/wire/generated/65-describe-transactions.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { type OpenTransaction, openTransactionsIn } from '../../../client/admin/open-transactions.ts'
@@ -15,7 +16,6 @@ import { forEachNamed, type Result } from '../remote.ts'
 import { partitionsOf, transactionOf } from './describe.ts'
 
 const COMMITTING = 'PrepareCommit'
-const NO_TIMEOUT_MS = 2 ** 31 - 1
 const POLL_MS = 50
 const END_MS_MAX = 30_000
 
@@ -65,7 +65,12 @@ async function fence(cluster: Cluster, { transactionalId, transactionTimeoutMs }
   const coordinator = await cluster.transactionCoordinatorOf(transactionalId)
   const mayRetry = (error: unknown) => error instanceof RefusedError && error.code === ErrorCode.ConcurrentTransactions
   await retrying({ timeoutMs: END_MS_MAX, backoffMsMin: POLL_MS, mayRetry }, () =>
-    initProducer(coordinator, transactionalId, transactionTimeoutMs, transactionTimeoutMs === NO_TIMEOUT_MS),
+    initProducer(
+      coordinator,
+      transactionalId,
+      transactionTimeoutMs,
+      transactionTimeoutMs === NO_TRANSACTION_TIMEOUT_MS,
+    ),
   )
 }
 

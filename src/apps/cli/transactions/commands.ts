@@ -1,7 +1,8 @@
 // `millrace transaction`: lists and describes transactions, and aborts those that block read_committed consumers.
 import { type Command, Option } from 'commander'
+import { OPEN_TRANSACTION_STATES } from '../../../base/model/protocol-values.ts'
 import { type Cluster, chosenPartitions } from '../../../client/admin/cluster.ts'
-import { listedTransactions, OPEN_STATES, openTransactionsIn } from '../../../client/admin/open-transactions.ts'
+import { listedTransactions, openTransactionsIn } from '../../../client/admin/open-transactions.ts'
 import type { TopicChoice } from '../../../client/partitions.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
 import { type RemoteOptions, type Result, remote, runInCluster } from '../remote.ts'
@@ -77,7 +78,7 @@ export function addTransactionCommands(parent: Command, terminal: Terminal): voi
 }
 
 async function listIds(cluster: Cluster, { all = false }: ListOptions): Promise<Result> {
-  const { listed: found, gaps } = await listedTransactions(cluster, all ? {} : { states: OPEN_STATES })
+  const { listed: found, gaps } = await listedTransactions(cluster, all ? {} : { states: OPEN_TRANSACTION_STATES })
   found.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
   return {
     json: found.map(({ transactionalId, transactionState: state, producerId, coordinatorId: coordinator }) => ({

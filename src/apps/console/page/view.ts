@@ -1,4 +1,6 @@
 // The context that each view gets, and the polling that keeps a view current.
+
+import { backoffMsAfter } from '../../../base/lib/backoff.ts'
 import type { Access } from '../responses.ts'
 import { element } from './dom.ts'
 
@@ -53,7 +55,7 @@ export function keepPolling(context: ViewContext, intervalMs: number, poll: () =
     }
     clearTimeout(timer)
     const waitMs = polls === 1 ? Math.min(SECOND_POLL_MS, intervalMs) : intervalMs
-    timer = setTimeout(run, Math.min(MS_MAX, waitMs * 2 ** failures))
+    timer = setTimeout(run, backoffMsAfter(failures, waitMs, MS_MAX))
   }
   document.addEventListener('visibilitychange', run, { signal })
   signal.addEventListener('abort', () => clearTimeout(timer))

@@ -1,5 +1,6 @@
 // Lists the jobs of a share group. The partitions' leaders say which offsets are waiting, active or delayed.
 
+import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { OPEN_KINDS, type OpenKind, type OpenRecords } from '../../../base/model/open-records.ts'
@@ -75,7 +76,7 @@ async function openRecordsAt(
     lists: { kind, from: offset },
   }
   const endMs = realClock.nowMs() + LOAD_MS_MAX
-  for (let pauseMs = 2; realClock.nowMs() < endMs; pauseMs = Math.min(BACKOFF_MS, 2 * pauseMs)) {
+  for (let pauseMs = 2; realClock.nowMs() < endMs; pauseMs = nextBackoffMs(pauseMs, BACKOFF_MS)) {
     const { errorCode, partitions: rows } = await leader.request(shareAcknowledge, request)
     throwIfError(errorCode || rows[0]!.errorCode)
     if (rows[0]!.listed !== undefined) return rows[0]!.listed

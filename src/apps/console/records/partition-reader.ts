@@ -2,6 +2,7 @@
 
 import { decompressedBatch } from '../../../base/compression/record-batches.ts'
 import { freeIfAlone, freeNow } from '../../../base/lib/free-now.ts'
+import { FRAME_SIZE_BYTES } from '../../../base/model/protocol-values.ts'
 import {
   batchBaseOffset,
   batchCompression,
@@ -11,7 +12,6 @@ import {
 } from '../../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import { hasSchemaId, type RecordPart } from '../../../base/wire/schema-id.ts'
-import { SIZE_BYTES } from '../../../client/frames.ts'
 import { type FetchedRecord, recordAt } from '../../../client/records.ts'
 import type { Decoded, RecordCodecs } from '../../../services/registry/record-codecs.ts'
 import type { Uncommitted } from './responses.ts'
@@ -89,7 +89,7 @@ export class PartitionReader {
       }
       next = end
     }
-    freeIfAlone(response, SIZE_BYTES)
+    freeIfAlone(response, FRAME_SIZE_BYTES)
     return Math.min(next, to)
   }
 

@@ -4,6 +4,7 @@
 // comes from a marker in the same response, or else from the partition's producers (KIP-664).
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'
 import { describeProducersApi } from '../../../base/wire/generated/61-describe-producers.ts'
 import {
   batchBaseOffset,
@@ -20,7 +21,6 @@ import type { RegistryLink } from '../registry-link.ts'
 import type { Uncommitted } from './responses.ts'
 
 const READ_UNCOMMITTED = 0
-const READ_COMMITTED = 1
 
 export interface Source {
   readonly topic: string

@@ -1,7 +1,7 @@
 // Defines the settings of share groups: Kafka's, and those for what its queues lack. Pure data.
-import type { KeyFacts } from '../values.ts'
 
-const DAY_MS = 86_400_000
+import { DAY_MS } from '../../lib/units.ts'
+import type { KeyFacts } from '../values.ts'
 
 export const SHARE_DEFINITIONS = {
   'group.share.session.timeout.ms': {

@@ -1,4 +1,6 @@
 // Finds the partitions that are offline, under min.insync.replicas, or under-replicated.
+
+import { MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
 import { configsOf } from '../configs.ts'
@@ -6,7 +8,6 @@ import type { Status, UnhealthyPartition } from './report.ts'
 
 /** The worst state comes first. */
 const STATES = ['offline', 'under min ISR', 'under-replicated'] as const
-const IN_SYNC_MIN = 'min.insync.replicas'
 const USER_TOPICS_MAX = 20
 
 /** Resolves to the partitions with the worst state first, and within a state with the user's first. */
@@ -63,11 +64,11 @@ export async function inSyncMinimums(
   const results = await configsOf(
     client,
     topics.map((topic) => ({ topic })),
-    [IN_SYNC_MIN],
+    [MIN_INSYNC_REPLICAS],
   )
   return new Map(
     results.flatMap(({ resourceName, configs }) => {
-      const value = configs.find(({ name }) => name === IN_SYNC_MIN)?.value
+      const value = configs.find(({ name }) => name === MIN_INSYNC_REPLICAS)?.value
       return value == null ? [] : [[resourceName, Number(value)]]
     }),
   )

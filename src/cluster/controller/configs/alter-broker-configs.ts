@@ -4,10 +4,11 @@
 import { BALANCE_PAUSED, brokerStates, validateBalanceScope } from '../../../base/config/balance-definitions.ts'
 import { changeableDefaults, problemOfDynamicValue } from '../../../base/config/changeable-defaults.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
-import { clearedBy, IN_SYNC_MIN, isElrEnabled } from '../eligible-replicas.ts'
+import { clearedBy, isElrEnabled } from '../eligible-replicas.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 
@@ -62,8 +63,8 @@ function validateMinIsr(
   name: string,
   value: string | null,
 ): ApiError | null {
-  if (name !== IN_SYNC_MIN || !isElrEnabled(state) || (state.settings.cluster ?? null) === null) return null
+  if (name !== MIN_INSYNC_REPLICAS || !isElrEnabled(state) || (state.settings.cluster ?? null) === null) return null
   const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidConfig, message })
-  if (resourceName !== '') return invalid(`Broker-level ${IN_SYNC_MIN} cannot be altered while ELR is enabled.`)
-  return value === null ? invalid(`Cluster-level ${IN_SYNC_MIN} cannot be removed while ELR is enabled.`) : null
+  if (resourceName !== '') return invalid(`Broker-level ${MIN_INSYNC_REPLICAS} cannot be altered while ELR is enabled.`)
+  return value === null ? invalid(`Cluster-level ${MIN_INSYNC_REPLICAS} cannot be removed while ELR is enabled.`) : null
 }

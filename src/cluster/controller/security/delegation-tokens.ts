@@ -1,11 +1,11 @@
 // Decides the life of delegation tokens (KIP-48, KIP-900). Pure: the handlers bring the time, and find a token by its HMAC.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { DelegationTokenRecord, MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import { NO_TIMESTAMP } from '../../../base/wire/record-batch.ts'
 import type { CommandOf, ResultOf } from '../commands.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
 const REMOVALS_PER_SWEEP_MAX = 10_000
-const NO_TIMESTAMP = -1
 /** Any user may create tokens, and every thread of every node keeps them. So one owner gets only a part of the room. */
 const TOKENS_MAX = 20_000
 const OWNER_TOKENS_MAX = 2000

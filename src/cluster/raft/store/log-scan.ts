@@ -9,6 +9,7 @@
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { DiskFile } from '../../../base/lib/env.ts'
 import { readAround } from '../../../base/lib/read-around.ts'
+import { SECTOR_BYTES } from '../../../base/lib/units.ts'
 import {
   BATCH_HEADER_BYTES,
   BATCH_MAGIC,
@@ -24,8 +25,6 @@ import {
 } from '../../../base/wire/record-batch.ts'
 
 const WINDOW_BYTES = 1024 * 1024
-/** A disk writes a sector whole or not at all. */
-const SECTOR_BYTES = 512
 const BASE_OFFSET_BYTES = 8
 
 /** The log differs from what was written. The error names file and position, and is never repaired by truncation. */

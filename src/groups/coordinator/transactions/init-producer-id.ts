@@ -2,6 +2,7 @@
 // presents its current producer id and epoch (KIP-360).
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { NO_TRANSACTION_TIMEOUT_MS } from '../../../base/model/protocol-values.ts'
 import type { InitProducerIdRequest, InitProducerIdResponse } from '../../../base/wire/generated/22-init-producer-id.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { TransactionSettings, TransactionTurn } from './contract.ts'
@@ -11,7 +12,6 @@ import {
   CLIENT_EPOCH_MAX,
   isEpochExhausted,
   type NewProducer,
-  NO_TIMEOUT_MS,
   Status,
   type TransactionState,
   unusedState,
@@ -71,7 +71,7 @@ export class InitProducerId {
     const id = request.transactionalId!
     const { producerId, producerEpoch, transactionTimeoutMs, enable2Pc } = request
     const known = producerId === -1 ? null : { producerId, epoch: producerEpoch }
-    const timeoutMs = enable2Pc ? NO_TIMEOUT_MS : transactionTimeoutMs
+    const timeoutMs = enable2Pc ? NO_TRANSACTION_TIMEOUT_MS : transactionTimeoutMs
     const state = this.#ids.find(id)
     const write = (before: TransactionState, producer: Omit<NewProducer, 'timeoutMs'>): void =>
       this.#ids.change(id, withProducer(before, { ...producer, timeoutMs }, this.#turn.wallMs), (error) => {

@@ -2,10 +2,10 @@
 //
 // Time is measured by the monotonic clock, so a jump of the wall clock aborts nothing.
 
+import { NO_TRANSACTION_TIMEOUT_MS } from '../../../base/model/protocol-values.ts'
 import { Timer } from '../turn.ts'
 import type { TransactionSettings, TransactionTurn } from './contract.ts'
 import type { Endings } from './endings.ts'
-import { NO_TIMEOUT_MS } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
 export class Timeouts {
@@ -35,7 +35,7 @@ export class Timeouts {
   #onCheck(): void {
     for (const [id, sinceMs] of this.#ids.openSinceMs) {
       const { timeoutMs } = this.#ids.find(id)!
-      const isOver = timeoutMs !== NO_TIMEOUT_MS && this.#turn.nowMs - sinceMs > timeoutMs
+      const isOver = timeoutMs !== NO_TRANSACTION_TIMEOUT_MS && this.#turn.nowMs - sinceMs > timeoutMs
       // If the abort fails, the next check retries.
       if (isOver && !this.#ids.isBusy(id)) this.#endings.fence(id, () => {})
     }

@@ -43,8 +43,6 @@ export interface TransactionState {
 }
 
 export const NO_PARTITIONS: readonly PartitionsSchema[] = []
-/** A transaction with this timeout ends only when its client ends it (two-phase commit, KIP-939). */
-export const NO_TIMEOUT_MS = 2 ** 31 - 1
 
 /** The highest epoch that a client gets. The one above it is reserved for aborting that client's transaction. */
 export const CLIENT_EPOCH_MAX = 32_766

@@ -10,6 +10,7 @@ import { LIMITS } from '../../../base/config/limits.ts'
 import { groupBy } from '../../../base/lib/group-by.ts'
 import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { CLOSING_EPOCH, OPENING_EPOCH } from '../../../base/model/protocol-values.ts'
 import { QuotaKey } from '../../../base/model/quota.ts'
 import {
   type ShareFetchRequest,
@@ -22,7 +23,7 @@ import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { RESPONSE_ROWS_MAX } from '../01-fetch.ts'
 import type { Gate } from '../gate.ts'
 import { type AcquiredPart, isFull, type PartitionId, type Room, takeRoom } from './contract.ts'
-import { CLOSING_EPOCH, OPENING_EPOCH, type SessionConnection } from './sessions.ts'
+import type { SessionConnection } from './sessions.ts'
 import { type Acknowledging, ShareCall, type ShareContext } from './share-call.ts'
 
 const RECORD_LIMIT_MODE = 1

@@ -8,6 +8,7 @@
 import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { OPEN_KINDS, type OpenKind, type OpenRecords } from '../../../base/model/open-records.ts'
+import { CLOSING_EPOCH, OPENING_EPOCH } from '../../../base/model/protocol-values.ts'
 import {
   type ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
@@ -16,7 +17,6 @@ import {
 import type { Writer } from '../../../base/wire/writer.ts'
 import type { ShareCounts } from '../../../client/share-requests.ts'
 import type { Gate } from '../gate.ts'
-import { CLOSING_EPOCH, OPENING_EPOCH } from './sessions.ts'
 import { ShareCall, type ShareContext, type ShareRow } from './share-call.ts'
 
 /** Each response is filled in and encoded at once, so one serves the thread. */

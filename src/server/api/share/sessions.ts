@@ -3,6 +3,7 @@
 //
 // Owner: the shard.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { CLOSING_EPOCH, OPENING_EPOCH } from '../../../base/model/protocol-values.ts'
 import { COUNTER, type Counters, type TotalCounters } from '../../../base/observe/counters.ts'
 import {
   keyOf,
@@ -13,8 +14,6 @@ import {
   type SteppedSession,
 } from './contract.ts'
 
-export const OPENING_EPOCH = 0
-export const CLOSING_EPOCH = -1
 const EPOCH_MAX = 2 ** 31 - 1
 /** The limit on the partitions of all sessions of a shard. */
 const PARTITIONS_MAX = 500_000

@@ -6,6 +6,7 @@ import { groupBy } from '../../../base/lib/group-by.ts'
 import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
 import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { MEMBER_ID_LENGTH_MAX } from '../../../base/model/protocol-values.ts'
 import type { ShareFetchRequest } from '../../../base/wire/generated/78-share-fetch.ts'
 import type {
   ShareAcknowledgeRequest,
@@ -31,8 +32,6 @@ import {
   type ShareShards,
 } from './contract.ts'
 import type { SessionConnection, ShareSessions } from './sessions.ts'
-
-const MEMBER_ID_LENGTH_MAX = 36
 
 export interface ShareContext {
   readonly nodeId: number

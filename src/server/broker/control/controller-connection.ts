@@ -6,6 +6,7 @@
 import type { Socket } from 'node:net'
 import { LIMITS } from '../../../base/config/limits.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { FRAME_SIZE_BYTES } from '../../../base/model/protocol-values.ts'
 import type { Login } from '../../../base/sasl/server/login.ts'
 import { responseHeaderVersion } from '../../../base/wire/generated/apis.ts'
 import { Reader } from '../../../base/wire/reader.ts'
@@ -20,7 +21,6 @@ import { Frames } from '../../../client/frames.ts'
 import type { Session } from '../../../cluster/security/session.ts'
 import { type ControllerServices, dispatch, isLoginStep, isNode, type WriteBody } from './controller-dispatch.ts'
 
-const SIZE_BYTES = 4
 /** The limit on one connection's requests in flight. */
 const REQUESTS_MAX = 32
 /** The limit on response bytes that the client has not read yet. */
@@ -232,6 +232,6 @@ function responseFrame(
   writer.writeInt32(0)
   writeResponseHeader(writer, responseHeaderVersion(apiKey, apiVersion), header)
   writeBody(writer)
-  writer.patchInt32(0, writer.mark - SIZE_BYTES)
+  writer.patchInt32(0, writer.mark - FRAME_SIZE_BYTES)
   return writer.written()
 }

@@ -4,6 +4,7 @@
 //
 // Owner: the control thread of every controller, because any of them may be the active one when a broker dies.
 
+import { backoffMsAfter } from '../../../base/lib/backoff.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Address } from '../../../client/connection.ts'
 import type { BrokerImage } from '../../../cluster/metadata/brokers.ts'
@@ -65,7 +66,7 @@ export class ReachedBrokers {
       const address = await reach(listener)
       if (address !== null) reached.addresses.set(listener.name, address)
       if (address !== null || reached.wasFenced) return
-      await clock.sleep(RETRY_BACKOFF_MS * 2 ** attempts)
+      await clock.sleep(backoffMsAfter(attempts, RETRY_BACKOFF_MS))
     }
   }
 }

@@ -7,6 +7,8 @@
 //
 // Invariants: one request is in flight at a time, and the driver makes sure that it completes. Each heartbeat carries the
 //             broker epoch of this process's latest registration. The broker asks to be unfenced only after `ready`.
+
+import { backoffMsAfter } from '../../../base/lib/backoff.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -323,7 +325,7 @@ export class BrokerLifecycle {
   }
 
   #backOff(nowMs: number): void {
-    this.#sendAtMs = nowMs + Math.min(BACKOFF_MS_MIN * 2 ** this.#attempts, BACKOFF_MS_MAX)
+    this.#sendAtMs = nowMs + backoffMsAfter(this.#attempts, BACKOFF_MS_MIN, BACKOFF_MS_MAX)
     this.#attempts++
   }
 

@@ -4,15 +4,14 @@
 // Owner: the control thread.
 
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { CONFIG_SET, MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { Reader } from '../../../base/wire/reader.ts'
 import { incrementalAlterConfigs } from '../../../client/apis.ts'
-import { IN_SYNC_MIN, isElrEnabled } from '../../../cluster/controller/eligible-replicas.ts'
+import { isElrEnabled } from '../../../cluster/controller/eligible-replicas.ts'
 import { RESOURCE_BROKER } from '../../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { ControllerChannel } from '../control/controller-channel.ts'
-
-const SET = 0
 
 /** The channel looks for NOT_CONTROLLER at the top of a response. */
 const alterOneResource = {
@@ -29,18 +28,21 @@ export interface ClusterMinIsrOptions {
 /** `image` must have caught up. A failed request is retried after the next change of the metadata. */
 export function setClusterMinIsr(minIsr: number, { image, channel, log }: ClusterMinIsrOptions): void {
   if (minIsr <= 1) return
-  const configs = [{ name: IN_SYNC_MIN, configOperation: SET, value: `${minIsr}` }]
+  const configs = [{ name: MIN_INSYNC_REPLICAS, configOperation: CONFIG_SET, value: `${minIsr}` }]
   const request = { resources: [{ resourceType: RESOURCE_BROKER, resourceName: '', configs }], validateOnly: false }
   let isSent = false
   const sendIfNeeded = async () => {
-    if (isSent || !isElrEnabled({ image }) || image.configs.of(RESOURCE_BROKER, '')?.has(IN_SYNC_MIN)) return
+    if (isSent || !isElrEnabled({ image }) || image.configs.of(RESOURCE_BROKER, '')?.has(MIN_INSYNC_REPLICAS)) return
     isSent = true
     try {
       const { errorCode } = await channel.request(alterOneResource, request)
       if (errorCode !== ErrorCode.None) throw new Error(`the controller responds with ${errorName(errorCode)}`)
     } catch (error) {
       isSent = false
-      log.warn({ err: error }, `${IN_SYNC_MIN}=${minIsr} is not set for the whole cluster yet, and will be retried`)
+      log.warn(
+        { err: error },
+        `${MIN_INSYNC_REPLICAS}=${minIsr} is not set for the whole cluster yet, and will be retried`,
+      )
     }
   }
   image.listen({ batchApplied: sendIfNeeded })

@@ -4,7 +4,7 @@
 
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
-import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
+import { clearTimeout, setTimeout, TIMER_MS_MAX } from '../../../base/lib/timers.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
@@ -23,9 +23,6 @@ import {
 } from './broker-lifecycle.ts'
 import type { LeaseDriver } from './lease-driver.ts'
 import type { LoadReporter } from './load-reporter.ts'
-
-/** The longest delay that `setTimeout` accepts. */
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface LifecycleDriverOptions {
   readonly clock: Clock

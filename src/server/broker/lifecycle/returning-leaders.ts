@@ -4,13 +4,13 @@
 // does the same within minutes.
 
 import { isMarkedDamaged } from '../../../base/model/directory-ids.ts'
+import { PREFERRED_ELECTION } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { electLeadersApi } from '../../../base/wire/generated/43-elect-leaders.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
 import type { ControllerChannel } from '../control/controller-channel.ts'
 
-const PREFERRED_ELECTION = 0
 /** The present leader gets this long to have its acknowledged records replicated. */
 const ELECTION_TIMEOUT_MS = 5000
 

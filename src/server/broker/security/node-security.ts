@@ -5,7 +5,7 @@
 
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'
-import { clearInterval, setInterval } from '../../../base/lib/timers.ts'
+import { clearInterval, setInterval, TIMER_MS_MAX } from '../../../base/lib/timers.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import type { Counters } from '../../../base/observe/counters.ts'
 import type { LimitedLog } from '../../../base/observe/limited-log.ts'
@@ -18,8 +18,6 @@ import { SecurityImage } from '../../../cluster/metadata/security.ts'
 import type { ControlContext } from '../../api/define-api.ts'
 import { Certificates } from './certificates.ts'
 import { type ThreadSecurity, threadSecurity } from './thread-security.ts'
-
-const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface NodeSecurityOptions {
   readonly settings: Settings

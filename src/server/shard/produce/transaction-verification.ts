@@ -6,6 +6,7 @@
 // A verification is also a guard, like Kafka's VerificationGuard. It ends with the first appended batch, or with the transaction's marker.
 // Otherwise a late response could let a batch of an ended transaction into the next one.
 import { LIMITS } from '../../../base/config/limits.ts'
+import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import type { ArenaView } from '../../../base/memory/arena.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -260,7 +261,7 @@ export class TransactionVerifications {
       this.nowMs < verification.retryUntilMs
     ) {
       verification.deadlineMs = this.nowMs + verification.backoffMs
-      verification.backoffMs = Math.min(2 * verification.backoffMs, BACKOFF_MS_MAX)
+      verification.backoffMs = nextBackoffMs(verification.backoffMs, BACKOFF_MS_MAX)
       this.#retries.add(verification)
       return []
     }

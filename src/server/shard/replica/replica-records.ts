@@ -5,7 +5,7 @@
 
 import { isMarkedDamaged } from '../../../base/model/directory-ids.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { LOG_END_READER } from '../../../base/model/ids.ts'
+import { LOG_END_READER, NO_EPOCH } from '../../../base/model/ids.ts'
 import { LATEST, LOG_END_TIMESTAMP, verifyMark } from '../../../base/model/offset-marks.ts'
 import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '../../../base/wire/generated/01-fetch.ts'
 import { listOffsetsCodec } from '../../../base/wire/generated/02-list-offsets.ts'
@@ -20,7 +20,6 @@ import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 const VERSION = 13
 const codec = inVersion({ ...fetchApi, writeRequest: writeFetchRequest, readResponse: fetchedIn }, VERSION)
 const BYTES_MAX = 1 << 20
-const ANY_EPOCH = -1
 
 export class ReplicaRecords implements PeerRequests {
   readonly #nodeId: number
@@ -58,7 +57,7 @@ export class ReplicaRecords implements PeerRequests {
   }
 
   async endOffset(brokerId: number, log: PartitionLog): Promise<number | null> {
-    const found = await this.#listOffset(brokerId, log, LOG_END_TIMESTAMP, ANY_EPOCH)
+    const found = await this.#listOffset(brokerId, log, LOG_END_TIMESTAMP, NO_EPOCH)
     return found?.errorCode === ErrorCode.None && found.timestamp === LOG_END_TIMESTAMP ? found.offset : null
   }
 
@@ -80,7 +79,7 @@ export class ReplicaRecords implements PeerRequests {
 
   async verify(brokerId: number, log: PartitionLog, offset: number): Promise<number | null> {
     const mark = verifyMark(offset)
-    const found = await this.#listOffset(brokerId, log, mark, ANY_EPOCH)
+    const found = await this.#listOffset(brokerId, log, mark, NO_EPOCH)
     if (found?.errorCode === ErrorCode.None) return found.timestamp === mark ? found.offset : offset
     // Replication needs only ClusterAction, so it must not depend on this question.
     const isRefused =

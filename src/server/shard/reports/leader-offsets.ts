@@ -3,12 +3,12 @@
 // Owner: the shard.
 
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { NO_EPOCH } from '../../../base/model/ids.ts'
+import { CONSUMER_REPLICA_ID } from '../../../base/model/protocol-values.ts'
 import { type ListOffsetsTopic, listOffsetsCodec } from '../../../base/wire/generated/02-list-offsets.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
-const ANY_EPOCH = -1
-const CONSUMER = -1
 /** A scrape waits two seconds for a shard, and must get the other results even if one leader does not respond. */
 export const REPORT_MS_MAX = 1500
 
@@ -78,10 +78,10 @@ export class LeaderOffsets {
     const topics = new Map<string, ListOffsetsTopic>()
     for (const { topic: name, partition: partitionIndex, timestamp } of lookUps.values()) {
       if (!topics.has(name)) topics.set(name, { name, partitions: [] })
-      topics.get(name)!.partitions.push({ partitionIndex, currentLeaderEpoch: ANY_EPOCH, timestamp })
+      topics.get(name)!.partitions.push({ partitionIndex, currentLeaderEpoch: NO_EPOCH, timestamp })
     }
     const timeoutMs = Math.floor(this.#deadlineMs - clock.nowMs())
-    const request = { replicaId: CONSUMER, isolationLevel: 0, topics: [...topics.values()], timeoutMs }
+    const request = { replicaId: CONSUMER_REPLICA_ID, isolationLevel: 0, topics: [...topics.values()], timeoutMs }
     const sending = timeoutMs > 0 ? brokerRequests.send(leader, listOffsetsCodec, request, timeoutMs) : null
     wake()
     for (const { name: topic, partitions } of (await sending)?.topics ?? []) {

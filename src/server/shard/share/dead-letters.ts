@@ -5,6 +5,7 @@
 
 import { DEAD_LETTERS_ENABLE, settersOf, takesDeadLetters } from '../../../base/config/groups/dead-letter-topics.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
+import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
@@ -85,7 +86,7 @@ export class DeadLetters {
       }
       if (retryMs >= QUIET_MS) source.onStuck(source.target()?.topic ?? '', result)
       await this.#options.clock.sleep(retryMs)
-      retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)
+      retryMs = nextBackoffMs(retryMs, RETRY_MS_MAX)
     }
     this.#queues.delete(source)
   }

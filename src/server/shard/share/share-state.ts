@@ -4,6 +4,7 @@
 // Owner: the shard. Each method resolves to the partition's result, and never rejects. It creates __share_group_state if that is missing,
 // and retries while the coordinator moves or loads. A change that ends with an error may be stored all the same.
 
+import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { coordinatorPartition } from '../../../base/model/coordinator-partition.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -120,7 +121,7 @@ export class ShareStates {
     const { codec } = api
     const id = coordinatorKey(groupId, topicId, partition)
     const endMs = clock.nowMs() + retriesMsMax
-    for (let backoffMs = BACKOFF_MS_MIN; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)) {
+    for (let backoffMs = BACKOFF_MS_MIN; ; backoffMs = nextBackoffMs(backoffMs, BACKOFF_MS_MAX)) {
       const partitions = image.topics.byName(SHARE_STATE_TOPIC)?.partitions ?? (await this.#create())
       const leader = partitions[coordinatorPartition(id, partitions.length)]?.leader ?? NO_BROKER
       let result: Result | undefined

@@ -1,6 +1,8 @@
 // Schedules the rounds of a shard's tiered replicas, and retries those that fail. Without a tiered log it has no deadline.
 //
 // Owner: the shard. A shutdown waits for changes to the disk, and never for the store.
+
+import { backoffMsAfter } from '../../../base/lib/backoff.ts'
 import { Limited } from '../../../base/lib/limited.ts'
 import { type TierReport, totalOf } from '../../../services/tier/contract.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -115,7 +117,7 @@ export class Tiering {
       replica.problem = null
       tier.isFailing = false
     } catch (error) {
-      replica.dueMs = clock.nowMs() + Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** replica.failures)
+      replica.dueMs = clock.nowMs() + backoffMsAfter(replica.failures, RETRY_MS, RETRY_MS_MAX)
       if (error instanceof Outdated || !this.#isOpen || replica.log.isClosed) return
       // A single failure is usual when the leader changes.
       if (++replica.failures === 1) return

@@ -4,6 +4,7 @@
 // queued meanwhile. A retry looks up the leader again, so it outlasts an election, a partition without a leader and a lost connection.
 // Memory: a queued marker only refers to state that its coordinator keeps and limits anyway. The markers in flight are bounded here.
 
+import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import { Queue } from '../../../base/lib/queue.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -187,7 +188,7 @@ export class MarkerSender {
   }
 
   #retry(batch: PendingBatch): void {
-    const backoffMs = Math.min(Math.max(2 * batch.backoffMs, BACKOFF_MS_MIN), BACKOFF_MS_MAX)
+    const backoffMs = Math.max(nextBackoffMs(batch.backoffMs, BACKOFF_MS_MAX), BACKOFF_MS_MIN)
     this.#retryAfter(backoffMs, { ...batch, backoffMs })
   }
 

@@ -7,6 +7,7 @@
 
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { NO_EPOCH } from '../../../base/model/ids.ts'
 import { lossAgeOfTimestamp, lossOfTimestamp, REPLICA_SYNCED, SYNCED } from '../../../base/model/offset-marks.ts'
 import { listOffsetsCodec } from '../../../base/wire/generated/02-list-offsets.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
@@ -15,7 +16,6 @@ import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 const SYNC_MS_MAX = 15_000
 const BACKOFF_MS = 50
-const ANY_EPOCH = -1
 const codec = inVersion(listOffsetsCodec, 6)
 
 export interface PartitionSyncsOptions {
@@ -96,7 +96,7 @@ export class PartitionSyncs {
       name,
       partitions: replicas
         .filter(({ topic }) => topic === name)
-        .map(({ partition }) => ({ partitionIndex: partition, currentLeaderEpoch: ANY_EPOCH, timestamp: mark })),
+        .map(({ partition }) => ({ partitionIndex: partition, currentLeaderEpoch: NO_EPOCH, timestamp: mark })),
     }))
     const request = { replicaId: nodeId, isolationLevel: 0, topics, timeoutMs: 0 }
     const response = await brokerRequests.send(broker, codec, request)

@@ -5,6 +5,7 @@
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../../base/model/ids.ts'
+import { OPEN_TRANSACTION_STATES } from '../../../base/model/protocol-values.ts'
 import {
   describeTransactionsCodec,
   type TransactionState,
@@ -12,9 +13,6 @@ import {
 import { listTransactionsCodec } from '../../../base/wire/generated/66-list-transactions.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { Brokers } from '../inter-broker/broker-requests.ts'
-
-/** The states of a transaction that has not ended in every partition. */
-const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
 
 export interface TransactionOwnersOptions {
   readonly nodeId: number
@@ -43,7 +41,7 @@ export class TransactionOwners {
   async #lookUp(broker: number, producerIds: readonly number[]): Promise<TransactionState[] | null> {
     const { brokerRequests } = this.#options
     const listed = await brokerRequests.send(broker, listTransactionsCodec, {
-      stateFilters: OPEN_STATES,
+      stateFilters: OPEN_TRANSACTION_STATES,
       producerIdFilters: [...producerIds],
       durationFilter: -1,
       transactionalIdPattern: null,

@@ -9,6 +9,7 @@ import { canonicalText } from '../../../base/config/values.ts'
 import { chunksOf } from '../../../base/lib/chunks.ts'
 import { ErrorCode, isRetriable } from '../../../base/model/error-codes.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
+import { SHARE_OFFSET_RESET } from '../../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../../base/wire/generated/32-describe-configs.ts'
 import { listConfigResourcesApi } from '../../../base/wire/generated/74-list-config-resources.ts'
 import { configsOf, setConfigs } from '../../../client/admin/configs.ts'
@@ -24,7 +25,6 @@ import type { SourceGroup } from './source-groups.ts'
 
 /** Kafka's number for a value that is set on the group itself. */
 const FROM_GROUP = 8
-const OFFSET_RESET = 'share.auto.offset.reset'
 /** The timing of heartbeats and assignments protects no record, so it stays each site's own. */
 const COPIED: readonly string[] = [...GROUP_CONFIGS.keys()].filter(
   (name) => /^(share|millrace\.share|errors)\./.test(name) && !/\.(session|heartbeat|assignment)\./.test(name),
@@ -69,7 +69,7 @@ export async function copyShareConfigs(
 
       const inEffect = queue.hasMoved ? own : described
       const target = valueIn(inEffect, DEAD_LETTERS_TOPIC)?.trim()
-      if (valueIn(inEffect, OFFSET_RESET)?.trim().toLowerCase() === 'earliest') found.beginEarliest.add(groupId)
+      if (valueIn(inEffect, SHARE_OFFSET_RESET)?.trim().toLowerCase() === 'earliest') found.beginEarliest.add(groupId)
       if (target && queue.topics !== null) found.deadLetters.push({ groupId, target, topics: queue.topics })
       await copyConfigs(context, queue, described, own)
     }

@@ -5,6 +5,7 @@ import type { Agent, IncomingMessage } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Credentials } from 'aws4'
 import type { S3Settings } from '../../../base/config/tier/resolve-tier.ts'
+import { backoffMsAfter } from '../../../base/lib/backoff.ts'
 import { joinAndFree } from '../../../base/lib/free-now.ts'
 import { ownRequire } from '../../../base/lib/libraries.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
@@ -70,7 +71,7 @@ export class S3Requests {
       )
       const response = outcome instanceof Unreachable ? null : outcome
       if (response !== null && !isTransient(response)) return response
-      const backoffMs = BACKOFF_MS * 2 ** (attempt - 1)
+      const backoffMs = backoffMsAfter(attempt - 1, BACKOFF_MS)
       const waitMs = Math.max(backoffMs, response?.retryAfterMs ?? 0) + randomInt(backoffMs)
       deadlineMs ??= realClock.nowMs() + RETRYING_MS_MAX
       if (attempt === ATTEMPTS_MAX || realClock.nowMs() + waitMs > deadlineMs)

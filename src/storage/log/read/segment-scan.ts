@@ -6,6 +6,7 @@
 // record's value.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { type Readable, readAround } from '../../../base/lib/read-around.ts'
+import { SECTOR_BYTES } from '../../../base/lib/units.ts'
 import type { OffsetRange } from '../../../base/model/damage.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -25,7 +26,6 @@ const WINDOW_BYTES = 256 << 10
 /** A batch's CRC covers its bytes from here on. */
 const CRC_FROM = 21
 const MAGIC_AT = 16
-const SECTOR_BYTES = 512
 
 export interface ScanRules {
   readonly crc32c: Crc32c

@@ -9,8 +9,7 @@
 //     and on a volume that allows few operations.
 //
 // A measurement expires, because the way of writing that it leads to may never show that the disk has changed.
-
-const KIB = 1024
+import { KIB } from '../../../base/lib/units.ts'
 
 /**
  * The threshold on a disk that keeps up. The CPU decides there. On XFS, a segment's fsync was measured to cost as much

@@ -5,6 +5,8 @@
 //
 // The replicas of a compacted topic keep different records. A peer may have dropped a tombstone whose key this replica
 // still has, so its batches cannot simply fill a hole. Such a follower copies the whole log anew instead.
+
+import { backoffMsAfter } from '../../../base/lib/backoff.ts'
 import { untilAborted } from '../../../base/lib/until-aborted.ts'
 import {
   byUrgency,
@@ -200,7 +202,7 @@ export class Repairs {
       })
       .then((outcome) => {
         repair.failures = outcome === 'stuck' ? repair.failures + 1 : 0
-        const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** repair.failures)
+        const backoffMs = backoffMsAfter(repair.failures, BACKOFF_MS_MIN, BACKOFF_MS_MAX)
         repair.dueMs = nowMs() + { progress: 0, waiting: WAIT_MS, stuck: backoffMs }[outcome]
         this.#step = null
         this.#dueMs = 0

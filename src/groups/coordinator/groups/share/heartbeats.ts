@@ -1,5 +1,6 @@
 // ShareGroupHeartbeat: a member joins, learns its assignment, and leaves. The response waits until the group's records are committed.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { MEMBER_ID_LENGTH_MAX } from '../../../../base/model/protocol-values.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'
 import type {
   ShareGroupHeartbeatRequest as Request,
@@ -17,8 +18,6 @@ import type { ShareParts, StateChanges } from './state-changes.ts'
 type HeartbeatEvent = RequestEvent<Request, ShareGroupHeartbeatResponse>
 type Response = Unthrottled<ShareGroupHeartbeatResponse>
 
-/** This is the length of a UUID with dashes. */
-const MEMBER_ID_LENGTH_MAX = 36
 const UNKNOWN_MEMBER: Rejection = {
   code: ErrorCode.UnknownMemberId,
   message: 'The group has no member with this member id.',

@@ -2,6 +2,8 @@
 // group's log, the share coordinators are called, and what has succeeded is committed. So the next coordinator can finish what this one began.
 //
 // Invariant: a group has one such task at a time. Otherwise a deletion could overtake an initialization of the same partition.
+
+import { nextBackoffMs } from '../../../../base/lib/backoff.ts'
 import { ErrorCode, errorName } from '../../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import { type Settled, Timer, type Turn } from '../../turn.ts'
@@ -84,7 +86,9 @@ export class StateChanges {
       const onOutcome: Outcome = (error, failed) => {
         const hasFailed = error !== ErrorCode.None || failed.size > 0
         const { retryMsMax } = options.settings.shareGroup(group.id)
-        agenda.retryMs = hasFailed ? Math.min(retryMsMax, 2 * agenda.retryMs || FIRST_RETRY_MS) : 0
+        const retryMs =
+          agenda.retryMs === 0 ? Math.min(FIRST_RETRY_MS, retryMsMax) : nextBackoffMs(agenda.retryMs, retryMsMax)
+        agenda.retryMs = hasFailed ? retryMs : 0
         if (hasFailed) {
           const cause = errorName(error || [...each(failed)][0]![2])
           options.log?.(

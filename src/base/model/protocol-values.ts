@@ -1,0 +1,65 @@
+// Values that Kafka's protocol and metadata records give a fixed meaning, and that more than one part of millrace uses.
+
+/** Every request and every response begins with its size, an int32. */
+export const FRAME_SIZE_BYTES = 4
+
+/** The isolation level of a consumer that skips open and aborted transactions. read_uncommitted is 0. */
+export const READ_COMMITTED = 1
+
+/** The replica id of a client in ListOffsets. It gets the leader's offsets. */
+export const CONSUMER_REPLICA_ID = -1
+/** With this replica id, ListOffsets gets the offsets of any replica. */
+export const DEBUGGING_REPLICA_ID = -2
+
+/** The session id of a Fetch that has no fetch session. */
+export const NO_SESSION = 0
+
+/** A request with the first of these epochs opens a share session, and one with the second closes it. */
+export const OPENING_EPOCH = 0
+export const CLOSING_EPOCH = -1
+
+/** A member of a consumer group or of a share group joins with the first of these epochs, and leaves with the second. */
+export const JOINING_EPOCH = 0
+export const LEAVING_EPOCH = -1
+/** A static member leaves with this epoch, and the group keeps its partitions until its session would end. */
+export const STATIC_LEAVING_EPOCH = -2
+
+/** A member of a share group chooses its own id, which may be as long as a UUID with dashes. */
+export const MEMBER_ID_LENGTH_MAX = 36
+
+/** The group config that says where a share group begins a partition. */
+export const SHARE_OFFSET_RESET = 'share.auto.offset.reset'
+
+/** The config that says how many replicas must be in sync for a write with acks=all. */
+export const MIN_INSYNC_REPLICAS = 'min.insync.replicas'
+
+/** In CreateTopics, this value selects the broker's num.partitions or default.replication.factor. */
+export const BROKER_DEFAULT = -1
+
+/** These operations of IncrementalAlterConfigs set a value, and delete it. */
+export const CONFIG_SET = 0
+export const CONFIG_DELETE = 1
+
+/** These endpoint types of DescribeCluster list the brokers, and the controllers. */
+export const BROKER_ENDPOINTS = 1
+export const CONTROLLER_ENDPOINTS = 2
+
+/** The type of ElectLeaders that elects each partition's first replica. */
+export const PREFERRED_ELECTION = 0
+
+/** In these states a transaction is ongoing, or decided with markers still to be written. */
+export const OPEN_TRANSACTION_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
+
+/** A transaction with this timeout ends only when its client ends it (two-phase commit, KIP-939). */
+export const NO_TRANSACTION_TIMEOUT_MS = 2 ** 31 - 1
+
+/** A broker's registration names a security protocol by its index here. */
+export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
+
+/** With this value a PartitionChangeRecord keeps the leader and its epoch. */
+export const LEADER_UNCHANGED = -2
+/** With this value a PartitionChangeRecord keeps the leader's recovery state. */
+export const RECOVERY_STATE_UNCHANGED = -1
+/** The recovery state of a leader that was elected uncleanly, until it has reported itself to the controller. */
+export const RECOVERING = 1
+export const RECOVERED = 0
